@@ -122,7 +122,7 @@ fn ask(store: &mut Store, words: &[Bytes]) -> Reply {
         // Like the server, this encodes the command for the log, and applies the decoded one.
         Ok(Request::Write(change)) => {
             let command = Command::from(change);
-            store.apply(&Command::decode(&command.encode()).expect("what was encoded can be decoded"))
+            store.apply(&Command::<&[u8]>::decode(&command.encode()).expect("what was encoded can be decoded"))
         }
         Ok(Request::Read(query)) => store.query(&query),
         Ok(other) => panic!("{other:?} has nothing to do with the state"),

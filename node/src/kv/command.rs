@@ -4,16 +4,26 @@ use super::query::Query;
 use crate::raft::types::Version;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use std::ops::Deref;
+
+/// A key or a value in a command, owned or borrowed.
+pub trait Argument: Deref<Target = [u8]> + AsRef<[u8]> {}
+
+impl Argument for Bytes {}
+impl Argument for &[u8] {}
 
 /// The command in a log entry.
 ///
 /// Existing logs contain its encoding. New variants may be added at the end, with the version that introduces them
 /// ([`Command::since`]). Existing variants must keep their position and their fields, because the encoding contains no
 /// names. This applies to all types in it.
+///
+/// `B` is the type of keys and values. A replica decodes them as `&[u8]`, which point into the log entry. Copies would be
+/// short-lived allocations between those of the store, and in a large store each of them costs several cache misses.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Command {
+pub enum Command<B = Bytes> {
     /// Executes the work each time that it appears in the log.
-    Work(Work),
+    Work(Work<B>),
     /// Opens a [session](super::session), and replies with its number.
     OpenSession,
     /// Executes the work only once, even if it appears in the log several times under the same sequence number.
@@ -22,7 +32,7 @@ pub enum Command {
         session: u64,
         /// The client's number for this command. It starts at 1, and the client uses each number for one command only.
         sequence: u64,
-        work: Work,
+        work: Work<B>,
     },
     /// Closes a session. Replies with 1, or with 0 if there is no such session.
     CloseSession {
@@ -33,74 +43,93 @@ pub enum Command {
 
 /// The effect of a command on the keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Work {
-    Change(Change),
-    Transaction(Transaction),
+pub enum Work<B = Bytes> {
+    Change(Change<B>),
+    Transaction(Transaction<B>),
 }
 
 /// Changes and queries that are executed together, without other commands in between, if the watched keys are
 /// unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Transaction {
+pub struct Transaction<B = Bytes> {
     /// Keys, each with the version that the client has seen ([`Query::Versions`]). If one of the versions has changed,
     /// nothing is executed, and the reply is [`Reply::NilArray`](super::Reply::NilArray).
-    pub watched: Vec<(Bytes, u64)>,
+    pub watched: Vec<(B, u64)>,
     /// The operations to execute. The reply is an array with the reply to each of them. An operation that fails does
     /// not stop the others.
-    pub operations: Vec<Operation>,
+    pub operations: Vec<Operation<B>>,
 }
 
 /// An operation in a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Operation {
-    Change(Change),
+pub enum Operation<B = Bytes> {
+    Change(Change<B>),
     /// A query, which sees the effects of the operations before it.
     Query(Query),
 }
 
+impl<B> Operation<B> {
+    /// Returns the key that this operation changes. If it changes several, returns the first one.
+    pub(super) fn changed_key(&self) -> Option<&B> {
+        let Operation::Change(change) = self else { return None };
+        match change {
+            Change::Set { key, .. }
+            | Change::IncrBy { key, .. }
+            | Change::Append { key, .. }
+            | Change::Push { key, .. }
+            | Change::Pop { key, .. }
+            | Change::Sadd { key, .. }
+            | Change::Srem { key, .. } => Some(key),
+            Change::Del { keys } => keys.first(),
+            Change::Mset { pairs } => pairs.first().map(|(key, _)| key),
+            Change::Flush => None,
+        }
+    }
+}
+
 /// A change of the store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Change {
+pub enum Change<B = Bytes> {
     /// Sets a key to a string, if the condition holds.
     Set {
-        key: Bytes,
-        value: Bytes,
-        condition: Condition,
+        key: B,
+        value: B,
+        condition: Condition<B>,
         /// Whether to reply with the old value. Otherwise the reply says whether the new value was set.
         get: bool,
     },
     /// Removes keys. Replies with the number of keys that existed.
     Del {
         /// The keys to remove.
-        keys: Vec<Bytes>,
+        keys: Vec<B>,
     },
     /// Adds a number to a string that is a decimal number, and replies with the sum. A missing key counts as 0.
     IncrBy {
-        key: Bytes,
+        key: B,
         /// The number to add, which may be negative.
         by: i64,
     },
     /// Appends to a string, and replies with its new length. A missing key counts as empty.
     Append {
-        key: Bytes,
+        key: B,
         /// The bytes to append.
-        value: Bytes,
+        value: B,
     },
     /// Sets several keys to strings.
     Mset {
         /// The keys and their new values.
-        pairs: Vec<(Bytes, Bytes)>,
+        pairs: Vec<(B, B)>,
     },
     /// Adds elements at one end of a list, one after another, and replies with the new length of the list.
     Push {
-        key: Bytes,
+        key: B,
         /// The end at which the elements are added.
         end: End,
-        elements: Vec<Bytes>,
+        elements: Vec<B>,
     },
     /// Removes elements from one end of a list, and replies with them.
     Pop {
-        key: Bytes,
+        key: B,
         /// The end from which the elements are removed.
         end: End,
         /// The maximum number of elements, which are returned in an array. If it is `None`, a single element is removed
@@ -109,15 +138,15 @@ pub enum Change {
     },
     /// Adds elements to a set. Replies with the number of elements that the set did not contain before.
     Sadd {
-        key: Bytes,
+        key: B,
         /// The elements to add.
-        members: Vec<Bytes>,
+        members: Vec<B>,
     },
     /// Removes elements from a set. Replies with the number of elements that the set contained before.
     Srem {
-        key: Bytes,
+        key: B,
         /// The elements to remove.
-        members: Vec<Bytes>,
+        members: Vec<B>,
     },
     /// Removes all keys.
     Flush,
@@ -125,7 +154,7 @@ pub enum Change {
 
 /// The condition for a [`Change::Set`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Condition {
+pub enum Condition<B = Bytes> {
     /// No condition.
     Always,
     /// The key does not exist (`NX`).
@@ -133,7 +162,7 @@ pub enum Condition {
     /// The key exists (`XX`).
     IfPresent,
     /// The key exists and has exactly this value (`IFEQ`). This makes the change a compare-and-set.
-    IfEqual(Bytes),
+    IfEqual(B),
 }
 
 /// An end of a list.
@@ -196,9 +225,11 @@ impl Command {
         };
         if has_new { Version(1) } else { Version::FIRST }
     }
+}
 
+impl<'a, B: Deserialize<'a>> Command<B> {
     /// Decodes a command. The bytes must contain exactly one command.
-    pub fn decode(bytes: &[u8]) -> Result<Command, DecodeError> {
+    pub fn decode(bytes: &'a [u8]) -> Result<Command<B>, DecodeError> {
         match postcard::take_from_bytes(bytes) {
             Ok((command, [])) => Ok(command),
             _ => Err(DecodeError { bytes: bytes.len() }),
@@ -249,9 +280,9 @@ mod tests {
         let bytes = set().encode();
         assert_eq!(Command::decode(&bytes), Ok(set()));
         for length in 0..bytes.len() {
-            assert_eq!(Command::decode(&bytes[..length]), Err(DecodeError { bytes: length }));
+            assert_eq!(Command::<&[u8]>::decode(&bytes[..length]), Err(DecodeError { bytes: length }));
         }
-        assert!(Command::decode(&[&bytes[..], b"!"].concat()).is_err());
+        assert!(Command::<&[u8]>::decode(&[&bytes[..], b"!"].concat()).is_err());
     }
 
     #[test]
@@ -276,7 +307,7 @@ mod tests {
         #[test]
         fn any_bytes_are_decoded_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             // A number can have more than one encoding, so compare the commands and not their bytes.
-            if let Ok(command) = Command::decode(&bytes) {
+            if let Ok(command) = Command::<Bytes>::decode(&bytes) {
                 prop_assert_eq!(Command::decode(&command.encode()), Ok(command));
             }
         }

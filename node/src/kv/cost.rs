@@ -4,12 +4,11 @@
 //! server lets other threads do the long part of the work, on a copy of the store. Such a copy costs nothing.
 
 use super::{
-    command::{Change, Command, Operation, Transaction, Work},
+    command::{Argument, Change, Command, Operation, Transaction, Work},
     query::Query,
     store::Store,
     value::Value,
 };
-use bytes::Bytes;
 
 /// The number of elements that are read or freed in about a millisecond.
 const ELEMENTS_MAX: usize = 10_000;
@@ -35,7 +34,7 @@ impl Store {
 
     /// Returns whether a command removes so many elements that another thread should free their memory. For this, the
     /// caller keeps a copy of the store from before the command.
-    pub fn frees_much(&self, command: &Command) -> bool {
+    pub fn frees_much(&self, command: &Command<impl Argument>) -> bool {
         let (Command::Work(work) | Command::InSession { work, .. }) = command else { return false };
         match work {
             Work::Change(change) => self.removes_much(change),
@@ -45,7 +44,7 @@ impl Store {
         }
     }
 
-    fn removes_much(&self, change: &Change) -> bool {
+    fn removes_much(&self, change: &Change<impl Argument>) -> bool {
         match change {
             Change::Flush => true,
             Change::Del { keys } => keys.iter().any(|key| self.size(key) > ELEMENTS_MAX),
@@ -54,7 +53,7 @@ impl Store {
     }
 
     /// Returns the number of elements of a list or a set, and 0 for other keys.
-    fn size(&self, key: &Bytes) -> usize {
+    fn size(&self, key: &[u8]) -> usize {
         match self.value(key) {
             Some(Value::List(list)) => list.len(),
             Some(Value::Set(set)) => set.len(),
@@ -67,6 +66,7 @@ impl Store {
 mod tests {
     use super::*;
     use crate::kv::End;
+    use bytes::Bytes;
 
     #[test]
     fn work_is_long_if_it_has_many_elements() {

@@ -11,7 +11,7 @@ mod chunked_map;
 pub mod command;
 mod cost;
 mod glob;
-mod key;
+mod keyspace;
 pub mod query;
 pub mod reply;
 mod scan;

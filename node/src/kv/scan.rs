@@ -1,15 +1,10 @@
 //! The iteration over the keys: `KEYS` and `SCAN`.
 //!
-//! Keys are ordered by their hash (`key.rs`). The cursor of `SCAN` is the hash of the next key, so the server keeps no
+//! Keys are ordered by their hash (`keyspace.rs`). The cursor of `SCAN` is the hash of the next key, so the server keeps no
 //! state for it, and another node or a restarted one can continue the iteration. A key that exists during the whole
 //! iteration is returned once.
 
-use super::{
-    glob,
-    key::{Key, KeyBytes},
-    reply::Reply,
-    store::{Entry, Store},
-};
+use super::{glob, keyspace::Entry, reply::Reply, store::Store, text::Text};
 use bytes::Bytes;
 
 /// The maximum number of keys that one `SCAN` looks at, whatever the client asks for.
@@ -31,7 +26,7 @@ pub struct Scan {
 impl Store {
     /// Returns all keys that match a pattern.
     pub(super) fn keys(&self, pattern: &[u8]) -> Reply {
-        let keys = self.entries.iter().map(|(key, _)| key);
+        let keys = self.entries.iter().map(|(_, key, _)| key);
         Reply::Array(keys.filter(|key| glob::matches(pattern, key.as_ref())).map(bulk).collect())
     }
 
@@ -39,13 +34,13 @@ impl Store {
     pub(super) fn scan(&self, scan: &Scan) -> Reply {
         let (mut looked_at, mut last, mut next, mut found) = (0, None, 0, Vec::new());
         if let Ok(cursor) = u32::try_from(scan.cursor) {
-            for (key, entry) in self.entries.iter_from(&KeyBytes::first_of(cursor)) {
+            for (hash, key, entry) in self.entries.iter_from(cursor) {
                 // The cursor cannot point between keys with the same hash, so they are returned together.
-                if looked_at >= scan.count.min(SCANNED_MAX) && last != Some(key.hash()) {
-                    next = key.hash();
+                if looked_at >= scan.count.min(SCANNED_MAX) && last != Some(hash) {
+                    next = hash;
                     break;
                 }
-                (looked_at, last) = (looked_at + 1, Some(key.hash()));
+                (looked_at, last) = (looked_at + 1, Some(hash));
                 if scan.wants(key, entry) {
                     found.push(bulk(key));
                 }
@@ -56,14 +51,14 @@ impl Store {
 }
 
 impl Scan {
-    fn wants(&self, key: &Key, entry: &Entry) -> bool {
+    fn wants(&self, key: &Text, entry: &Entry) -> bool {
         let is_type = |name: &Bytes| name.eq_ignore_ascii_case(entry.value.type_name().as_bytes());
         self.pattern.as_ref().is_none_or(|pattern| glob::matches(pattern, key.as_ref()))
             && self.type_name.as_ref().is_none_or(is_type)
     }
 }
 
-fn bulk(key: &Key) -> Reply {
+fn bulk(key: &Text) -> Reply {
     Reply::Bulk(Bytes::copy_from_slice(key.as_ref()))
 }
 

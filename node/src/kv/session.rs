@@ -149,7 +149,7 @@ mod tests {
     }
 
     fn open(store: &mut Store) -> u64 {
-        match store.apply(&Command::OpenSession) {
+        match store.apply(&<Command>::OpenSession) {
             Reply::Integer(id) => id.unsigned_abs(),
             reply => panic!("{reply:?}"),
         }
@@ -181,7 +181,7 @@ mod tests {
         let (one, other) = (open(&mut store), open(&mut store));
         assert_eq!(store.apply(&increment(one, 1)), Reply::Integer(1));
         assert_eq!(store.apply(&increment(other, 1)), Reply::Integer(2));
-        let close = |id| Command::CloseSession { session: id };
+        let close = |id| Command::<bytes::Bytes>::CloseSession { session: id };
         assert_eq!(store.apply(&close(one)), Reply::Integer(1));
         // The client may repeat the command after a lost reply, or use a wrong session number.
         assert_eq!(store.apply(&close(one)), Reply::Integer(0));

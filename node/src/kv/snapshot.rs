@@ -19,10 +19,10 @@
 //! The format contains no checksum. The code that stores or sends a snapshot adds one.
 
 use super::{
-    key::Key,
+    keyspace::{Entry, hash},
     reply::Reply,
     session::Session,
-    store::{Entry, REMOVALS_MAX, Store},
+    store::{REMOVALS_MAX, Store},
     text::Text,
     value::{List, Set, Value},
 };
@@ -111,7 +111,7 @@ impl Snapshot {
             encoder.session(id, session)?;
         }
         encoder.count(store.entries.len());
-        for (key, entry) in store.entries.iter() {
+        for (_, key, entry) in store.entries.iter() {
             encoder.bytes(key.as_ref());
             encoder.u64(entry.version);
             encoder.value(&entry.value)?;
@@ -248,12 +248,14 @@ impl<R: BufRead> Decoder<'_, R> {
             is_sound(store.sessions.last_id().is_none_or(|last| last < id), "sessions are not in order")?;
             is_sound(store.sessions.restore(id, session), "sessions of the same use")?;
         }
+        let mut last = None;
         for _ in 0..self.u64()? {
-            let key = Key::from(self.text()?);
+            let key = self.text()?;
             let entry = Entry { version: self.u64()?, value: self.value()? };
             is_sound(entry.version <= store.commands, "a version that cannot be")?;
-            is_sound(store.entries.last().is_none_or(|(last, _)| *last < key), "keys are not in order")?;
-            store.entries.insert(key, entry);
+            store.entries.insert(&key, entry);
+            let before = last.replace((hash(&key), key));
+            is_sound(before < last, "keys are not in order")?;
         }
         Ok(store)
     }
@@ -396,8 +398,8 @@ mod tests {
     #[test]
     fn format_is_the_one_in_existing_snapshots() {
         let mut store = Store::new();
-        let members = vec!["b".into(), "a".into()];
-        store.apply(&Command::OpenSession);
+        let members: Vec<Bytes> = vec!["b".into(), "a".into()];
+        store.apply(&<Command>::OpenSession);
         let work = Work::Change(super::super::Change::Sadd { key: "k".into(), members });
         store.apply(&Command::InSession { session: 1, sequence: 7, work });
         let number = |number: u8| [number, 0, 0, 0, 0, 0, 0, 0];
@@ -422,7 +424,7 @@ mod tests {
     #[test]
     fn damage_is_refused() {
         let mut store = Store::new();
-        store.apply(&Command::OpenSession);
+        store.apply(&<Command>::OpenSession);
         for value in ["v", "w"] {
             let change = super::super::Change::Sadd { key: "k".into(), members: vec![value.into()] };
             store.apply(&Command::InSession { session: 1, sequence: 7, work: Work::Change(change.clone()) });

@@ -1,16 +1,15 @@
 //! The store with all keys, values and client sessions.
 
 use super::{
-    chunked_map::ChunkedMap,
-    command::{Change, Command, Condition, End, Operation, Transaction, Work},
-    key::{Key, KeyBytes},
+    chunked_map::{ChunkedMap, PREFETCHED_MAX},
+    command::{Argument, Change, Command, Condition, End, Operation, Transaction, Work},
+    keyspace::{Entry, Keyspace, hash},
     query::Query,
     reply::Reply,
     session::Sessions,
     text::Text,
     value::{List, Set, Value},
 };
-use bytes::Bytes;
 use std::{collections::BTreeSet, sync::Arc};
 
 /// The maximum length of a value that `APPEND` may create, in bytes. It affects the results of commands, so it must be
@@ -26,7 +25,7 @@ const WRONG_TYPE: &str = "WRONGTYPE Operation against a key holding the wrong ki
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Store {
     /// The values by key. The map is ordered, so that every replica iterates over it in the same order.
-    pub(super) entries: ChunkedMap<Key, Entry>,
+    pub(super) entries: Keyspace,
     /// The number of applied commands, including the current one. It becomes the version of the keys that the current
     /// command changes.
     pub(super) commands: u64,
@@ -41,13 +40,6 @@ pub struct Store {
 /// The number of different hashes in [`Store::removals`].
 pub(super) const REMOVALS_MAX: u32 = 1024;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub(super) value: Value,
-    /// The number of the last command that changed the value.
-    pub(super) version: u64,
-}
-
 /// A reply, or the text of an error reply.
 type CommandResult = Result<Reply, &'static str>;
 
@@ -57,7 +49,7 @@ impl Store {
     }
 
     /// Executes a command. A command that returns an error has not changed any key.
-    pub fn apply(&mut self, command: &Command) -> Reply {
+    pub fn apply(&mut self, command: &Command<impl Argument>) -> Reply {
         self.commands += 1;
         match command {
             Command::Work(work) => self.work(work),
@@ -86,32 +78,39 @@ impl Store {
         or_error(self.answer(query))
     }
 
-    fn work(&mut self, work: &Work) -> Reply {
+    fn work(&mut self, work: &Work<impl Argument>) -> Reply {
         match work {
             Work::Change(change) => self.change(change),
             Work::Transaction(transaction) => self.transact(transaction),
         }
     }
 
-    fn transact(&mut self, transaction: &Transaction) -> Reply {
+    fn transact(&mut self, transaction: &Transaction<impl Argument>) -> Reply {
         if transaction.watched.iter().any(|(key, version)| self.version(key) != *version) {
             return Reply::NilArray;
         }
-        let replies = transaction.operations.iter().map(|operation| match operation {
-            Operation::Change(change) => self.change(change),
-            Operation::Query(query) => self.query(query),
-        });
-        Reply::Array(replies.collect())
+        let mut replies = Vec::with_capacity(transaction.operations.len());
+        for operations in transaction.operations.chunks(PREFETCHED_MAX) {
+            self.entries.prefetch(operations.iter().filter_map(Operation::changed_key));
+            replies.extend(operations.iter().map(|operation| match operation {
+                Operation::Change(change) => self.change(change),
+                Operation::Query(query) => self.query(query),
+            }));
+        }
+        Reply::Array(replies)
     }
 
-    fn change(&mut self, change: &Change) -> Reply {
+    fn change(&mut self, change: &Change<impl Argument>) -> Reply {
         or_error(match change {
             Change::Set { key, value, condition, get } => self.set(key, value, condition, *get),
             Change::Del { keys } => Ok(Reply::count(keys.iter().filter(|key| self.remove(key)).count())),
             Change::IncrBy { key, by } => self.increment(key, *by),
             Change::Append { key, value } => self.append(key, value),
             Change::Mset { pairs } => {
-                pairs.iter().for_each(|(key, value)| self.put(key, Value::String(value.into())));
+                for pairs in pairs.chunks(PREFETCHED_MAX) {
+                    self.entries.prefetch(pairs.iter().map(|(key, _)| key));
+                    pairs.iter().for_each(|(key, value)| self.put(key, Value::String(value.into())));
+                }
                 Ok(Reply::Ok)
             }
             Change::Push { key, end, elements } => self.push(key, *end, elements),
@@ -156,15 +155,14 @@ impl Store {
     }
 
     pub(super) fn value(&self, key: &[u8]) -> Option<&Value> {
-        self.entries.get(&KeyBytes::from(key)).map(|entry| &entry.value)
+        self.entries.get(key).map(|entry| &entry.value)
     }
 
     /// Returns the version of a key. See [`Query::Versions`].
     fn version(&self, key: &[u8]) -> u64 {
-        let key = KeyBytes::from(key);
-        match self.entries.get(&key) {
+        match self.entries.get(key) {
             Some(entry) => entry.version,
-            None => self.removals.get(&removal_place(key.hash())).copied().unwrap_or_default(),
+            None => self.removals.get(&removal_place(hash(key))).copied().unwrap_or_default(),
         }
     }
 
@@ -193,18 +191,13 @@ impl Store {
     }
 
     fn put(&mut self, key: &[u8], value: Value) {
-        let (key, entry) = (KeyBytes::from(key), Entry { value, version: self.commands });
-        match self.entries.get_mut(&key) {
-            Some(old) => *old = entry,
-            None => drop(self.entries.insert(Key::from(&key), entry)),
-        }
+        self.entries.insert(key, Entry { value, version: self.commands });
     }
 
     fn remove(&mut self, key: &[u8]) -> bool {
-        let key = KeyBytes::from(key);
-        let was_there = self.entries.remove(&key).is_some();
+        let was_there = self.entries.remove(key);
         if was_there {
-            self.removals.insert(removal_place(key.hash()), self.commands);
+            self.removals.insert(removal_place(hash(key)), self.commands);
         }
         was_there
     }
@@ -212,8 +205,8 @@ impl Store {
     fn flush(&mut self) {
         let removed = std::mem::take(&mut self.entries);
         let mut places = BTreeSet::new();
-        for (key, _) in removed.iter() {
-            places.insert(removal_place(key.hash()));
+        for (hash, ..) in removed.iter() {
+            places.insert(removal_place(hash));
             // The first few thousand keys of a large store cover all places.
             if places.len() == REMOVALS_MAX as usize {
                 break;
@@ -248,12 +241,12 @@ impl Store {
 
     /// Returns the value of a key for modification, and updates its version.
     fn value_mut(&mut self, key: &[u8]) -> Option<&mut Value> {
-        let entry = self.entries.get_mut(&KeyBytes::from(key))?;
+        let entry = self.entries.get_mut(key)?;
         entry.version = self.commands;
         Some(&mut entry.value)
     }
 
-    fn set(&mut self, key: &Bytes, value: &Bytes, condition: &Condition, get: bool) -> CommandResult {
+    fn set(&mut self, key: &[u8], value: &[u8], condition: &Condition<impl Argument>, get: bool) -> CommandResult {
         let holds = match condition {
             Condition::Always => true,
             Condition::IfAbsent => self.value(key).is_none(),
@@ -271,14 +264,14 @@ impl Store {
         Ok(reply)
     }
 
-    fn increment(&mut self, key: &Bytes, by: i64) -> CommandResult {
+    fn increment(&mut self, key: &[u8], by: i64) -> CommandResult {
         let old = self.string(key)?.map_or(Some(0), |value| parse_integer(value)).ok_or(NOT_AN_INTEGER)?;
         let sum = old.checked_add(by).ok_or(SUM_OVERFLOWS)?;
         self.put(key, Value::String(sum.to_string().as_str().into()));
         Ok(Reply::Integer(sum))
     }
 
-    fn append(&mut self, key: &Bytes, value: &Bytes) -> CommandResult {
+    fn append(&mut self, key: &[u8], value: &[u8]) -> CommandResult {
         let old = self.string(key)?.map_or(&[][..], |old| old);
         let length = old.len() + value.len();
         if length > VALUE_BYTES_MAX {
@@ -289,13 +282,13 @@ impl Store {
         Ok(Reply::count(length))
     }
 
-    fn push(&mut self, key: &Bytes, end: End, elements: &[Bytes]) -> CommandResult {
+    fn push(&mut self, key: &[u8], end: End, elements: &[impl Argument]) -> CommandResult {
         let list = self.list_mut(key)?;
         elements.iter().for_each(|element| list.push(end, element.into()));
         Ok(Reply::count(list.len()))
     }
 
-    fn pop(&mut self, key: &Bytes, end: End, count: Option<u64>) -> CommandResult {
+    fn pop(&mut self, key: &[u8], end: End, count: Option<u64>) -> CommandResult {
         let Some(list) = self.list(key)? else {
             return Ok(if count.is_some() { Reply::NilArray } else { Reply::Nil });
         };
@@ -312,7 +305,7 @@ impl Store {
         Ok(if count.is_some() { Reply::Array(elements) } else { elements.remove(0) })
     }
 
-    fn add_members(&mut self, key: &Bytes, members: &[Bytes]) -> CommandResult {
+    fn add_members(&mut self, key: &[u8], members: &[impl Argument]) -> CommandResult {
         let old = self.members(key)?;
         if old.is_some_and(|set| members.iter().all(|member| set.contains_key(member.as_ref()))) {
             return Ok(Reply::Integer(0));
@@ -321,7 +314,7 @@ impl Store {
         Ok(Reply::count(members.iter().filter(|member| set.insert((*member).into(), ()).is_none()).count()))
     }
 
-    fn remove_members(&mut self, key: &Bytes, members: &[Bytes]) -> CommandResult {
+    fn remove_members(&mut self, key: &[u8], members: &[impl Argument]) -> CommandResult {
         let old = self.members(key)?;
         if !old.is_some_and(|set| members.iter().any(|member| set.contains_key(member.as_ref()))) {
             return Ok(Reply::Integer(0));
@@ -362,6 +355,7 @@ pub fn parse_integer(bytes: &[u8]) -> Option<i64> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
+    use bytes::Bytes;
     use proptest::prelude::*;
 
     fn run(store: &mut Store, change: Change) -> Reply {

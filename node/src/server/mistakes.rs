@@ -43,7 +43,7 @@ impl Bugs {
         if self.has(Bug::SnapshotWithoutReplies) { state.without_replies() } else { state }
     }
 
-    pub(super) fn executed(self, command: Command) -> Command {
+    pub(super) fn executed(self, command: Command<&[u8]>) -> Command<&[u8]> {
         match command {
             Command::InSession { work, .. } if self.has(Bug::NoDeduplication) => Command::Work(work),
             command => command,

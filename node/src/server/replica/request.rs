@@ -127,7 +127,7 @@ impl<C> Replica<C> {
         }
     }
 
-    fn execute(&mut self, command: &Command) -> Reply {
+    fn execute(&mut self, command: &Command<&[u8]>) -> Reply {
         let before = self.store.frees_much(command).then(|| Box::new(self.store.clone()));
         let reply = self.store.apply(command);
         self.effects.extend(before.map(Effect::DropState));
