@@ -148,6 +148,10 @@ pub struct TestOptions {
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]
     pub nemesis: Option<Vec<String>>,
+    /// Kinds of faults that the nemeses leave out, separated by commas, such as fail-sync,freeze. `whitewater list nemeses` shows the kinds
+    #[arg(long, value_name = "KINDS", value_delimiter = ',')]
+    #[serde(deserialize_with = "config::name_list")]
+    pub skip_faults: Option<Vec<String>>,
     /// A file with the faults to inject, in TOML or JSON; replaces --nemesis. `examples/by-hand.toml` is one
     #[arg(long, value_name = "FILE")]
     #[serde(skip)]

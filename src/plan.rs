@@ -32,18 +32,23 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
     let mut test = test(options)?;
     let Some(path) = &options.schedule else {
         let faults = nemesis::plan_for(&*system_file::system(&test)?, &test);
+        if let Some(fault) = faults.iter().find(|fault| test.skips(fault.kind.name)) {
+            return Err(format!("--skip-faults leaves no fault of nemesis {}", fault.kind.family().name));
+        }
         return Ok((test, faults));
     };
-    if options.nemesis.is_some() {
-        return Err(
-            "--nemesis cannot be combined with --schedule, whose faults are injected instead of drawn ones".into()
-        );
+    for (option, names) in [("--nemesis", &options.nemesis), ("--skip-faults", &options.skip_faults)] {
+        if names.is_some() {
+            return Err(format!(
+                "{option} cannot be combined with --schedule, whose faults are injected instead of drawn ones"
+            ));
+        }
     }
     let faults = schedule::read(path, &test, Targets::Written).map_err(|error| format!("--schedule {error}"))?;
     if let Some(refusal) = nemesis::refusal_of_schedule(&faults, &*system_file::system(&test)?) {
         return Err(refusal);
     }
-    (test.nemesis, test.swarm) = (families(&faults), false);
+    (test.nemesis, test.skip_faults, test.swarm) = (families(&faults), Vec::new(), false);
     test.reproduce = reproduce(&test, &format!("--schedule {}", path.display()));
     Ok((test, faults))
 }
@@ -119,6 +124,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         system_file,
         workload: registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?.to_owned(),
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
+        skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
         network: settings.network.unwrap_or(usual_network),
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX)?,
@@ -157,7 +163,11 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         names if names.is_empty() => registry::NONE.to_owned(),
         names => names,
     };
-    test.reproduce = reproduce(&test, &format!("--nemesis {nemesis}"));
+    let faults = match &test.skip_faults[..] {
+        [] => format!("--nemesis {nemesis}"),
+        kinds => format!("--nemesis {nemesis} --skip-faults {}", kinds.join(",")),
+    };
+    test.reproduce = reproduce(&test, &faults);
     Ok(test)
 }
 
@@ -193,6 +203,13 @@ fn nemeses(names: &[String], has_upgrade: bool, seed: u64, system: &dyn System) 
     found.sort();
     found.dedup();
     Ok(found)
+}
+
+fn skipped_kinds(names: &[String]) -> Result<Vec<String>, String> {
+    if let Some(name) = names.iter().find(|name| Family::find(name).is_some()) {
+        return Err(format!("--skip-faults {name}: this is a whole nemesis; list the others with --nemesis instead"));
+    }
+    registry::fault_kinds().find_all("kind of fault", names)
 }
 
 /// Returns the options of the same test with other programs. If the system has only one, its path is enough.
@@ -233,7 +250,7 @@ fn binaries(option: &str, system: &dyn System, named: &[String]) -> Result<BTree
     named.iter().map(binary).collect()
 }
 
-fn within(option: &str, value: usize, min: usize, max: usize) -> Result<usize, String> {
+pub fn within(option: &str, value: usize, min: usize, max: usize) -> Result<usize, String> {
     if (min..=max).contains(&value) {
         Ok(value)
     } else {
@@ -351,7 +368,7 @@ mod tests {
              --operation-timeout 2s --nemesis-interval 700ms --nemesis-duration 1s100ms --nemesis-intensity 0 \
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
-             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new",
+             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze",
         );
         let names = toml::Table::try_from(&given).expect("settings");
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
@@ -363,6 +380,19 @@ mod tests {
             let (_, words) = first.reproduce.split_once(" test ").expect("a command");
             let second = test(&options(words)).expect("a plan");
             assert_eq!(Test { out: first.out.clone(), ..second }, first);
+        }
+    }
+
+    #[test]
+    fn faults_that_cannot_be_skipped_are_refused() {
+        for (words, expected) in [
+            ("--nemesis disk --skip-faults fail-snyc", "did you mean `fail-sync`?"),
+            ("--nemesis all --skip-faults kill", "this is a whole nemesis"),
+            ("--nemesis power --skip-faults whole,torn,subset", "leaves no fault of nemesis power"),
+            ("--schedule faults.toml --skip-faults full", "--skip-faults cannot be combined with --schedule"),
+        ] {
+            let error = plan(&options(words)).expect_err(words);
+            assert!(error.contains(expected), "{words}: {error}");
         }
     }
 

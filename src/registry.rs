@@ -103,6 +103,12 @@ pub fn nemeses() -> Names {
     Names(sets.into_iter().chain(families).collect())
 }
 
+/// Returns the names of the kinds of faults of all nemeses that have several.
+pub fn fault_kinds() -> Names {
+    let kinds = FAMILIES.iter().filter(|family| family.kinds.len() > 1).flat_map(|family| family.kinds);
+    Names(kinds.map(|kind| (kind.name, kind.summary)).collect())
+}
+
 /// The models that are not checked for linearizability or as transactions.
 const OTHER_MODELS: [(&str, &str); 8] = [
     ("set-full", "`add`, `read` of all elements: none is lost or duplicated; measures how late they are seen"),

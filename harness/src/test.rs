@@ -20,6 +20,9 @@ pub struct Test {
     pub workload: String,
     /// The names of the nemeses; empty for `none`.
     pub nemesis: Vec<String>,
+    /// The names of the kinds of faults that the nemeses leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skip_faults: Vec<String>,
     /// The kind of network between the nodes.
     #[serde(default)]
     pub network: NetworkKind,
@@ -163,6 +166,11 @@ impl Test {
         if self.system_file.is_some() { Duration::ZERO } else { Duration::from_millis(self.operation_timeout_ms) }
     }
 
+    /// Returns whether the nemeses leave out the kind of faults with this name.
+    pub fn skips(&self, kind: &str) -> bool {
+        self.skip_faults.iter().any(|skipped| skipped == kind)
+    }
+
     /// Returns whether clients accept reads that may be old, whatever the workload expects.
     pub fn has_stale_reads(&self) -> bool {
         self.reads.as_deref() == Some(STALE_READS)
@@ -183,6 +191,7 @@ impl Test {
             system_file: None,
             workload: "register".to_string(),
             nemesis: vec![],
+            skip_faults: vec![],
             network: NetworkKind::Proxies,
             nodes: 3,
             concurrency: 6,

@@ -62,6 +62,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
     (
         "Faults",
         &[
+            "skip_faults",
             "upgrade_to",
             "schedule",
             "nemesis_interval",

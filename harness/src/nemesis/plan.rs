@@ -63,8 +63,9 @@ fn draw(test: &Test, is_possible: &dyn Fn(&FaultKind) -> bool) -> Vec<PlannedFau
     if let Some(unknown) = test.nemesis.iter().find(|name| Family::find(name).is_none()) {
         panic!("there is no nemesis {unknown}");
     }
+    let is_drawn = |kind: &FaultKind| is_possible(kind) && !test.skips(kind.name);
     let families = FAMILIES.iter().filter(|family| test.nemesis.iter().any(|name| name == family.name));
-    let mut faults: Vec<PlannedFault> = families.flat_map(|family| stream(test, family, is_possible)).collect();
+    let mut faults: Vec<PlannedFault> = families.flat_map(|family| stream(test, family, &is_drawn)).collect();
     // The sort is stable, so faults that start at the same time stay in the order of their families.
     faults.sort_by_key(|fault| fault.start_ns);
     for (id, fault) in faults.iter_mut().enumerate() {
@@ -195,6 +196,19 @@ mod tests {
             }
         }
         assert_eq!(plan(&test(&[], 1, 60_000, 5000)), []);
+    }
+
+    #[test]
+    fn skipped_kinds_are_never_drawn() {
+        let kinds = |skipped: &[&str], swarm| -> BTreeSet<&str> {
+            let skip_faults: Vec<String> = skipped.iter().map(ToString::to_string).collect();
+            let test = |seed| Test { skip_faults: skip_faults.clone(), swarm, ..test(&["clock"], seed, 60_000, 5000) };
+            (0..50).flat_map(|seed| plan(&test(seed))).map(|fault| fault.kind.name).collect()
+        };
+        for swarm in [false, true] {
+            assert_eq!(kinds(&[], swarm), ["drift", "freeze", "jump", "strobe"].into());
+            assert_eq!(kinds(&["freeze", "jump"], swarm), ["drift", "strobe"].into());
+        }
     }
 
     #[test]
