@@ -6,7 +6,13 @@ use harness::client::{
     grpc::{Channel, fields, put_bytes},
 };
 use serde::Serialize;
-use std::{fmt, io, io::Write as _, net::SocketAddr};
+use std::{
+    fmt, io,
+    io::Write as _,
+    net::SocketAddr,
+    ops::Range,
+    time::{Duration, Instant},
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -119,7 +125,7 @@ fn write_digits(mut place: &mut [u8], key: u32) {
 }
 
 impl RaftConnection {
-    async fn open(address: SocketAddr, value: &[u8]) -> io::Result<RaftConnection> {
+    pub(crate) async fn open(address: SocketAddr, value: &[u8]) -> io::Result<RaftConnection> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         let key_length = KEY_DIGITS + 1;
@@ -144,6 +150,19 @@ impl RaftConnection {
         }
     }
 
+    /// Writes these keys in one transaction, and returns how long its `EXEC` took.
+    pub(crate) async fn put_all(&mut self, keys: Range<u32>) -> Result<Duration, CallError> {
+        let mut requests = b"MULTI\r\n".to_vec();
+        keys.clone().for_each(|key| requests.extend_from_slice(self.put.with_key(key)));
+        self.send_raw(&requests).await?;
+        for _ in keys {
+            receive(&mut self.stream, &mut self.reader, &mut self.bytes).await?;
+        }
+        let start = Instant::now();
+        self.send_raw(b"EXEC\r\n").await?;
+        Ok(start.elapsed())
+    }
+
     /// Sends an encoded request that is not an [`Operation`], and waits for its reply.
     async fn send_raw(&mut self, request: &[u8]) -> Result<Reply, CallError> {
         exchange(&mut self.stream, &mut self.reader, &mut self.bytes, request).await
@@ -158,6 +177,10 @@ async fn exchange(
     request: &[u8],
 ) -> Result<Reply, CallError> {
     stream.write_all(request).await?;
+    receive(stream, reader, bytes).await
+}
+
+async fn receive(stream: &mut TcpStream, reader: &mut ReplyReader, bytes: &mut [u8]) -> Result<Reply, CallError> {
     loop {
         match reader.take()? {
             None => {}

@@ -1,5 +1,5 @@
 //! Benchmarks: the throughput and latency of a cluster without faults, the time until a crashed leader is replaced, the
-//! time until a crashed node serves again, and the cost of delays between nodes.
+//! time until a crashed node serves again, the cost of new keys in a large store, and the cost of delays between nodes.
 //!
 //! Two modules serve to measure the checkers, without a cluster: `judging` measures the linearizability checker on
 //! generated histories, and `transactions` generates the histories for the checker of transactions.
@@ -15,6 +15,7 @@ mod connection;
 mod cpu;
 mod delay;
 mod election;
+mod growth;
 mod judging;
 mod load;
 mod restart;
@@ -24,6 +25,7 @@ mod transactions;
 pub use connection::{Connection, Operation};
 pub use cpu::cpu_time;
 pub use election::{Electorate, Replacement};
+pub use growth::TRANSACTION_KEYS;
 pub use judging::{GeneratedHistory, Judged};
 pub use load::{Load, Measurement};
 pub use restart::Restart;

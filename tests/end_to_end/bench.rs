@@ -171,6 +171,19 @@ fn killed_follower_comes_back_with_all_that_it_had() {
 }
 
 #[test]
+fn new_keys_are_timed_in_a_filled_store_and_in_an_empty_one() {
+    let data = tempfile::tempdir().unwrap();
+    let output = bench("growth --nodes 1 --keys 60000 --rounds 1 --format json", data.path());
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    for time in ["empty_ms", "large_ms"] {
+        assert!(report["rounds"][0][time].as_f64().unwrap() > 0.0, "{report}");
+    }
+    assert_eq!(processes_of(data.path()), Vec::<String>::new());
+    assert_eq!(left_in(data.path()), Vec::<String>::new());
+}
+
+#[test]
 fn measurements_that_cannot_be_are_refused() {
     let data = tempfile::tempdir().unwrap();
     for (arguments, word) in [
@@ -189,6 +202,8 @@ fn measurements_that_cannot_be_are_refused() {
         ("restart --value-bytes 0", "--value-bytes 0"),
         ("restart --rounds 0", "--rounds 0"),
         ("restart --nodes 2", "--nodes 2"),
+        ("growth --keys 99999999", "--keys 99999999"),
+        ("growth --rounds 0", "--rounds 0"),
         ("switch --nodes 1", "--nodes 1"),
     ] {
         let output = bench(arguments, data.path());

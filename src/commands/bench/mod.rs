@@ -6,6 +6,7 @@ mod check;
 mod delay;
 mod disks;
 mod election;
+mod growth;
 mod histories;
 mod options;
 mod pair;
@@ -47,6 +48,7 @@ pub fn run(options: &BenchOptions) -> Result<Exit, Failure> {
                 None => speed::run(&options.speed).await,
                 Some(Experiment::Election(options)) => election::run(options).await,
                 Some(Experiment::Restart(options)) => restart::run(options).await,
+                Some(Experiment::Growth(options)) => growth::run(options).await,
                 Some(Experiment::Check(options)) => check::run(options),
                 Some(Experiment::Delay(options)) => delay::run(options).await,
                 Some(Experiment::Proxies(options)) => proxies::run(options).await,

@@ -3,6 +3,7 @@
 use crate::{
     cli::Format,
     config::{Span, SpanRange},
+    plan::within,
 };
 use clap::{Args, Subcommand, ValueEnum};
 use std::{path::PathBuf, time::Duration};
@@ -24,6 +25,8 @@ pub enum Experiment {
     Election(ElectionOptions),
     /// Measure how long a restarted follower takes to answer linearizable reads, and how much memory the nodes use
     Restart(RestartOptions),
+    /// Measure how much longer new keys take in a large store than in an empty one
+    Growth(GrowthOptions),
     /// Measure the speed of the checkers
     Check(CheckOptions),
     /// Measure how much slower the cluster is when messages between nodes are delayed: first with a minority of slow nodes, then with all messages delayed
@@ -137,6 +140,22 @@ pub struct RestartOptions {
     /// Another system to measure, alternating with Whitewater's own
     #[arg(long, value_name = "SYSTEM")]
     pub against: Option<Rival>,
+    #[command(flatten)]
+    pub common: CommonOptions,
+}
+
+/// Options of `bench growth`.
+#[derive(Debug, Args)]
+pub struct GrowthOptions {
+    /// The number of nodes
+    #[arg(long, value_name = "N", default_value = "3")]
+    pub nodes: usize,
+    /// The number of keys in the large store. Each node needs about 350 MB of memory for a million keys
+    #[arg(long, value_name = "N", default_value = "8000000")]
+    pub keys: u32,
+    /// How often to measure; the result is the median
+    #[arg(long, value_name = "N", default_value = "11")]
+    pub rounds: usize,
     #[command(flatten)]
     pub common: CommonOptions,
 }
@@ -286,6 +305,17 @@ impl RestartOptions {
             return Err(format!("--nodes {}: fewer than three nodes cannot do without one", self.nodes));
         }
         Ok(())
+    }
+}
+
+impl GrowthOptions {
+    /// Returns an error message if the options are invalid.
+    pub fn check(&self) -> Result<(), String> {
+        // Each round adds keys, and their numbers must still have eight digits.
+        const KEYS_MAX: usize = 90_000_000;
+        const ROUNDS_MAX: usize = 400;
+        within("--keys", self.keys as usize, 1, KEYS_MAX)?;
+        within("--rounds", self.rounds, 1, ROUNDS_MAX).map(drop)
     }
 }
 
