@@ -24,7 +24,8 @@ impl Unsynced {
 
 impl fmt::Display for Unsynced {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let files = self.files.iter().map(|(path, bytes)| format!("{bytes} bytes of {}", path.display()));
+        let unit = |bytes: u64| if bytes == 1 { "byte" } else { "bytes" };
+        let files = self.files.iter().map(|(path, bytes)| format!("{bytes} {} of {}", unit(*bytes), path.display()));
         let names = self.names.iter().map(|path| format!("the name {}", path.display()));
         let lists = [listed(files.collect()), listed(names.collect())];
         let lists: Vec<String> = lists.into_iter().filter(|list| !list.is_empty()).collect();

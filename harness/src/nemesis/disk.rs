@@ -225,7 +225,7 @@ async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut 
     fault.evidence.numbers.insert("syncs_survived".to_owned(), failed);
     fault.evidence.note = format!("{ended} of {} nodes ended because a sync failed", nodes.len());
     if failed > 0 {
-        fault.evidence.note += &format!(", {failed} syncs of snapshots failed");
+        fault.evidence.note += &format!("; nodes went on after {failed} failed syncs");
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));

@@ -31,7 +31,11 @@ fn write_files(node: &NodeSpec, file: &Path) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
-    fs::write(node.data.join("myid"), number(&node.name))?;
+    // A file that is written at each start would appear among the data that the member has not synced.
+    let (id_file, id) = (node.data.join("myid"), number(&node.name));
+    if !fs::read_to_string(&id_file).is_ok_and(|stored| stored == id) {
+        fs::write(id_file, id)?;
+    }
     fs::write(file, configuration(node))
 }
 

@@ -11,6 +11,8 @@ const BYTES_READ: u64 = 1 << 20;
 const LINES_SHOWN: usize = 20;
 /// The limit if the output starts with a panic.
 const PANIC_LINES_SHOWN: usize = 50;
+/// The frames of each Java exception that are shown. All of them would leave no room for its message.
+const JAVA_FRAMES_SHOWN: usize = 3;
 const CHARACTERS_SHOWN: usize = 2000;
 
 /// Returns the relevant last lines of a file, but none from before the offset `from`. Read errors are ignored, because
@@ -25,12 +27,18 @@ pub(super) fn last_words(path: &Path, from: u64) -> String {
     telling(&String::from_utf8_lossy(&bytes), path)
 }
 
-/// Returns the last lines without Rust backtraces. If the last panic is further back, returns the lines from there on.
+/// Returns the last lines without Rust's backtraces and with the tops of Java's. If the last panic is further back,
+/// returns the lines from there on.
 fn telling(text: &str, path: &Path) -> String {
-    let mut has_backtrace = false;
+    let (mut has_backtrace, mut java_frames) = (false, 0);
     let lines: Vec<&str> = text
         .lines()
         .filter(|line| {
+            if line.starts_with("\tat ") || line.starts_with("\t... ") {
+                java_frames += 1;
+                return java_frames <= JAVA_FRAMES_SHOWN;
+            }
+            java_frames = 0;
             let begins = *line == "stack backtrace:";
             has_backtrace |= begins;
             !(begins || has_backtrace && is_frame(line) || is_hint(line))
@@ -106,6 +114,17 @@ mod tests {
         let said = telling(&format!("{}{message}\n{goroutines}", lines(0..50)), Path::new("stderr"));
         assert!(said.starts_with(&message), "{said}");
         assert_eq!(telling(&"é".repeat(5000), Path::new("stderr")), format!("{}…", "é".repeat(2000)));
+    }
+
+    #[test]
+    fn a_java_exception_is_shown_with_its_message_and_its_cause() {
+        let exception = |frames: usize, more: &str| {
+            let frames = "\tat org.example.Log.read(Log.java:7)\n".repeat(frames);
+            format!(
+                "java.lang.RuntimeException: no start\n{frames}Caused by: java.io.EOFException\n{frames}{more}Exiting"
+            )
+        };
+        assert_eq!(telling(&exception(30, "\t... 4 more\n"), Path::new("stderr")), exception(JAVA_FRAMES_SHOWN, ""));
     }
 
     #[test]
