@@ -171,16 +171,19 @@ impl Console {
 
     fn fault_healed(&self, fault: &Fault) {
         let Some(started) = fault.started else { return self.fault_skipped(fault) };
-        let healed = fault.healed.unwrap_or(started);
-        let length = duration(healed.saturating_sub(started));
         let (ink, effect) = match fault.evidence.effect {
             Effect::Installed => (Ink::Good, ""),
             Effect::Skipped => (Ink::Doubt, "not attempted: "),
             Effect::Indeterminate => (Ink::Doubt, "no effect shown: "),
         };
-        let word = if fault.healed.is_some() { "healed" } else { "unhealed" };
-        let text = format!("{} after {length} · {effect}{}", named(fault), fault.evidence.note);
-        self.entry(Some(Duration::from_nanos(healed)), word, ink, &text);
+        let (time, word, length) = match fault.healed {
+            Some(healed) => {
+                let length = format!(" after {}", duration(healed.saturating_sub(started)));
+                (Some(Duration::from_nanos(healed)), "healed", length)
+            }
+            None => (self.now(), "unhealed", String::new()),
+        };
+        self.entry(time, word, ink, &format!("{}{length} · {effect}{}", named(fault), fault.evidence.note));
     }
 }
 

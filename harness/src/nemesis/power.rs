@@ -125,7 +125,10 @@ async fn enter_losses(cluster: &Cluster, node: &str, loss: Loss, fault: &mut Fau
     let numbers = match cluster.disk(node) {
         Some(disk) => match complete(cluster, disk, loss).await {
             Ok(unsynced) => {
-                notes.push(format!("{node} had not synced {unsynced}"));
+                notes.push(match unsynced == Unsynced::default() {
+                    true => format!("{node} had synced everything"),
+                    false => format!("{node} had not synced {unsynced}"),
+                });
                 unsynced.numbers().map(|(name, number)| (name.to_owned(), number)).to_vec()
             }
             Err(error) => {

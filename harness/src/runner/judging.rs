@@ -223,6 +223,9 @@ fn network(kind: NetworkKind, faults: &[Fault], scans: &Scans) -> CheckResult {
     CheckResult { verdict, summary, counts, ..CheckResult::default() }.not_judged_unless(is_looked_at, &unseen)
 }
 
+/// The property that a node violates if it ends by itself.
+pub const PROCESS_LIVENESS: &str = "Process Liveness";
+
 fn died(exit: &UnexpectedExit, clock: Clock) -> Violation {
     let mut explanation = vec![format!("{} ended, although it had not been told to stop: {}", exit.node, exit.status)];
     if exit.last_output.trim().is_empty() {
@@ -232,7 +235,7 @@ fn died(exit: &UnexpectedExit, clock: Clock) -> Violation {
         explanation.extend(exit.last_output.trim_end().lines().map(str::to_string));
     }
     Violation {
-        property: "Process Liveness".to_string(),
+        property: PROCESS_LIVENESS.to_string(),
         summary: exit.summary(),
         explanation,
         time: Some(clock.time(exit.noticed)),

@@ -26,6 +26,7 @@ pub use clients::{Clients, Counts};
 pub use clock::Clock;
 pub use event::{Observer, Phase, Progress, RunEvent};
 pub use exit::{Findings, exit_code};
+pub use judging::PROCESS_LIVENESS;
 pub use messages::MessageLine;
 pub use offered::offered;
 pub use record::record_of;

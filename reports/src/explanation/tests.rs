@@ -144,6 +144,20 @@ fn a_write_that_was_lost_is_the_mistake_of_the_node_that_acknowledged_it() {
 }
 
 #[test]
+fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
+    let full = Fault { nodes: vec!["n3".to_owned()], ..fault(0, "disk", &[], (100, 900)) };
+    let run = Run { faults: vec![full, fault(1, "power", &["n1"], (300, 900))], ..Run::default() };
+    let explained = run.explain(&Violation {
+        property: harness::runner::PROCESS_LIVENESS.to_owned(),
+        summary: "node n3 ended by itself: exit status: 1".to_owned(),
+        explanation: Vec::new(),
+        time: Some(500 * MS),
+        witness: Witness::None,
+    });
+    assert_eq!(told(&explained), ("n3", Some(0), "It happened under a fault that hit the disk of n3."));
+}
+
+#[test]
 fn a_deposed_leader_answered_without_being_cut_off() {
     let faults = vec![fault(7, "pause", &["n1"], (100, 390))];
     let run = Run { faults, lanes: led(&[("n1", 1, (0, 500)), ("n2", 2, (300, 900))]), ..Run::default() };

@@ -71,7 +71,11 @@ pub fn describe(node: &DecisiveNode) -> String {
 }
 
 fn describe_state(state: &NodeState) -> String {
-    let mut text = format!("{} in term {}", role(state), state.term);
+    let mut text = role(state);
+    // A node without a trace has term 0 while it does not answer.
+    if state.term > 0 {
+        text += &format!(" in term {}", state.term);
+    }
     if let (Some(commit), Some(last)) = (state.commit, state.last) {
         text += &format!(", commit index {commit}, last entry {last}");
     }

@@ -9,6 +9,7 @@ use crate::text::between;
 use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
     history::Fault,
+    runner::PROCESS_LIVENESS,
 };
 use serde::Serialize;
 
@@ -72,7 +73,11 @@ impl ExplainedViolation {
         let mut step = DecisiveStep::of(records, violation, until);
         // Faults that hit the leader before have led to the election of the present one.
         step.others.extend(records.last_leader(step.period.0).map(|(leader, _)| leader));
-        let suspects = records.suspects(step.node, &step.others, step.period);
+        let mut suspects = records.suspects(step.node, &step.others, step.period);
+        if let Some(node) = step.node.filter(|_| violation.property == PROCESS_LIVENESS) {
+            // The node has ended by itself. Data that other nodes lost explains wrong answers, but seldom that.
+            suspects.sort_by_key(|fault| !(is_in_force(fault, step.period) && effect(fault, node).is_some()));
+        }
         let fault = step.sign.as_ref().and_then(|sign| sign.fault).or(suspects.first().copied());
         let others = suspects.into_iter().filter(|suspect| is_in_force(suspect, (step.time, step.time)));
         let others = others.filter(|suspect| fault.is_none_or(|fault| fault.id != suspect.id));
