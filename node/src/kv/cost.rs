@@ -1,59 +1,141 @@
-//! Which queries and commands would take long in a large state.
+//! Which queries, commands and replies take long.
 //!
-//! The thread that executes commands also sends heartbeats, so it must not be busy for more than a few milliseconds. The
-//! server lets other threads do the long part of the work, on a copy of the store. Such a copy costs nothing.
+//! The thread that serves clients also sends heartbeats, so it must not be busy for more than a few milliseconds. The
+//! server leaves longer work to other threads. The unit of work is an element of a list or a set that is read or freed.
 
 use super::{
     command::{Argument, Change, Command, Operation, Transaction, Work},
     query::Query,
+    reply::Reply,
     store::Store,
     value::Value,
 };
 
 /// The number of elements that are read or freed in about a millisecond.
 const ELEMENTS_MAX: usize = 10_000;
+/// The cost of a search for a key in a large store, in elements.
+const SEARCH: usize = 16;
+/// The number of bytes that cost as much to decode or copy as one element.
+const ELEMENT_BYTES: usize = 32;
 
-impl Store {
-    /// Returns whether a query reads so many elements that another thread should answer it.
-    pub fn is_long(&self, query: &Query) -> bool {
-        self.elements(query) > ELEMENTS_MAX
+/// The work that the thread that sends heartbeats may still do at once. Each method subtracts some work, and returns
+/// whether the budget was enough for it.
+#[derive(Debug)]
+pub struct Budget {
+    elements: usize,
+}
+
+impl Default for Budget {
+    fn default() -> Budget {
+        Budget { elements: ELEMENTS_MAX }
+    }
+}
+
+impl Budget {
+    pub fn spend_on_bytes(&mut self, bytes: usize) -> bool {
+        self.spend(bytes / ELEMENT_BYTES)
     }
 
-    fn elements(&self, query: &Query) -> usize {
-        match query {
-            Query::Keys { .. } => self.entries.len(),
-            Query::Smembers { key } => self.size(key),
-            Query::Lrange { key, start, stop } => match self.value(key) {
-                Some(Value::List(list)) => list.range(*start, *stop).take(ELEMENTS_MAX + 1).count(),
-                _ => 0,
-            },
-            Query::Several(queries) => queries.iter().map(|query| self.elements(query)).sum(),
-            _ => 0,
+    /// The work of freeing memory is not included: see [`Store::frees_much`].
+    pub fn spend_on_command(&mut self, command: &Command<impl Argument>, store: &Store) -> bool {
+        let (Command::Work(work) | Command::InSession { work, .. }) = command else { return self.spend(SEARCH) };
+        match work {
+            Work::Change(change) => self.spend_on_change(change, store),
+            Work::Transaction(Transaction { watched, operations }) => {
+                self.spend(watched.len() * SEARCH)
+                    && operations.iter().all(|operation| match operation {
+                        Operation::Change(change) => self.spend_on_change(change, store),
+                        Operation::Query(query) => self.spend_on_query(query, store),
+                    })
+            }
         }
+    }
+
+    fn spend_on_change(&mut self, change: &Change<impl Argument>, store: &Store) -> bool {
+        self.spend(match change {
+            Change::Set { .. } | Change::IncrBy { .. } | Change::Flush => SEARCH,
+            Change::Mset { pairs } => pairs.len() * SEARCH,
+            Change::Del { keys: items }
+            | Change::Push { elements: items, .. }
+            | Change::Sadd { members: items, .. }
+            | Change::Srem { members: items, .. } => items.len() * SEARCH,
+            Change::Pop { key, count, .. } => {
+                count.unwrap_or(1).min(store.elements(key) as u64).max(1) as usize * SEARCH
+            }
+            // The old value is copied.
+            Change::Append { key, .. } => match store.value(key) {
+                Some(Value::String(old)) => SEARCH + old.len() / ELEMENT_BYTES,
+                _ => SEARCH,
+            },
+        })
+    }
+
+    fn spend_on_query(&mut self, query: &Query, store: &Store) -> bool {
+        self.spend(match query {
+            Query::Several(queries) => return queries.iter().all(|query| self.spend_on_query(query, store)),
+            Query::Exists { keys } | Query::Mget { keys } | Query::Versions { keys } => keys.len() * SEARCH,
+            Query::Keys { .. } => store.entries.len(),
+            Query::Smembers { key } => store.elements(key).max(SEARCH),
+            Query::Lrange { key, start, stop } => match store.value(key) {
+                Some(Value::List(list)) => list.range(*start, *stop).take(ELEMENTS_MAX + 1).count().max(SEARCH),
+                _ => SEARCH,
+            },
+            _ => SEARCH,
+        })
+    }
+
+    fn spend_on_reply(&mut self, reply: &Reply) -> bool {
+        match reply {
+            Reply::Array(replies) => {
+                self.spend(replies.len()) && replies.iter().all(|reply| self.spend_on_reply(reply))
+            }
+            Reply::Bulk(bytes) => self.spend_on_bytes(bytes.len()),
+            _ => true,
+        }
+    }
+
+    fn spend(&mut self, elements: usize) -> bool {
+        let is_enough = elements <= self.elements;
+        self.elements = self.elements.saturating_sub(elements);
+        is_enough
+    }
+}
+
+impl Reply {
+    /// Returns whether this reply is so large that another thread should encode and free it.
+    pub fn is_long(&self) -> bool {
+        !Budget::default().spend_on_reply(self)
+    }
+}
+
+impl Store {
+    /// Returns whether a query reads so much that another thread should answer it, from a copy of the store.
+    pub fn is_long(&self, query: &Query) -> bool {
+        !Budget::default().spend_on_query(query, self)
     }
 
     /// Returns whether a command removes so many elements that another thread should free their memory. For this, the
     /// caller keeps a copy of the store from before the command.
     pub fn frees_much(&self, command: &Command<impl Argument>) -> bool {
         let (Command::Work(work) | Command::InSession { work, .. }) = command else { return false };
+        let mut budget = Budget::default();
+        let mut is_quick = |change: &Change<_>| match change {
+            Change::Flush => false,
+            Change::Set { key, .. } => budget.spend(self.elements(key)),
+            Change::Del { keys } => keys.iter().all(|key| budget.spend(self.elements(key))),
+            Change::Mset { pairs } => pairs.iter().all(|(key, _)| budget.spend(self.elements(key))),
+            _ => true,
+        };
         match work {
-            Work::Change(change) => self.removes_much(change),
-            Work::Transaction(Transaction { operations, .. }) => operations
-                .iter()
-                .any(|operation| matches!(operation, Operation::Change(change) if self.removes_much(change))),
-        }
-    }
-
-    fn removes_much(&self, change: &Change<impl Argument>) -> bool {
-        match change {
-            Change::Flush => true,
-            Change::Del { keys } => keys.iter().any(|key| self.size(key) > ELEMENTS_MAX),
-            _ => false,
+            Work::Change(change) => !is_quick(change),
+            Work::Transaction(Transaction { operations, .. }) => {
+                operations.iter().any(|operation| matches!(operation, Operation::Change(change) if !is_quick(change)))
+            }
         }
     }
 
     /// Returns the number of elements of a list or a set, and 0 for other keys.
-    fn size(&self, key: &[u8]) -> usize {
+    fn elements(&self, key: &impl Argument) -> usize {
         match self.value(key) {
             Some(Value::List(list)) => list.len(),
             Some(Value::Set(set)) => set.len(),
@@ -67,6 +149,35 @@ mod tests {
     use super::*;
     use crate::kv::End;
     use bytes::Bytes;
+
+    #[test]
+    fn cost_of_a_command_depends_on_the_values_that_it_meets() {
+        let mut store = Store::new();
+        let many = || vec![Bytes::from("x"); 2 * ELEMENTS_MAX];
+        store.apply(&Change::Push { key: "list".into(), end: End::Left, elements: many() }.into());
+        store.apply(&Change::Append { key: "text".into(), value: vec![0; 1 << 20].into() }.into());
+        let is_quick = |command: Command| Budget::default().spend_on_command(&command, &store);
+        let pop = |key: &'static str, count| Change::Pop { key: key.into(), end: End::Left, count }.into();
+        assert!(is_quick(pop("list", None)) && is_quick(pop("none", Some(u64::MAX))));
+        assert!(!is_quick(pop("list", Some(u64::MAX))));
+        let append = |key: &'static str| Change::Append { key: key.into(), value: "x".into() }.into();
+        assert!(is_quick(append("none")) && !is_quick(append("text")));
+        let read = |stop| {
+            let operations = vec![Operation::Query(Query::Lrange { key: "list".into(), start: 0, stop })];
+            Transaction { watched: vec![], operations }.into()
+        };
+        assert!(is_quick(read(9)) && !is_quick(read(-1)));
+        assert!(!is_quick(Change::Del { keys: many() }.into()) && store.is_long(&Query::Mget { keys: many() }));
+        let replace = |key: &'static str| Command::from(Change::Mset { pairs: vec![(key.into(), "x".into())] });
+        assert!(store.frees_much(&replace("list")) && !store.frees_much(&replace("text")));
+    }
+
+    #[test]
+    fn reply_is_long_if_it_has_many_elements_or_bytes() {
+        let array = |reply, count| Reply::Array(vec![reply; count]);
+        assert!(!array(Reply::Ok, 4096).is_long() && array(array(Reply::Ok, 4096), 3).is_long());
+        assert!(!Reply::Bulk(vec![0; 1000].into()).is_long() && Reply::Bulk(vec![0; 1 << 20].into()).is_long());
+    }
 
     #[test]
     fn work_is_long_if_it_has_many_elements() {

@@ -22,8 +22,9 @@ mod text;
 mod value;
 
 pub use command::{Change, Command, Condition, DecodeError, End, Operation, Transaction, Work};
+pub use cost::Budget;
 pub use query::Query;
 pub use reply::Reply;
 pub use scan::Scan;
 pub use snapshot::{RestoreError, Snapshot};
-pub use store::{Store, parse_integer};
+pub use store::{Size, Store, parse_integer};

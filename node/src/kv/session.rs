@@ -186,7 +186,7 @@ mod tests {
         // The client may repeat the command after a lost reply, or use a wrong session number.
         assert_eq!(store.apply(&close(one)), Reply::Integer(0));
         assert_eq!(store.apply(&close(other + 9)), Reply::Integer(0));
-        assert_eq!(store.sessions(), 1);
+        assert_eq!(store.size().sessions, 1);
         assert!(is_refused(&store.apply(&increment(one, 1)), "SESSIONEXPIRED"));
         assert!(is_refused(&store.apply(&increment(one, 2)), "SESSIONEXPIRED"));
         assert_eq!(store.apply(&increment(other, 1)), Reply::Integer(2));

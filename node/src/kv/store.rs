@@ -40,6 +40,13 @@ pub struct Store {
 /// The number of different hashes in [`Store::removals`].
 pub(super) const REMOVALS_MAX: u32 = 1024;
 
+/// The numbers of keys and of open client sessions in a store.
+#[derive(Clone, Copy, Debug)]
+pub struct Size {
+    pub keys: usize,
+    pub sessions: usize,
+}
+
 /// A reply, or the text of an error reply.
 type CommandResult = Result<Reply, &'static str>;
 
@@ -69,9 +76,8 @@ impl Store {
         }
     }
 
-    /// Returns the number of open client sessions.
-    pub fn sessions(&self) -> usize {
-        self.sessions.count()
+    pub fn size(&self) -> Size {
+        Size { keys: self.entries.len(), sessions: self.sessions.count() }
     }
 
     pub fn query(&self, query: &Query) -> Reply {

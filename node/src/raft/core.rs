@@ -50,6 +50,8 @@ pub struct Raft {
     pub(super) commit: LogIndex,
     /// The last position that was handed out to be applied. It is at most `commit`.
     pub(super) handed_out: LogIndex,
+    /// See [`Raft::hold_committed`].
+    holds_committed: bool,
     pub(super) state: State,
     pub(super) now: Ticks,
     pub(super) election_due: Ticks,
@@ -101,6 +103,7 @@ impl Raft {
             snapshot,
             commit: base.index,
             handed_out: base.index,
+            holds_committed: false,
             state: State::Follower { leader: None },
             now,
             election_due: now,
@@ -258,6 +261,12 @@ impl Raft {
         Ok(self.append_own(Payload::Command(command)))
     }
 
+    /// Stops handing out committed entries while the caller is still applying earlier ones, or goes on with it. Reads of
+    /// these entries wait with them. Returns whether they were held before.
+    pub fn hold_committed(&mut self, holds: bool) -> bool {
+        std::mem::replace(&mut self.holds_committed, holds)
+    }
+
     /// Returns the actions that the caller must carry out now, or `None` if there are none. The caller must call this
     /// after every input, until it returns `None`.
     pub fn ready(&mut self) -> Option<Ready> {
@@ -265,10 +274,11 @@ impl Raft {
         self.send_appends();
         self.ask_leader();
         self.gather_write();
-        if self.handed_out < self.commit {
+        self.log.free_removed();
+        if self.handed_out < self.commit && !self.holds_committed {
             let entries = self.log.slice(self.handed_out.next(), self.commit, self.config.committed_bytes_max);
-            self.ready.committed.extend_from_slice(entries);
-            self.handed_out = entries.last().map_or(self.handed_out, |last| last.id.index);
+            self.ready.committed.extend(entries.cloned());
+            self.handed_out = self.ready.committed.last().map_or(self.handed_out, |last| last.id.index);
         }
         self.hand_out_reads();
         (!self.ready.is_empty()).then(|| std::mem::take(&mut self.ready))

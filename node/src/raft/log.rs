@@ -1,6 +1,10 @@
 //! The log in memory. It also tracks which entries were handed to storage, and which are durable.
 
 use super::types::{Entry, EntryId, LogIndex, Payload, Term};
+use std::collections::{VecDeque, vec_deque};
+
+/// The size of the removed entries that [`Log::free_removed`] frees, in bytes. It is called several times per input.
+const FREED_BYTES: usize = 16 << 10;
 
 /// The replicated log of a node, from the entry after its base on. The base is the last entry that was removed because
 /// a snapshot includes its effect (section 7). Initially it is the imaginary entry 0@0, which every log contains.
@@ -9,7 +13,11 @@ use super::types::{Entry, EntryId, LogIndex, Payload, Term};
 #[derive(Debug)]
 pub struct Log {
     base: EntryId,
-    entries: Vec<Entry>,
+    /// `removed` entries up to the base, followed by the entries after it.
+    entries: VecDeque<Entry>,
+    /// The number of entries that a snapshot has replaced, and whose memory is not freed yet. Freeing a million of them
+    /// at once would delay heartbeats.
+    removed: usize,
     /// The first position that has not been handed to storage.
     unwritten: LogIndex,
     /// The last position that storage has reported durable.
@@ -31,7 +39,7 @@ impl Log {
             before = entry.id;
         }
         let durable = before.index;
-        Log { base, entries, unwritten: durable.next(), durable, cut: None }
+        Log { base, entries: entries.into(), removed: 0, unwritten: durable.next(), durable, cut: None }
     }
 
     /// Returns the ID of the entry before the first one. The entry itself is not in memory.
@@ -41,7 +49,7 @@ impl Log {
 
     /// Returns the ID of the last entry, or that of the base if there are no entries.
     pub fn last(&self) -> EntryId {
-        self.entries.last().map_or(self.base, |entry| entry.id)
+        self.entries.back().filter(|_| self.entries.len() > self.removed).map_or(self.base, |entry| entry.id)
     }
 
     /// Returns the last position that is known to be durable.
@@ -65,28 +73,29 @@ impl Log {
 
     /// Returns the entry at `index`, if it is in memory.
     pub fn entry(&self, index: LogIndex) -> Option<&Entry> {
-        self.entries.get(usize::try_from(index.0.checked_sub(self.base.index.0 + 1)?).ok()?)
+        let before = usize::try_from(index.0.checked_sub(self.base.index.0 + 1)?).ok()?;
+        self.entries.get(before.checked_add(self.removed)?)
     }
 
     /// Returns the entries from `from` to `through`, up to a total size of `bytes`, but at least one if there is any.
     /// `from` must be after the base. `usize::MAX` means no limit.
-    pub fn slice(&self, from: LogIndex, through: LogIndex, bytes: usize) -> &[Entry] {
+    pub fn slice(&self, from: LogIndex, through: LogIndex, bytes: usize) -> vec_deque::Iter<'_, Entry> {
         debug_assert!(from > self.base.index, "what the snapshot holds is not in memory");
         let (start, end) = (self.count_through(from.previous()), self.count_through(through));
         if start >= end {
-            return &[];
+            return vec_deque::Iter::default();
         }
         if bytes == usize::MAX {
-            return &self.entries[start..end];
+            return self.entries.range(start..end);
         }
         let mut size = 0;
-        let fitting = self.entries[start..end].iter().take_while(|entry| {
+        let fitting = self.entries.range(start..end).take_while(|entry| {
             let before = size;
             size += entry.bytes();
             before == 0 || size <= bytes
         });
         let count = fitting.count();
-        &self.entries[start..start + count]
+        self.entries.range(start..start + count)
     }
 
     /// Returns the last entry at or before `index` whose term is at most `term`, or the base if there is none.
@@ -94,9 +103,9 @@ impl Log {
     /// The leader and the follower both use it to skip a whole conflicting term in one round trip (the end of section
     /// 5.3). Since terms never decrease along a log, an entry of a later term than `term` cannot match.
     pub fn last_with_term_at_most(&self, index: LogIndex, term: Term) -> EntryId {
-        let end = self.count_through(index);
-        let count = self.entries[..end].partition_point(|entry| entry.id.term <= term);
-        count.checked_sub(1).map_or(self.base, |position| self.entries[position].id)
+        let is_before = |entry: &Entry| entry.id.index <= self.base.index || entry.id.term <= term;
+        let count = self.entries.partition_point(is_before).min(self.count_through(index));
+        if count > self.removed { self.entries[count - 1].id } else { self.base }
     }
 
     /// Appends entries.
@@ -108,7 +117,9 @@ impl Log {
             let last = self.last();
             assert_eq!(entry.id.index, last.index.next(), "an append continues the log");
             assert!(entry.id.term >= last.term, "terms never decrease along a log");
-            self.entries.push(entry.clone());
+            // The log must not grow faster than removed entries are freed.
+            self.free(entry.bytes());
+            self.entries.push_back(entry.clone());
         }
     }
 
@@ -135,9 +146,25 @@ impl Log {
             kept += entry.bytes();
             kept <= bytes_kept
         };
-        let removed = end - self.entries[..end].iter().rev().take_while(is_kept).count();
-        if let Some(base) = self.entries.drain(..removed).next_back() {
-            self.base = base.id;
+        let removed = end - self.entries.range(self.removed..end).rev().take_while(is_kept).count();
+        if removed > self.removed {
+            (self.base, self.removed) = (self.entries[removed - 1].id, removed);
+        }
+    }
+
+    /// Frees the memory of some of the entries that a snapshot has replaced.
+    pub fn free_removed(&mut self) {
+        self.free(FREED_BYTES);
+    }
+
+    fn free(&mut self, bytes: usize) {
+        let mut freed = 0;
+        while self.removed > 0
+            && freed < bytes
+            && let Some(entry) = self.entries.pop_front()
+        {
+            self.removed -= 1;
+            freed += entry.bytes();
         }
     }
 
@@ -148,7 +175,8 @@ impl Log {
         // It may have the snapshot's last entry, although this log had removed it, and would then keep the entries
         // after it.
         self.durable = self.durable.min(committed);
-        self.entries.clear();
+        self.entries.truncate(self.count_through(base.index));
+        self.removed = self.entries.len();
         self.base = base;
         self.unwritten = base.index.next();
     }
@@ -156,7 +184,7 @@ impl Log {
     /// Returns the changes for storage: the position from which to truncate the log, and the entries to append
     /// afterwards. All entries then count as handed to storage.
     pub fn take_unwritten(&mut self) -> (Option<LogIndex>, Vec<Entry>) {
-        let entries = self.slice(self.unwritten, self.last().index, usize::MAX).to_vec();
+        let entries = self.slice(self.unwritten, self.last().index, usize::MAX).cloned().collect();
         self.unwritten = self.last().index.next();
         (self.cut.take(), entries)
     }
@@ -172,10 +200,10 @@ impl Log {
         self.durable = self.durable.max(through);
     }
 
-    /// Returns the number of entries in memory at or before `index`.
+    /// Returns the number of entries in memory at or before `index`, and at least that of the removed ones.
     fn count_through(&self, index: LogIndex) -> usize {
         let count = index.0.saturating_sub(self.base.index.0);
-        usize::try_from(count).unwrap_or(usize::MAX).min(self.entries.len())
+        usize::try_from(count).unwrap_or(usize::MAX).saturating_add(self.removed).min(self.entries.len())
     }
 }
 
@@ -289,5 +317,19 @@ mod tests {
         assert_eq!((cut, entries), (None, vec![entry(10, 3)]));
         log.persisted(LogIndex(10));
         assert_eq!(log.durable(), LogIndex(10));
+    }
+
+    #[test]
+    fn compacted_entries_are_freed_in_steps() {
+        let payload = Payload::Command(vec![0; FREED_BYTES].into());
+        let entry = |index| Entry { id: EntryId { term: Term(1), index: LogIndex(index) }, payload: payload.clone() };
+        let mut log = Log::new(EntryId::default(), (1..=4).map(entry).collect());
+        log.compact(LogIndex(3), 0);
+        log.append(&[entry(5)]);
+        for in_memory in [4, 3, 2, 2] {
+            assert_eq!((log.entries.len(), log.entry(LogIndex(3))), (in_memory, None));
+            assert!(log.slice(LogIndex(4), LogIndex(9), usize::MAX).eq(&[entry(4), entry(5)]));
+            log.free_removed();
+        }
     }
 }

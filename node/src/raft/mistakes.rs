@@ -81,7 +81,7 @@ impl Bugs {
         let (base, last) = (raft.log.base().index, raft.log.last().index);
         // Only a follower that needs a snapshot gets an append after 0@0 from a log that begins later.
         if self.has(Bug::AcceptPrevZero) && prev == EntryId::default() && base > prev.index {
-            return raft.log.slice(base.next(), last, raft.config.append_bytes_max).to_vec();
+            return raft.log.slice(base.next(), last, raft.config.append_bytes_max).cloned().collect();
         }
         entries
     }

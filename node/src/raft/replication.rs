@@ -108,7 +108,7 @@ impl Raft {
         let (prev, entries) = match (&progress.pace, self.log.term(index)) {
             (Pace::Probe { .. } | Pace::Replicate { .. }, Some(term)) if with_entries => {
                 let entries = self.log.slice(progress.next, self.log.last().index, self.config.append_bytes_max);
-                (EntryId { term, index }, entries.to_vec())
+                (EntryId { term, index }, entries.cloned().collect())
             }
             (Pace::Probe { .. } | Pace::Replicate { .. }, Some(term)) => (EntryId { term, index }, Vec::new()),
             // A follower that receives a snapshot gets heartbeats that match any log, and that confirm nothing about
@@ -197,7 +197,7 @@ impl Raft {
         let own_term = self.term();
         let newly = self.log.slice(self.commit.next(), index, usize::MAX);
         // `uncommitted_bytes` does not include entries of earlier terms.
-        let bytes: usize = newly.iter().filter(|entry| entry.id.term == own_term).map(Entry::bytes).sum();
+        let bytes: usize = newly.filter(|entry| entry.id.term == own_term).map(Entry::bytes).sum();
         let State::Leader(leadership) = &mut self.state else { return };
         leadership.uncommitted_bytes -= bytes;
         self.commit_to(index);

@@ -224,7 +224,7 @@ impl Connection {
                 tokio::select! {
                     () = unfinished.refused() => {
                         drop(input);
-                        output.add(&Reply::Error(TOO_MUCH_INPUT.to_owned())).await?;
+                        output.add(Reply::Error(TOO_MUCH_INPUT.to_owned())).await?;
                         output.end().await?;
                         return Err(Closed::TooMuchInput { bytes });
                     }
@@ -470,7 +470,7 @@ impl Connection {
     ) -> Result<(), Closed> {
         // Earlier requests are answered in the version that was in force when they arrived.
         self.finish(pending, output).await?;
-        let Some(status) = self.status().await else { return output.add(&ending()).await };
+        let Some(status) = self.status().await else { return output.add(ending()).await };
         self.clients.metrics.count_request(&Reply::Ok);
         if let Some(name) = name {
             self.clients.connections.rename(self.id, &name);
@@ -526,7 +526,7 @@ impl Connection {
                 },
             };
             self.clients.metrics.count_request(&reply);
-            output.add(&reply).await?;
+            output.add(reply).await?;
         }
         Ok(())
     }

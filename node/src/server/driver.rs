@@ -6,7 +6,7 @@ use super::{
     identity::Identity,
     input::Input,
     peers::Peers,
-    replica::{Answer, Effect, Replica},
+    replica::{Answer, AppliedBatch, Effect, Replica},
     snapshot::{self, Preamble, Snapshots},
     stable::{Report, Stable},
     status::NodeStatus,
@@ -22,7 +22,10 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::{mpsc, oneshot};
+use tokio::{
+    sync::{mpsc, oneshot},
+    task::JoinSet,
+};
 
 /// The unit of the core's time.
 const TICK: Duration = Duration::from_millis(1);
@@ -47,6 +50,8 @@ pub struct Driver {
     pub id: NodeId,
     /// The replica, created just before the driver, with the clock's present time.
     pub replica: Replica<oneshot::Sender<Answer>>,
+    /// The batch that another thread applies, if there is one.
+    pub batch: JoinSet<AppliedBatch>,
     pub tracer: Option<Tracer>,
     pub stable: Stable,
     pub snapshots: Snapshots,
@@ -86,6 +91,10 @@ impl Driver {
         while Instant::now() < end {
             let leader = self.replica.raft().leader();
             if leader.is_some_and(|leader| leader != self.id) {
+                // Clients may wait for the replies to a batch.
+                while !self.batch.is_empty() && Instant::now() < end {
+                    self.serve(inbox, reports, tokio::time::sleep(HANDOVER_CHECK)).await?;
+                }
                 return self.serve(inbox, reports, tokio::time::sleep(REDIRECTION)).await;
             }
             let is_reachable = |id| self.peers.is_connected(id);
@@ -121,6 +130,10 @@ impl Driver {
                 () = &mut stop => return Ok(()),
                 Some(report) = reports.disk.recv() => self.take_report(report)?,
                 Some(report) = reports.snapshots.recv() => self.replica.snapshot_reported(report),
+                Some(batch) = self.batch.join_next(), if !self.batch.is_empty() => {
+                    // If that thread has panicked, the state is lost.
+                    self.replica.batch_applied(batch.expect("a batch is applied"));
+                }
                 () = &mut timer => {}
                 Some(input) = inbox.recv() => {
                     self.take(input);
@@ -215,6 +228,7 @@ impl Driver {
                 }
             }
             Effect::StoreChunk(chunk) => self.snapshots.receive(chunk),
+            Effect::Apply(batch) => drop(self.batch.spawn_blocking(move || batch.apply())),
             Effect::TakeSnapshot { last, configuration, state } => {
                 let hash = self.tracer.as_ref().map(|tracer| tracer.hash(last.index)).unwrap_or_default();
                 self.snapshots.take(last, Preamble { configuration, hash }, state);
@@ -311,6 +325,7 @@ pub(super) mod tests {
         let driver = Driver {
             id,
             replica: Replica::new(config, start, begin.store, schedule, clock.now()),
+            batch: JoinSet::new(),
             tracer: None,
             stable,
             snapshots: Snapshots::start(id, snapshots, report).unwrap(),

@@ -147,7 +147,7 @@ impl<'a> WaitingFounder<'a> {
             first: LogIndex(1),
             reads: self.reads,
             keys: store.query(&Query::Dbsize),
-            sessions: store.sessions(),
+            sessions: store.size().sessions,
             others: BTreeMap::new(),
             links: self.peers.links().clone(),
             counts: Counts::default(),

@@ -317,6 +317,7 @@ async fn serve(arguments: Arguments) -> Result<(), ServeError> {
         let driver = Driver {
             id: own,
             replica: Replica::new(config, start, begin.store, schedule, clock.now()),
+            batch: tokio::task::JoinSet::new(),
             tracer,
             stable,
             snapshots,

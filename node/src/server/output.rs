@@ -9,10 +9,18 @@ use super::resp::{self, Version};
 use crate::kv::Reply;
 use bytes::{Buf, BytesMut};
 use std::{io, time::Duration};
-use tokio::{io::AsyncWriteExt, net::tcp::WriteHalf, time::timeout};
+use tokio::{
+    io::AsyncWriteExt,
+    net::tcp::WriteHalf,
+    task::{spawn_blocking, yield_now},
+    time::timeout,
+};
 
 /// Replies are collected up to this size before they are written to the socket.
 const SEND_BYTES: usize = 64 << 10;
+/// The most that is written to the socket at once. A client that reads quickly would otherwise keep the thread from
+/// sending heartbeats until its whole reply is sent.
+const SEND_BYTES_MAX: usize = 512 << 10;
 /// The capacity that an empty buffer may keep. Without a limit, one large reply would occupy its memory until the
 /// client disconnects.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
@@ -65,10 +73,20 @@ impl<'a> Output<'a> {
         self.version
     }
 
-    /// Adds a reply. Waits only if the replies that are not sent yet exceed the limit.
-    pub async fn add(&mut self, reply: &Reply) -> Result<(), Closed> {
+    /// Adds a reply. Waits if the replies that are not sent yet exceed the limit, and while another thread encodes a
+    /// long reply.
+    pub async fn add(&mut self, reply: Reply) -> Result<(), Closed> {
         self.make_room().await?;
-        resp::write(reply, self.version, &mut self.waiting);
+        if !reply.is_long() {
+            resp::write(&reply, self.version, &mut self.waiting);
+            return Ok(());
+        }
+        let (version, mut waiting) = (self.version, std::mem::take(&mut self.waiting));
+        let encode = move || {
+            resp::write(&reply, version, &mut waiting);
+            waiting
+        };
+        self.waiting = spawn_blocking(encode).await.map_err(io::Error::from)?;
         Ok(())
     }
 
@@ -92,19 +110,20 @@ impl<'a> Output<'a> {
         self.waiting.is_empty()
     }
 
-    /// Sends as much as the operating system takes without waiting.
+    /// Sends as much as the operating system takes without waiting, up to [`SEND_BYTES_MAX`].
     pub fn send(&mut self) -> io::Result<()> {
-        while !self.waiting.is_empty() {
-            match self.writer.try_write(&self.waiting) {
+        if !self.waiting.is_empty() {
+            match self.writer.try_write(&self.waiting[..self.waiting.len().min(SEND_BYTES_MAX)]) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Ok(sent) => self.waiting.advance(sent),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Err(error) => return Err(error),
             }
         }
-        self.waiting.clear();
-        if self.waiting.capacity() > BUFFER_BYTES_KEPT {
-            self.waiting = BytesMut::new();
+        if self.waiting.is_empty() && self.waiting.try_reclaim(BUFFER_BYTES_KEPT + 1) {
+            // Returning a large buffer to the operating system takes milliseconds.
+            let buffer = std::mem::take(&mut self.waiting);
+            spawn_blocking(move || drop(buffer));
         }
         Ok(())
     }
@@ -112,6 +131,7 @@ impl<'a> Output<'a> {
     /// Waits until the operating system takes something, and sends it. The future may be dropped at any time without
     /// losing data.
     pub async fn send_some(&mut self) -> io::Result<()> {
+        yield_now().await;
         self.writer.writable().await?;
         self.send()
     }
@@ -163,7 +183,7 @@ mod tests {
         let mut waiting_most = 0;
         let closed = loop {
             waiting_most = waiting_most.max(output.waiting.len());
-            if let Err(closed) = output.add(&reply(1)).await {
+            if let Err(closed) = output.add(reply(1)).await {
                 break closed;
             }
         };
@@ -180,7 +200,7 @@ mod tests {
             // The timeout is long, because a busy machine may delay a client that does read.
             let mut output = Output::new(writer, OutputLimits { patience: Duration::from_secs(60), ..LIMITS });
             for number in 0..32 {
-                output.add(&reply(number)).await.unwrap();
+                output.add(reply(number)).await.unwrap();
             }
             output.end().await.unwrap();
         };

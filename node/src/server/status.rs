@@ -6,7 +6,7 @@ use super::{
     topology::Other,
 };
 use crate::{
-    kv::{Query, Reply},
+    kv::Reply,
     raft::{LogIndex, NodeId, ReadMode, Status},
     transport::LinkCounts,
 };
@@ -50,8 +50,8 @@ impl NodeStatus {
             applied: replica.applied().index,
             first: raft.log().base().index.next(),
             reads,
-            keys: replica.store().query(&Query::Dbsize),
-            sessions: replica.store().sessions(),
+            keys: Reply::count(replica.size().keys),
+            sessions: replica.size().sessions,
             others: raft.configuration().members().into_iter().filter(|&id| id != own).map(other).collect(),
             links: peers.links().clone(),
             counts: replica.counts(),

@@ -341,7 +341,7 @@ fn advances(id: NodeId, place: &str, before: HardState, after: HardState) {
 
 fn memory(raft: &Raft) -> Vec<EntryId> {
     let log = raft.log();
-    log.slice(log.base().index.next(), log.last().index, usize::MAX).iter().map(|entry| entry.id).collect()
+    log.slice(log.base().index.next(), log.last().index, usize::MAX).map(|entry| entry.id).collect()
 }
 
 /// Returns whether `is_such` is true for a quorum: a majority of the voters and, if there are any, of the outgoing

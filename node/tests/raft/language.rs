@@ -209,7 +209,8 @@ fn show(cluster: &mut Cluster, verb: &str, words: &[&str]) -> Result<(), String>
                 let log = raft.log();
                 let (base, last) = (log.base(), log.last().index);
                 let after = after(base);
-                format!("{id}: {after}{}", List(log.slice(base.index.next(), last, usize::MAX)))
+                let entries: Vec<_> = log.slice(base.index.next(), last, usize::MAX).cloned().collect();
+                format!("{id}: {after}{}", List(&entries))
             }
             Some(raft) => {
                 let status = raft.status();

@@ -183,7 +183,13 @@ proptest! {
             model.step(&mut log, step, &mut term);
             let memory = &model.memory;
             prop_assert_eq!((log.base(), log.last()), (memory.base, memory.last()));
-            prop_assert_eq!(log.slice(log.base().index.next(), LogIndex(u64::MAX), usize::MAX), &memory.entries[..]);
+            prop_assert!(log.slice(log.base().index.next(), LogIndex(u64::MAX), usize::MAX).eq(&memory.entries));
+            for index in (0..memory.last().index.0 + 2).map(LogIndex) {
+                prop_assert_eq!(log.entry(index), memory.entries.iter().find(|entry| entry.id.index == index));
+                let most = Term(term.saturating_sub(index.0 % 3));
+                let last = memory.entries.iter().map(|entry| entry.id).rfind(|id| id.index <= index && id.term <= most);
+                prop_assert_eq!(log.last_with_term_at_most(index, most), last.unwrap_or(memory.base));
+            }
             prop_assert!(log.has_unwritten() || model.handed == memory.last().index || memory.entries.is_empty());
             // The entries that the snapshot on disk covers are durable as well.
             for entry in memory.entries.iter().filter(|entry| entry.id.index <= log.durable()) {

@@ -371,7 +371,7 @@ fn a_leader_brings_any_log_into_line() {
         cluster.given(N1, HardState { term: Term(7), vote: None }, leader, 0);
         cluster.given(N2, HardState { term: Term(last), vote: None }, terms, 0);
         cluster.elect(N1);
-        let entries = |id| cluster.raft(id).log().slice(LogIndex(1), LogIndex(99), usize::MAX).to_vec();
+        let entries = |id| cluster.raft(id).log().slice(LogIndex(1), LogIndex(99), usize::MAX).collect::<Vec<_>>();
         assert_eq!(entries(N1), entries(N2), "{terms:?}");
         assert_eq!(entries(N1).len(), 11, "the leader's log only grew");
     }

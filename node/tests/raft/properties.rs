@@ -41,7 +41,7 @@ proptest! {
             }
             slice.push(entry.clone());
         }
-        prop_assert_eq!(log.slice(LogIndex(index.max(1)), LogIndex(through), bytes), &slice[..]);
+        prop_assert_eq!(log.slice(LogIndex(index.max(1)), LogIndex(through), bytes).cloned().collect::<Vec<_>>(), &slice[..]);
     }
 
     /// L26. Compares the index that a quorum has reached, and the result of a vote, with trying every set of nodes. A

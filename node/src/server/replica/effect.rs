@@ -1,5 +1,6 @@
 //! The output of a replica: what its caller must do.
 
+use super::Batch;
 use crate::{
     kv::{self, Query, Reply, Store},
     raft::{ChunkRequest, Configuration, EntryId, Event, LogIndex, Message, NodeId, ReceivedChunk, Write},
@@ -24,6 +25,9 @@ pub enum Effect<C> {
     SendChunk(ChunkRequest),
     /// Store a part of a snapshot from the leader.
     StoreChunk(ReceivedChunk),
+    /// Apply these entries, which may take a long time, and then report the result to
+    /// [`Replica::batch_applied`](super::Replica::batch_applied).
+    Apply(Box<Batch>),
     /// Write a snapshot of the state after the entry `last`.
     TakeSnapshot {
         last: EntryId,

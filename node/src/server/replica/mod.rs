@@ -1,7 +1,7 @@
 //! A replica: the consensus core, the state machine, and the clients that wait for answers.
 //!
 //! Like the core, [`Replica`] has no I/O, clock, async or global randomness. Its inputs are method calls: the time, a
-//! message from a peer, a request of a client, the completion of a write, or a report about a snapshot. Its output is a
+//! message from a peer, a request of a client, the end of a write or a batch, or a report about a snapshot. Its output is a
 //! sequence of [`Effect`]s, and the [deadline](Replica::deadline) of the next [`Replica::tick`]. The same inputs always
 //! give the same effects.
 //!
@@ -9,10 +9,12 @@
 //! | --- | --- |
 //! | `mod.rs` | the inputs of the core, and the order of the effects |
 //! | `request.rs` | reads, writes and leadership transfers, and the answers to them |
+//! | `apply.rs` | committed entries, and which of them another thread applies |
 //! | `membership.rs` | changes of the membership, and the record of the members' data directories |
 //! | `snapshot.rs` | when a snapshot is taken, and when one from the leader replaces the state |
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod apply;
 mod effect;
 mod membership;
 mod request;
@@ -20,16 +22,22 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 
+pub use apply::{AppliedBatch, Batch};
 pub use effect::{Answer, Effect};
 
-use super::{membership::MembershipChange, snapshot::Schedule, ticker::Ticker};
+use super::{
+    membership::MembershipChange,
+    snapshot::{Report, Schedule},
+    ticker::Ticker,
+};
 use crate::{
-    kv::Store,
+    kv::{Size, Store},
     raft::{
         Bugs, Config, Configuration, Entry, EntryId, Event, Incarnation, LogIndex, Message, NodeId, Raft, ReadState,
         Ready, Role, Start, Ticks,
     },
 };
+use apply::Deferred;
 use request::Reading;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -38,7 +46,11 @@ use std::collections::{BTreeMap, VecDeque};
 pub struct Replica<C> {
     id: NodeId,
     raft: Raft,
+    /// The state. It is empty, and must not be used, while `deferred` is set.
     store: Store,
+    deferred: Option<Deferred<C>>,
+    /// Reports about snapshots that came while a batch had the state.
+    reports: VecDeque<Report>,
     /// The last entry that was applied to `store`.
     applied: EntryId,
     schedule: Schedule,
@@ -107,6 +119,8 @@ impl<C> Replica<C> {
             applied: start.snapshot.as_ref().map(|snapshot| snapshot.last).unwrap_or_default(),
             raft: Raft::new(config, start, now),
             store,
+            deferred: None,
+            reports: VecDeque::new(),
             schedule,
             ticker: Ticker::new(bugs),
             bugs,
@@ -133,8 +147,8 @@ impl<C> Replica<C> {
         &self.raft
     }
 
-    pub fn store(&self) -> &Store {
-        &self.store
+    pub fn size(&self) -> Size {
+        self.deferred.as_ref().map_or_else(|| self.store.size(), |deferred| deferred.size)
     }
 
     /// Returns the last applied entry.
@@ -194,7 +208,7 @@ impl<C> Replica<C> {
                 self.finish(committed);
             } else if let Some(ready) = self.raft.ready() {
                 self.begin(ready);
-            } else if !self.end_transfers() {
+            } else if !self.resume() && !self.end_transfers() {
                 return None;
             }
         }

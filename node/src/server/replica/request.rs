@@ -3,10 +3,7 @@
 use super::{Answer, Effect, Replica};
 use crate::{
     kv::{Command, Query, Reply},
-    raft::{
-        Entry, EntryId, LogIndex, NodeId, NotLeader, Payload, ProposeError, Raft, ReadState, Role, TransferError,
-        Version,
-    },
+    raft::{EntryId, LogIndex, NodeId, NotLeader, ProposeError, Raft, ReadState, Role, TransferError, Version},
     transport::PAYLOAD_BYTES_MAX,
 };
 
@@ -65,7 +62,10 @@ impl<C> Replica<C> {
         self.answer_query(query, client);
     }
 
-    fn answer_query(&mut self, query: &Query, client: C) {
+    pub(super) fn answer_query(&mut self, query: &Query, client: C) {
+        if let Some(deferred) = &mut self.deferred {
+            return deferred.queries.push((query.clone(), client));
+        }
         match self.store.is_long(query) {
             true => {
                 let state = Box::new(self.store.clone());
@@ -102,41 +102,9 @@ impl<C> Replica<C> {
         }
     }
 
-    pub(super) fn apply(&mut self, entries: Vec<Entry>) {
-        let Some(last) = entries.last() else { return };
-        self.effects.push_back(Effect::TraceApplied(last.id.index));
-        self.counts.applied += entries.len() as u64;
-        for entry in entries {
-            let id = entry.id;
-            let reply = self.apply_one(entry);
-            self.answer_writer(id, reply);
-        }
-    }
-
-    fn apply_one(&mut self, entry: Entry) -> Reply {
-        assert_eq!(entry.id.index, self.applied.index.next(), "entries are applied in order, each once");
-        self.applied = entry.id;
-        self.schedule.applied(entry.bytes());
-        match entry.payload {
-            Payload::Noop | Payload::Configuration(_) => Reply::Ok,
-            Payload::Command(command) => match Command::decode(&command) {
-                Ok(command) => self.execute(&self.bugs.executed(command)),
-                // All replicas see the same bytes, and so return the same error.
-                Err(error) => Reply::Error(format!("ERR entry {} is no command: {error}", entry.id)),
-            },
-        }
-    }
-
-    fn execute(&mut self, command: &Command<&[u8]>) -> Reply {
-        let before = self.store.frees_much(command).then(|| Box::new(self.store.clone()));
-        let reply = self.store.apply(command);
-        self.effects.extend(before.map(Effect::DropState));
-        reply
-    }
-
     /// Answers the client that waits for an entry. If another entry has replaced the client's, the outcome is reported
     /// as unknown: the index alone does not prove that the command failed.
-    fn answer_writer(&mut self, id: EntryId, reply: Reply) {
+    pub(super) fn answer_writer(&mut self, id: EntryId, reply: Reply) {
         self.give_up_writers(id.index.previous());
         if self.writers.front().is_some_and(|(waiting, _)| waiting.index == id.index)
             && let Some((waiting, client)) = self.writers.pop_front()
@@ -158,7 +126,7 @@ impl<C> Replica<C> {
     pub(super) fn answer_reads(&mut self, allowed: Vec<ReadState>, refused: Vec<u64>) {
         for read in allowed {
             debug_assert!(
-                read.index <= self.applied.index,
+                read.index <= self.applied.index || self.deferred.is_some(),
                 "the core hands out entries before it allows reads of them"
             );
             let Some((reading, client)) = self.readers.remove(&read.context) else { continue };
@@ -195,12 +163,14 @@ impl<C> Replica<C> {
         true
     }
 
-    /// Answers the clients that wait for entries, because this node has lost the leadership, and cannot find out any
-    /// more what becomes of them.
+    /// Answers the clients that wait for uncommitted entries, because this node has lost the leadership, and cannot find
+    /// out any more what becomes of them.
     pub(super) fn give_up_requests(&mut self) {
         let (leader, bugs) = (self.raft.leader(), self.bugs);
-        let count = bugs.count_told(self.writers.len());
-        let writers = self.writers.drain(..count).map(|(_, client)| client);
+        let commit = self.raft.status().commit;
+        let committed = self.writers.partition_point(|(waiting, _)| waiting.index <= commit);
+        let count = bugs.count_told(self.writers.len() - committed);
+        let writers = self.writers.drain(committed..committed + count).map(|(_, client)| client);
         let clients = writers.chain(self.changes.drain(..).map(|(_, client)| client));
         self.effects.extend(clients.map(|client| bugs.outcome(Effect::Answer(client, Answer::Unknown), leader)));
         self.enrolment = None;

@@ -6,6 +6,9 @@ use crate::{kv::Store, raft::EntryId};
 impl<C> Replica<C> {
     /// Handles a report about a snapshot that was written, sent or received.
     pub fn snapshot_reported(&mut self, report: Report) {
+        if self.deferred.is_some() {
+            return self.reports.push_back(report);
+        }
         match report {
             Report::Taken { snapshot, bytes } => {
                 self.schedule.taken(bytes);
@@ -50,7 +53,7 @@ impl<C> Replica<C> {
 
     /// Starts a snapshot of the present state if the schedule requires one.
     pub(super) fn take_snapshot_if_due(&mut self) {
-        if !self.schedule.is_due() {
+        if !self.schedule.is_due() || self.deferred.is_some() {
             return;
         }
         self.schedule.begin();

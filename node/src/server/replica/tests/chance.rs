@@ -11,6 +11,8 @@ struct Cluster {
     replicas: Vec<Replica<u64>>,
     /// The writes of each replica that are not durable yet.
     writes: Vec<VecDeque<u64>>,
+    /// The batch of each replica that is not applied yet.
+    batches: [Option<Box<Batch>>; 3],
     network: VecDeque<Message>,
     /// The replica that is cut off, if there is one with this number.
     cut_off: NodeId,
@@ -36,6 +38,7 @@ impl Cluster {
             now: 0,
             replicas: [N1, N2, N3].map(replica).into(),
             writes: vec![VecDeque::new(); 3],
+            batches: Default::default(),
             network: VecDeque::new(),
             cut_off: NodeId(0),
             clients: 0,
@@ -49,13 +52,15 @@ impl Cluster {
     fn step(&mut self) {
         let at = self.rng.random_range(0..3);
         match self.rng.random_range(0..100) {
-            0..60 => self.deliver(),
+            0..58 => self.deliver(),
+            58..60 => self.apply(at),
             // A message arrives later than others.
             60 => self.network.rotate_left(self.network.len().min(1)),
             61..75 => self.persist(at),
             75..85 => self.tick(10),
             85 => self.cut_off = NodeId(self.rng.random_range(0..6)),
-            86..91 => self.ask(|replica, client| replica.write(&Command::Work(increment()), client), at),
+            86 => self.ask(|replica, client| replica.write(&slow_increment(), client), at),
+            87..91 => self.ask(|replica, client| replica.write(&Command::Work(increment()), client), at),
             91..95 => self.ask(|replica, client| replica.read(counter(), client), at),
             95..99 => self.ask(|replica, client| replica.read_here(counter(), client), at),
             _ => self.ask(|replica, client| replica.transfer(NodeId(client % 3 + 1), client), at),
@@ -86,6 +91,12 @@ impl Cluster {
         }
     }
 
+    fn apply(&mut self, at: usize) {
+        if let Some(batch) = self.batches[at].take() {
+            self.replicas[at].batch_applied(batch.apply());
+        }
+    }
+
     fn tick(&mut self, ticks: u64) {
         self.now += ticks;
         self.replicas.iter_mut().for_each(|replica| replica.tick(Ticks(self.now)));
@@ -96,6 +107,7 @@ impl Cluster {
             match effect {
                 Effect::Store(write) => self.writes[at].push_back(write.number),
                 Effect::Send(messages) => self.network.extend(messages),
+                Effect::Apply(batch) => self.batches[at] = Some(batch),
                 Effect::Answer(client, answer) => self.check(client, answer),
                 Effect::Redirect(client, _) => drop(self.waiting.remove(&client).expect("it waits")),
                 _ => {}
@@ -104,6 +116,9 @@ impl Cluster {
     }
 
     fn check(&mut self, client: u64, answer: Answer) {
+        if let Answer::Reply(Reply::Array(mut replies)) = answer {
+            return self.check(client, Answer::Reply(replies.swap_remove(0)));
+        }
         let known = self.waiting.remove(&client).expect("it waits");
         let value = match answer {
             Answer::Reply(Reply::Integer(value)) => {
@@ -125,6 +140,7 @@ impl Cluster {
         for _ in 0..5_000 {
             self.tick(1);
             for at in 0..3 {
+                self.apply(at);
                 while !self.writes[at].is_empty() {
                     self.persist(at);
                     self.run(at);
@@ -135,13 +151,20 @@ impl Cluster {
         }
         assert_eq!(self.waiting, BTreeMap::new(), "everybody is answered");
         let leader = self.replicas.iter().find(|replica| replica.raft().role() == Role::Leader).expect("a leader");
-        let count = match leader.store().query(&counter()) {
+        let count = match leader.store.query(&counter()) {
             Reply::Bulk(value) => std::str::from_utf8(&value).unwrap().parse().unwrap(),
             _ => 0,
         };
         let possible = self.counted.len()..=self.counted.len() + self.unknown;
         assert!(possible.contains(&count), "the counter is at {count}, and not in {possible:?}");
     }
+}
+
+/// Returns one increment in a transaction that is long enough for a batch.
+fn slow_increment() -> Command {
+    let mut operations = vec![Operation::Query(Query::Dbsize); 700];
+    operations[0] = Operation::Change(Change::IncrBy { key: "n".into(), by: 1 });
+    Transaction { watched: vec![], operations }.into()
 }
 
 fn run(seed: u64, bugs: Bugs) {

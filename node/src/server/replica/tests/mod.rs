@@ -1,5 +1,6 @@
 //! Tests of the replica. They play its clock, disk, peers and clients.
 
+mod apply;
 mod chance;
 mod membership;
 mod order;
@@ -7,9 +8,9 @@ mod request;
 mod session;
 mod snapshot;
 
-use super::{Effect, Replica};
+use super::{Batch, Effect, Replica};
 use crate::{
-    kv::{self, Change, Command, Query, Reply, Store, Work},
+    kv::{self, Change, Command, Operation, Query, Reply, Store, Transaction, Work},
     raft::{
         Body, Bugs, Config, Entry, EntryId, Incarnation, LogIndex, Message, NodeId, Payload, Role, Snapshot, Start,
         Statement, Term, Ticks, Version,
@@ -33,6 +34,8 @@ struct Node {
     append: Option<Message>,
     /// The last snapshot that the replica has asked for.
     snapshot: Option<(Snapshot, Box<kv::Snapshot>)>,
+    /// The batch that waits for [`Node::apply`].
+    batch: Option<Box<Batch>>,
 }
 
 impl Node {
@@ -44,7 +47,8 @@ impl Node {
     /// Starts a node that takes a snapshot after `snapshot_bytes` of log.
     fn restart(config: Config, start: Start, store: Store, snapshot_bytes: u64) -> Node {
         let replica = Replica::new(config, start, store, Schedule::new(snapshot_bytes, 0), Ticks(0));
-        let mut node = Node { replica, now: 0, has_slow_disk: false, written: 0, append: None, snapshot: None };
+        let mut node =
+            Node { replica, now: 0, has_slow_disk: false, written: 0, append: None, snapshot: None, batch: None };
         node.run();
         node
     }
@@ -87,10 +91,17 @@ impl Node {
                 Effect::TakeSnapshot { last, configuration, state } => {
                     self.snapshot = Some((Snapshot { last, configuration }, state));
                 }
+                Effect::Apply(batch) => self.batch = Some(batch),
                 _ => {}
             }
         }
         lines
+    }
+
+    /// Applies the batch, as another thread would.
+    fn apply(&mut self) -> Vec<String> {
+        self.replica.batch_applied(self.batch.take().expect("a batch waits").apply());
+        self.run()
     }
 
     /// Reports the last write as durable.
@@ -133,7 +144,7 @@ impl Node {
 
     /// Returns the value of the counter in the node's own state.
     fn counted(&self) -> Reply {
-        self.replica.store().query(&counter())
+        self.replica.store.query(&counter())
     }
 }
 
@@ -152,6 +163,7 @@ fn tell(effect: &Effect<&'static str>, lines: &mut Vec<String>) {
         Effect::SendChunk(chunk) => format!("send chunk of {}", chunk.last),
         Effect::StoreChunk(chunk) => format!("store chunk of {}", chunk.last),
         Effect::TakeSnapshot { last, .. } => format!("take snapshot {last}"),
+        Effect::Apply(_) => "apply".to_owned(),
         Effect::Installed { .. } => "installed".to_owned(),
         Effect::DropState(_) => "drop state".to_owned(),
         Effect::Answer(client, answer) => format!("{client}: {answer:?}"),
@@ -180,6 +192,12 @@ fn append(prev: EntryId, entries: &[Entry], commit: u64) -> Body {
 
 fn increment() -> Work {
     Work::Change(Change::IncrBy { key: "n".into(), by: 1 })
+}
+
+/// Returns a transaction of increments.
+fn increments(count: usize) -> Command {
+    let operations = vec![Operation::Change(Change::IncrBy { key: "n".into(), by: 1 }); count];
+    Transaction { watched: vec![], operations }.into()
 }
 
 fn counter() -> Query {

@@ -82,7 +82,8 @@ fn long_work_is_left_to_other_threads() {
     let mut node = Node::start(Config::new(N1, [N1])).alone();
     let members = (0..20_000).map(|number: u32| number.to_string().into()).collect();
     node.replica.write(&Change::Sadd { key: "s".into(), members }.into(), "a");
-    assert_eq!(node.run().last().unwrap(), "a: Reply(Integer(20000))");
+    assert_eq!(node.run().last().unwrap(), "apply");
+    assert_eq!(node.apply(), ["a: Reply(Integer(20000))"]);
     node.replica.read(Query::Smembers { key: "s".into() }, "b");
     assert_eq!(node.run(), ["b: later Smembers { key: b\"s\" }"]);
     node.replica.write(&Change::Flush.into(), "c");
@@ -136,7 +137,8 @@ fn command_that_is_too_long_never_enters_the_log() {
         node.run()
     };
     assert_eq!(set(COMMAND_BYTES_MAX), ["a: TooLong"]);
-    assert_eq!(set(COMMAND_BYTES_MAX - 100).last().unwrap(), "a: Reply(Ok)");
+    set(COMMAND_BYTES_MAX - 100);
+    assert_eq!(node.apply(), ["a: Reply(Ok)"]);
 }
 
 #[test]
