@@ -61,10 +61,10 @@ impl Additions {
 }
 
 impl Generator for Additions {
-    fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
+    fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let slot = self.rng.random_range(0..self.keys.active());
         let is_read = self.rng.random_bool(self.reads(process));
-        let key = self.keys.take(slot, now_ns);
+        let key = self.keys.take(slot);
         if is_read {
             return Next::Invoke(Invocation::new(READ, json!([key, null])));
         }
@@ -76,14 +76,14 @@ impl Generator for Additions {
         if let (Some(key), EventType::Info) = (completion.value[0].as_str(), completion.kind)
             && completion.f == self.add
         {
-            self.keys.lost(key, completion.time);
+            self.keys.lost(key);
         }
     }
 
-    /// Reads every key that is in use or was retired lately, and then all of them again: if the first read of a key is
+    /// Reads the keys that were used, and then all of them again: if the first read of a key is
     /// wrong, the second one contradicts it.
-    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.recent(now_ns);
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        let keys = self.keys.for_final_reads();
         keys.iter().chain(&keys).map(|key| Invocation::new(READ, json!([key, null]))).collect()
     }
 }

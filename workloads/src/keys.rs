@@ -10,17 +10,17 @@ pub(crate) const OPERATIONS_MAX: u32 = 120;
 pub(crate) const LOST_MAX: u32 = 12;
 /// The number of recent values that are remembered for each key.
 const SEEN_MAX: usize = 4;
-/// How long a retired key is still worth a final read. After this time, the operations that were in flight when it was
-/// retired are decided.
-const RECENT_NS: u64 = 30_000_000_000;
-/// The greatest number of keys that get a final read.
+/// The number of the latest retired keys, all of which get a final read.
 pub(crate) const RECENT_MAX: usize = 1_000;
+/// The greatest number of older keys that get a final read. They show whether an early fault has lost data.
+pub(crate) const OLDER_MAX: usize = 500;
 
-/// The keys in use, and those that were retired lately.
+/// The keys in use, and the retired ones that get a final read.
 pub(crate) struct Keys {
     active: Vec<Key>,
-    /// The time at which each key was retired, and its name, oldest first.
-    retired: VecDeque<(u64, String)>,
+    /// The latest retired keys, oldest first.
+    recent: VecDeque<String>,
+    older: Sample,
     /// The number of the newest key.
     newest: u64,
 }
@@ -39,11 +39,32 @@ impl Key {
     }
 }
 
+/// Every `stride`th of the keys that were offered, oldest first. The stride doubles whenever they become too many.
+struct Sample {
+    keys: Vec<String>,
+    offered: u64,
+    stride: u64,
+}
+
+impl Sample {
+    fn offer(&mut self, key: String) {
+        if self.offered.is_multiple_of(self.stride) {
+            self.keys.push(key);
+        }
+        self.offered += 1;
+        if self.keys.len() > OLDER_MAX {
+            self.keys = self.keys.drain(..).step_by(2).collect();
+            self.stride *= 2;
+        }
+    }
+}
+
 impl Keys {
     /// Creates a window of `active` keys.
     pub(crate) fn new(active: usize) -> Keys {
         let active: Vec<_> = (1..=active as u64).map(Key::new).collect();
-        Keys { newest: active.len() as u64, active, retired: VecDeque::new() }
+        let older = Sample { keys: Vec::new(), offered: 0, stride: 1 };
+        Keys { newest: active.len() as u64, active, recent: VecDeque::new(), older }
     }
 
     /// Returns the number of keys in use.
@@ -57,12 +78,12 @@ impl Keys {
     }
 
     /// Returns the name of the key at position `slot` and counts one more operation on it.
-    pub(crate) fn take(&mut self, slot: usize, now_ns: u64) -> String {
+    pub(crate) fn take(&mut self, slot: usize) -> String {
         let key = &mut self.active[slot];
         key.operations += 1;
         let name = key.name.clone();
         if key.operations == OPERATIONS_MAX {
-            self.retire(slot, now_ns);
+            self.retire(slot);
         }
         name
     }
@@ -82,35 +103,35 @@ impl Keys {
     }
 
     /// Records an operation with an unknown outcome, which may have changed the key or may still change it.
-    pub(crate) fn lost(&mut self, name: &str, now_ns: u64) {
+    pub(crate) fn lost(&mut self, name: &str) {
         let Some(slot) = self.active.iter().position(|key| key.name == name) else { return };
         self.active[slot].lost += 1;
         if self.active[slot].lost == LOST_MAX {
-            self.retire(slot, now_ns);
+            self.retire(slot);
         }
     }
 
     /// Retires a key that can no longer be used.
-    pub(crate) fn give_up(&mut self, name: &str, now_ns: u64) {
+    pub(crate) fn give_up(&mut self, name: &str) {
         if let Some(slot) = self.active.iter().position(|key| key.name == name) {
-            self.retire(slot, now_ns);
+            self.retire(slot);
         }
     }
 
-    fn retire(&mut self, slot: usize, now_ns: u64) {
+    fn retire(&mut self, slot: usize) {
         self.newest += 1;
         let key = std::mem::replace(&mut self.active[slot], Key::new(self.newest));
-        self.retired.push_back((now_ns, key.name));
-        if self.retired.len() > RECENT_MAX {
-            self.retired.pop_front();
+        self.recent.push_back(key.name);
+        if self.recent.len() > RECENT_MAX
+            && let Some(oldest) = self.recent.pop_front()
+        {
+            self.older.offer(oldest);
         }
     }
 
-    /// Returns the keys in use that had an operation, and then the lately retired ones, newest first.
-    pub(crate) fn recent(&self, now_ns: u64) -> Vec<String> {
+    /// Returns the keys in use that had an operation, and then retired ones, newest first.
+    pub(crate) fn for_final_reads(&self) -> Vec<String> {
         let used = self.active.iter().filter(|key| key.operations > 0).map(|key| &key.name);
-        let since = now_ns.saturating_sub(RECENT_NS);
-        let retired = self.retired.iter().rev().take_while(|(time, _)| *time >= since).map(|(_, name)| name);
-        used.chain(retired).take(RECENT_MAX).cloned().collect()
+        used.chain(self.older.keys.iter().chain(&self.recent).rev()).cloned().collect()
     }
 }

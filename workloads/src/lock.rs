@@ -83,11 +83,11 @@ impl LockGenerator {
 }
 
 impl Generator for LockGenerator {
-    fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
+    fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let Some(Held { key, token, written, wanted }) = self.held.get(&process) else {
             let slot = self.rng.random_range(0..self.keys.active());
             let f = if self.rng.random_bool(0.1) { READ } else { ACQUIRE };
-            return Next::Invoke(Invocation::new(f, json!([self.keys.take(slot, now_ns), null])));
+            return Next::Invoke(Invocation::new(f, json!([self.keys.take(slot), null])));
         };
         Next::Invoke(match token {
             None => Invocation::new(DRAW, json!([key, null])),
@@ -102,7 +102,7 @@ impl Generator for LockGenerator {
         let is_read = completion.f == READ;
         if completion.kind == EventType::Info && !is_read {
             self.held.remove(&process);
-            self.keys.give_up(key, completion.time);
+            self.keys.give_up(key);
             return;
         }
         let is_done = completion.kind == EventType::Ok;
@@ -121,9 +121,9 @@ impl Generator for LockGenerator {
         }
     }
 
-    /// Reads twice what was written under every lock that is in use or was retired lately.
-    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.recent(now_ns);
+    /// Reads twice what was written under the locks that were used.
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        let keys = self.keys.for_final_reads();
         keys.iter().chain(&keys).map(|key| Invocation::new(READ, json!([key, null]))).collect()
     }
 }

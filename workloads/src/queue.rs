@@ -68,10 +68,10 @@ impl QueueGenerator {
 }
 
 impl Generator for QueueGenerator {
-    fn next(&mut self, now_ns: u64, _process: ProcessId) -> Next {
+    fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
         let slot = self.rng.random_range(0..self.keys.active());
         let is_dequeue = !self.rng.random_bool(ENQUEUES);
-        let key = self.keys.take(slot, now_ns);
+        let key = self.keys.take(slot);
         if is_dequeue && self.inside.get(&key).is_some_and(|&inside| inside >= INSIDE_MIN) {
             return Next::Invoke(Invocation::new(DEQUEUE, json!([key, null])));
         }
@@ -82,7 +82,7 @@ impl Generator for QueueGenerator {
     fn complete(&mut self, completion: &Event) {
         let Some(key) = completion.value[0].as_str() else { return };
         if completion.kind == EventType::Info {
-            self.keys.lost(key, completion.time);
+            self.keys.lost(key);
         }
         let inside = self.inside.entry(key.to_owned()).or_default();
         match (completion.f.as_str(), completion.kind) {
@@ -93,15 +93,15 @@ impl Generator for QueueGenerator {
         }
     }
 
-    /// Empties every queue that is in use or was retired lately. Each gets two more dequeues than it can have elements,
+    /// Empties the queues that were used. Each gets two more dequeues than it can have elements,
     /// so that the last ones find it empty.
-    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         let left = |key: &String| self.inside.get(key).copied().unwrap_or_default();
         let dequeues = |key: String| {
             let count = left(&key) + 2;
             std::iter::repeat_n(Invocation::new(DEQUEUE, json!([key, null])), count)
         };
-        self.keys.recent(now_ns).into_iter().flat_map(dequeues).collect()
+        self.keys.for_final_reads().into_iter().flat_map(dequeues).collect()
     }
 }
 

@@ -145,7 +145,7 @@ impl Generator for RegisterGenerator {
                 _ => (WRITE, json!(self.value())),
             }
         };
-        let key = self.keys.take(slot, now_ns);
+        let key = self.keys.take(slot);
         Next::Invoke(Invocation::new(f, json!([key, argument])))
     }
 
@@ -160,15 +160,15 @@ impl Generator for RegisterGenerator {
                     self.keys.saw(key, found);
                 }
             }
-            (WRITE | CAS, EventType::Info) => self.keys.lost(key, completion.time),
+            (WRITE | CAS, EventType::Info) => self.keys.lost(key),
             _ => {}
         }
     }
 
-    /// Reads every key that is in use or was retired lately, and then all of them again: if the first read of a key is
+    /// Reads the keys that were used, and then all of them again: if the first read of a key is
     /// wrong, the second one contradicts it.
-    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.recent(now_ns);
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        let keys = self.keys.for_final_reads();
         keys.iter().chain(&keys).map(|key| Invocation::new(READ, json!([key, null]))).collect()
     }
 }

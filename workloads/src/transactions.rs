@@ -45,11 +45,11 @@ impl Transactions {
 }
 
 impl Generator for Transactions {
-    fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
+    fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let (reads, count) = (self.reads(process), self.rng.random_range(1..=OPERATIONS_MAX));
         let parts = (0..count).map(|_| {
             let slot = self.rng.random_range(0..self.keys.active());
-            let key = self.keys.take(slot, now_ns);
+            let key = self.keys.take(slot);
             if self.rng.random_bool(reads) {
                 return json!([READ, key, null]);
             }
@@ -64,14 +64,14 @@ impl Generator for Transactions {
             return;
         }
         for part in completion.value.as_array().into_iter().flatten().filter(|part| part[0] != READ) {
-            self.keys.lost(part[1].as_str().unwrap_or_default(), completion.time);
+            self.keys.lost(part[1].as_str().unwrap_or_default());
         }
     }
 
-    /// Reads every key that is in use or was retired lately, and then all of them again: if the first read of a key is
+    /// Reads the keys that were used, and then all of them again: if the first read of a key is
     /// wrong, the second one contradicts it.
-    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.recent(now_ns);
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        let keys = self.keys.for_final_reads();
         let read = |keys: &[String]| keys.iter().map(|key| json!([READ, key, null])).collect();
         let all = keys.chunks(OPERATIONS_MAX).chain(keys.chunks(1));
         all.map(|keys| Invocation::new(TXN, read(keys))).collect()

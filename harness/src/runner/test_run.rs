@@ -565,6 +565,10 @@ impl TestRun<'_> {
             let run = clients.run(generator, worked.next_process, &self.interrupt).await;
             (_, worked.next_process) = run.map_err(|error| self.history_error(error))?;
         }
+        if clients.clock.now() >= limit {
+            let warning = "the final reads took longer than --recovery allows, so some keys may not have been read";
+            self.watchers.warn(warning.to_owned());
+        }
         Ok(())
     }
 

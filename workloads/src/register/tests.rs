@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    keys::{LOST_MAX, OPERATIONS_MAX, RECENT_MAX},
+    keys::{LOST_MAX, OLDER_MAX, OPERATIONS_MAX, RECENT_MAX},
     testing::test,
 };
 use harness::{history::Process, outcome::Completion};
@@ -154,27 +154,29 @@ fn a_key_with_many_unknown_outcomes_is_given_up() {
 }
 
 #[test]
-fn the_keys_of_the_last_half_minute_are_read_twice_at_the_end() {
+fn all_keys_are_read_twice_at_the_end_whatever_their_age() {
     let mut generator = RegisterGenerator::new(&test(5));
     let operations = run(&mut generator, 100_000);
-    let last: BTreeSet<_> =
-        operations[70_000..].iter().map(|(invocation, _)| invocation.value[0].to_string()).collect();
+    let used: BTreeSet<_> = operations.iter().map(|(invocation, _)| invocation.value[0].to_string()).collect();
     let reads = generator.final_operations(100_000 * MILLISECOND);
     assert!(reads.iter().all(|read| read.f == READ && read.value[1].is_null()));
     let (first, second) = reads.split_at(reads.len() / 2);
     assert_eq!(first, second);
     let read: BTreeSet<_> = first.iter().map(|read| read.value[0].to_string()).collect();
     assert_eq!(read.len(), first.len(), "each key once, and then once more");
-    assert!(read.is_superset(&last));
-    assert!(read.len() < last.len() + 10, "nothing much older is read");
+    assert_eq!(read, used);
 }
 
 #[test]
-fn final_reads_are_bounded_and_of_used_keys_only() {
+fn final_reads_are_bounded_and_spread_over_the_whole_run() {
     let mut generator = RegisterGenerator::new(&test(6));
     assert_eq!(generator.final_operations(0), []);
-    for number in 0..200_000 {
+    for number in 0..300_000 {
         invoked(&mut generator, number);
     }
-    assert_eq!(generator.final_operations(200_000).len(), 2 * RECENT_MAX);
+    let reads = generator.final_operations(300_000);
+    assert!((RECENT_MAX + OLDER_MAX / 2..RECENT_MAX + OLDER_MAX).contains(&(reads.len() / 2)), "{}", reads.len());
+    let number = |read: &Invocation| read.value[0].as_str().unwrap()[1..].parse().unwrap();
+    let numbers: BTreeSet<u32> = reads.iter().map(number).collect();
+    assert!((0..300_000 / OPERATIONS_MAX).all(|first| numbers.range(first..first + 20).next().is_some()));
 }
