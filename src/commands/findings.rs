@@ -31,7 +31,7 @@ struct Case {
     /// The weakness that these options show. Without one, every run must be valid.
     weakness: Option<String>,
     options: String,
-    /// Whether the case is tested only if the user names it, because few machines have a version with the weakness.
+    /// Whether the case is tested only if the user names it, because few versions or few runs show the weakness.
     #[serde(default, skip_serializing)]
     only_by_name: bool,
 }

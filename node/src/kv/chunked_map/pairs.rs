@@ -1,4 +1,4 @@
-//! The content of one node: keys in order, each with a value.
+//! The content of one node of the tree: keys in order, each with a value.
 
 use smallvec::SmallVec;
 use std::borrow::Borrow;
@@ -14,7 +14,7 @@ pub(super) const NODE_FILLED: usize = 28;
 const NODE_STEP: usize = 4;
 
 /// At most [`NODE_MAX`] keys and as many values. The keys are stored apart from the values, so that a search reads few
-/// cache lines.
+/// cache lines. For `INLINE`, see [`ChunkedMap`](super::ChunkedMap).
 #[derive(Clone, Debug)]
 // The keys come first, beside the reference counts of the node, which each change reads.
 #[repr(C)]
