@@ -132,6 +132,28 @@ fn recover(cluster: &mut Cluster) {
     panic!("it does not come to rest: {all:#?}");
 }
 
+fn run_with_low_limits(steps: &[Step], kept: usize, spare: u64, reads: ReadMode) {
+    let mut cluster = Cluster::with_spare(3, spare, |config| {
+        config.append_bytes_max = 60;
+        config.committed_bytes_max = 60;
+        config.window.appends = 2;
+        config.log_bytes_kept = kept;
+        config.reads = reads;
+    });
+    cluster.chunk_bytes = 50;
+    live(&mut cluster, steps, Clocks::Wild);
+    recover(&mut cluster);
+}
+
+/// Random steps rarely get here: n2 is removed and added again in one term, while an old response of it is on its way.
+#[test]
+fn leader_may_repeat_entries_to_a_member_that_it_had_forgotten() {
+    #[rustfmt::skip]
+    let steps = [(68, 41706), (58, 17479), (105, 19003), (57, 35460), (67, 32067), (80, 59414), (85, 54601), (21, 33272),
+        (0, 60563), (65, 62664), (88, 7286), (7, 57577), (37, 8012), (7, 45065), (22, 325), (106, 17104)];
+    run_with_low_limits(&steps, 0, 0, ReadMode::Index);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 100, failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -143,16 +165,7 @@ proptest! {
         spare in 0u64..3,
         reads in prop_oneof![Just(ReadMode::Index), Just(ReadMode::Log)],
     ) {
-        let mut cluster = Cluster::with_spare(3, spare, |config| {
-            config.append_bytes_max = 60;
-            config.committed_bytes_max = 60;
-            config.window.appends = 2;
-            config.log_bytes_kept = kept;
-            config.reads = reads;
-        });
-        cluster.chunk_bytes = 50;
-        live(&mut cluster, &steps, Clocks::Wild);
-        recover(&mut cluster);
+        run_with_low_limits(&steps, kept, spare, reads);
     }
 
     /// As long as all clocks run at the same rate, a lease never allows a stale read. Each node may have other settings

@@ -249,6 +249,11 @@ impl Invariants {
 
     /// Checks the present state of all nodes.
     pub fn check(&mut self, nodes: &Nodes) {
+        // A leader forgets a member that it has removed. If that is added again, the leader knows nothing about its log.
+        self.matched.retain(|(term, id), _| {
+            let knows = |raft: &Raft| raft.configuration().is_member(*id) || raft.matched(*id).is_some();
+            nodes[&self.leaders[term]].raft.as_ref().is_none_or(knows)
+        });
         for (&id, node) in nodes {
             let before = self.durable.insert(id, node.disk.hard_state).unwrap_or_default();
             advances(id, "on disk", before, node.disk.hard_state);
