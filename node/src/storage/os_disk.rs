@@ -59,7 +59,8 @@ impl Disk for OsDisk {
         let missing: Vec<&Path> =
             dir.ancestors().take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists()).collect();
         for dir in missing.into_iter().rev() {
-            fs::create_dir(dir)?;
+            // Unlike `create_dir`, this succeeds if another node has just created a common parent.
+            fs::create_dir_all(dir)?;
             match dir.parent() {
                 Some(parent) if !parent.as_os_str().is_empty() => self.sync_dir(parent)?,
                 _ => self.sync_dir(Path::new("."))?,
@@ -147,5 +148,24 @@ impl DiskFile for OsFile {
     fn sync(&mut self) -> io::Result<()> {
         // fdatasync omits timestamps and ownership, but not the length, without which the bytes could not be found.
         observed(self.observer.as_ref(), || self.file.sync_data())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_that_start_together_may_have_the_same_new_parent() {
+        let root = tempfile::tempdir().unwrap();
+        let (parent, start) = (root.path().join("a/".repeat(20)), &std::sync::Barrier::new(4));
+        std::thread::scope(|scope| {
+            for dir in ["n1", "n2", "n3", "n4"].map(|name| parent.join(name)) {
+                scope.spawn(move || {
+                    start.wait();
+                    OsDisk::default().create_dir(&dir).unwrap();
+                });
+            }
+        });
     }
 }
