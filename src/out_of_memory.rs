@@ -2,8 +2,9 @@
 //! SIGABRT.
 
 use crate::exit::Exit;
+use node::allocator::Allocator;
 use std::{
-    alloc::{GlobalAlloc, Layout, System},
+    alloc::{GlobalAlloc, Layout},
     io,
     sync::atomic::{AtomicU8, Ordering},
 };
@@ -19,20 +20,20 @@ pub fn exits_with(exit: Exit) {
 /// The allocator of the program.
 pub struct Reporting;
 
-// The trait `GlobalAlloc` is unsafe. This implementation passes each call unchanged to the system allocator.
+// The trait `GlobalAlloc` is unsafe. This implementation passes each call unchanged to `Allocator`.
 #[allow(unsafe_code)]
 unsafe impl GlobalAlloc for Reporting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        granted(unsafe { System.alloc(layout) })
+        granted(unsafe { Allocator.alloc(layout) })
     }
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        granted(unsafe { System.alloc_zeroed(layout) })
+        granted(unsafe { Allocator.alloc_zeroed(layout) })
     }
     unsafe fn realloc(&self, old: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        granted(unsafe { System.realloc(old, layout, size) })
+        granted(unsafe { Allocator.realloc(old, layout, size) })
     }
     unsafe fn dealloc(&self, old: *mut u8, layout: Layout) {
-        unsafe { System.dealloc(old, layout) }
+        unsafe { Allocator.dealloc(old, layout) }
     }
 }
 

@@ -36,11 +36,12 @@ const HARNESS: &[(&str, &str)] = &[
 /// The modules of the node, each with those that it may import.
 const NODE: &[(&str, &str)] = &[
     ("raft", ""),
+    ("allocator", ""),
     ("crash_point", ""),
     ("kv", "raft"),
     ("storage", "crash_point raft"),
     ("transport", "raft"),
-    ("server", "crash_point kv raft storage transport"),
+    ("server", "allocator crash_point kv raft storage transport"),
 ];
 
 /// Beginnings and ends of texts that only the RESP client and the modules of systems that speak RESP may contain:

@@ -1,5 +1,6 @@
 //! A replicated key-value server that implements Raft as its paper describes it.
 
+pub mod allocator;
 pub mod crash_point;
 pub mod kv;
 pub mod raft;

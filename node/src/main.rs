@@ -1,8 +1,14 @@
 //! The server as a separate program, without the test harness.
 
 use clap::Parser;
-use node::server::{Arguments, run};
+use node::{
+    allocator::Allocator,
+    server::{Arguments, run},
+};
 use std::process::ExitCode;
+
+#[global_allocator]
+static ALLOCATOR: Allocator = Allocator;
 
 /// A replicated key-value server that speaks the Redis protocol.
 #[derive(Parser)]

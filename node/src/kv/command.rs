@@ -194,18 +194,28 @@ impl From<Transaction> for Command {
     }
 }
 
-/// The initial capacity of the buffer for an encoding. Most commands fit into it.
-const ENCODING_BYTES: usize = 512;
+/// A command that is ready for the log. Encoding a large one takes long, so the client's task does that.
+#[derive(Debug)]
+pub struct EncodedCommand {
+    pub bytes: Bytes,
+    /// See [`Command::since`].
+    pub since: Version,
+}
+
+impl From<&Command> for EncodedCommand {
+    fn from(command: &Command) -> EncodedCommand {
+        EncodedCommand { bytes: command.encode(), since: command.since() }
+    }
+}
 
 impl Command {
     /// Encodes the command for a log entry.
     pub fn encode(&self) -> Bytes {
-        // The conversion to a boxed slice below releases the unused capacity, because the encoding is kept as long as
-        // the log entry.
-        let bytes = Vec::with_capacity(ENCODING_BYTES);
+        // The encoding is kept as long as the log entry, so its buffer has no spare capacity.
+        let size = postcard::serialize_with_flavor(self, postcard::ser_flavors::Size::default());
+        let bytes = size.and_then(|size| postcard::to_extend(self, Vec::with_capacity(size)));
         // Serialization to memory cannot fail: postcard supports all values of these types.
-        let bytes = postcard::to_extend(self, bytes).expect("a command has an encoding");
-        bytes.into_boxed_slice().into()
+        bytes.expect("a command has an encoding").into()
     }
 
     /// Returns the first version whose nodes can execute this command. A leader refuses the command until all members

@@ -21,7 +21,7 @@ pub mod store;
 mod text;
 mod value;
 
-pub use command::{Change, Command, Condition, DecodeError, End, Operation, Transaction, Work};
+pub use command::{Change, Command, Condition, DecodeError, EncodedCommand, End, Operation, Transaction, Work};
 pub use cost::Budget;
 pub use query::Query;
 pub use reply::Reply;

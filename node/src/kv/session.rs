@@ -20,13 +20,37 @@ const SESSIONS_MAX: usize = 10_000;
 pub const REPLIES_MAX: usize = 16;
 /// The maximum total size of the replies of all sessions, in bytes.
 const REPLY_BYTES_MAX: usize = 64 << 20;
+/// The replies of a session are copied or freed within a millisecond if none is larger than this.
+const LARGE_REPLY_BYTES: usize = 16 << 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sessions {
     sessions: ChunkedMap<u64, Session>,
     /// The sessions, by the number of the command that last used each of them.
     by_use: ChunkedMap<u64, u64>,
-    reply_bytes: usize,
+    kept: Kept,
+}
+
+/// Totals of the replies of all sessions.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Kept {
+    bytes: usize,
+    /// The number of replies of more than [`LARGE_REPLY_BYTES`].
+    large: usize,
+}
+
+impl Kept {
+    fn add(&mut self, reply: &Reply) {
+        let bytes = reply.bytes();
+        self.bytes += bytes;
+        self.large += usize::from(bytes > LARGE_REPLY_BYTES);
+    }
+
+    fn remove(&mut self, reply: &Reply) {
+        let bytes = reply.bytes();
+        self.bytes -= bytes;
+        self.large -= usize::from(bytes > LARGE_REPLY_BYTES);
+    }
 }
 
 /// A client's session.
@@ -55,7 +79,7 @@ impl Sessions {
         if self.by_use.insert(session.used, id).is_some() {
             return false;
         }
-        self.reply_bytes += session.replies.values().map(Reply::bytes).sum::<usize>();
+        session.replies.values().for_each(|reply| self.kept.add(reply));
         self.sessions.insert(id, session);
         true
     }
@@ -83,19 +107,24 @@ impl Sessions {
     /// Stores the reply to a command that was executed.
     pub fn keep(&mut self, id: u64, sequence: u64, reply: Reply) {
         let Some(session) = self.sessions.get_mut(&id) else { return };
-        self.reply_bytes += reply.bytes();
+        self.kept.add(&reply);
         let replies = Arc::make_mut(&mut session.replies);
         replies.insert(sequence, reply);
         while replies.len() > REPLIES_MAX
             && let Some((forgotten, reply)) = replies.pop_first()
         {
             session.forgotten = forgotten;
-            self.reply_bytes -= reply.bytes();
+            self.kept.remove(&reply);
         }
         // The current session was used last, so it would be the last one to expire.
-        while self.reply_bytes > REPLY_BYTES_MAX && self.sessions.len() > 1 {
+        while self.kept.bytes > REPLY_BYTES_MAX && self.sessions.len() > 1 {
             self.expire_one();
         }
+    }
+
+    /// Returns whether a session keeps a large reply. A command of any other session may make it expire.
+    pub fn has_large_reply(&self) -> bool {
+        self.kept.large > 0
     }
 
     pub fn count(&self) -> usize {
@@ -116,7 +145,7 @@ impl Sessions {
     pub fn close(&mut self, id: u64) -> bool {
         let Some(session) = self.sessions.remove(&id) else { return false };
         self.by_use.remove(&session.used);
-        self.reply_bytes -= session.replies.values().map(Reply::bytes).sum::<usize>();
+        session.replies.values().for_each(|reply| self.kept.remove(reply));
         true
     }
 
@@ -126,7 +155,7 @@ impl Sessions {
         for session in ids {
             self.sessions.get_mut(&session).into_iter().for_each(|session| session.replies = Arc::default());
         }
-        self.reply_bytes = 0;
+        self.kept = Kept::default();
     }
 
     /// Closes the session that was not used for the longest time.

@@ -349,6 +349,10 @@ fn bulk(text: &Text) -> Reply {
 /// Parses an integer that is written as Redis writes it: without a plus sign, spaces or leading zeros. Returns `None`
 /// for anything else.
 pub fn parse_integer(bytes: &[u8]) -> Option<i64> {
+    // A value may have megabytes, but no integer is longer than the smallest one.
+    if bytes.len() > "-9223372036854775808".len() {
+        return None;
+    }
     let number: i64 = std::str::from_utf8(bytes).ok()?.parse().ok()?;
     // Check the format directly instead of formatting the number again, because this function runs for every increment.
     match bytes {

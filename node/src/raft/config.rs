@@ -8,6 +8,10 @@ use super::{
     types::{Entry, HardState, NodeId, Snapshot},
 };
 
+/// The most entries that the core hands out to be applied in one [`super::Ready`], and about the most that it sends to a
+/// follower between two ticks. Copying them takes less than a millisecond.
+pub const BURST_ENTRIES: usize = 2048;
+
 /// A point in time, in the same unit as the timeouts of the [`Config`]. The server uses milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Ticks(pub u64);

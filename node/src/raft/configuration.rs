@@ -144,7 +144,7 @@ impl Configuration {
     /// a quorum in each of its two groups of voters. Returns `None` if there are no voters.
     pub fn reached<T: Ord + Copy>(&self, value: impl Fn(NodeId) -> T) -> Option<T> {
         let sides = [&self.voters, &self.outgoing].into_iter().filter(|side| !side.is_empty());
-        sides.map(|side| quorum::reached(side.iter().map(|&id| value(id)).collect())).min()
+        sides.map(|side| quorum::reached(side.iter().map(|&id| value(id)))).min()
     }
 
     /// Returns the state of a vote, given the answers so far. Without voters, it is always open.

@@ -1,7 +1,7 @@
 //! The state of a node and the rules that hold in every role (Figure 2, "State" and "Rules for Servers").
 
 use super::{
-    config::{Config, Start, Ticks},
+    config::{BURST_ENTRIES, Config, Start, Ticks},
     configuration::{Configurations, Placed},
     durability::Pending,
     log::Log,
@@ -159,6 +159,7 @@ impl Raft {
         self.now = self.now.max(now);
         match &mut self.state {
             State::Leader(leadership) => {
+                leadership.followers.values_mut().for_each(|progress| progress.burst = 0);
                 let quorum_due = leadership.quorum_due <= self.now;
                 if leadership.heartbeat_due <= self.now {
                     self.heartbeat();
@@ -267,6 +268,11 @@ impl Raft {
         std::mem::replace(&mut self.holds_committed, holds)
     }
 
+    /// Returns whether more than [`Config::committed_bytes_max`] of committed entries wait to be handed out.
+    pub fn is_far_behind(&self) -> bool {
+        self.log.bytes_between(self.handed_out, self.commit) > self.config.committed_bytes_max
+    }
+
     /// Returns the actions that the caller must carry out now, or `None` if there are none. The caller must call this
     /// after every input, until it returns `None`.
     pub fn ready(&mut self) -> Option<Ready> {
@@ -274,10 +280,9 @@ impl Raft {
         self.send_appends();
         self.ask_leader();
         self.gather_write();
-        self.log.free_removed();
         if self.handed_out < self.commit && !self.holds_committed {
             let entries = self.log.slice(self.handed_out.next(), self.commit, self.config.committed_bytes_max);
-            self.ready.committed.extend(entries.cloned());
+            self.ready.committed.extend(entries.take(BURST_ENTRIES).cloned());
             self.handed_out = self.ready.committed.last().map_or(self.handed_out, |last| last.id.index);
         }
         self.hand_out_reads();

@@ -1,10 +1,10 @@
 //! The log in memory. It also tracks which entries were handed to storage, and which are durable.
 
-use super::types::{Entry, EntryId, LogIndex, Payload, Term};
-use std::collections::{VecDeque, vec_deque};
-
-/// The size of the removed entries that [`Log::free_removed`] frees, in bytes. It is called several times per input.
-const FREED_BYTES: usize = 16 << 10;
+use super::{
+    entries::Entries,
+    types::{Entry, EntryId, LogIndex, Payload, Term},
+};
+use std::ops::Range;
 
 /// The replicated log of a node, from the entry after its base on. The base is the last entry that was removed because
 /// a snapshot includes its effect (section 7). Initially it is the imaginary entry 0@0, which every log contains.
@@ -13,11 +13,7 @@ const FREED_BYTES: usize = 16 << 10;
 #[derive(Debug)]
 pub struct Log {
     base: EntryId,
-    /// `removed` entries up to the base, followed by the entries after it.
-    entries: VecDeque<Entry>,
-    /// The number of entries that a snapshot has replaced, and whose memory is not freed yet. Freeing a million of them
-    /// at once would delay heartbeats.
-    removed: usize,
+    entries: Entries,
     /// The first position that has not been handed to storage.
     unwritten: LogIndex,
     /// The last position that storage has reported durable.
@@ -31,15 +27,16 @@ impl Log {
     ///
     /// # Panics
     /// If the entries do not follow `base` without gaps, or their terms decrease.
-    pub fn new(base: EntryId, entries: Vec<Entry>) -> Log {
-        let mut before = base;
-        for entry in &entries {
+    pub fn new(base: EntryId, recovered: Vec<Entry>) -> Log {
+        let (mut before, mut entries) = (base, Entries::default());
+        for entry in recovered {
             assert_eq!(entry.id.index, before.index.next(), "a recovered log has no gaps");
             assert!(entry.id.term >= before.term, "terms never decrease along a log");
             before = entry.id;
+            entries.push(entry);
         }
         let durable = before.index;
-        Log { base, entries: entries.into(), removed: 0, unwritten: durable.next(), durable, cut: None }
+        Log { base, entries, unwritten: durable.next(), durable, cut: None }
     }
 
     /// Returns the ID of the entry before the first one. The entry itself is not in memory.
@@ -49,7 +46,7 @@ impl Log {
 
     /// Returns the ID of the last entry, or that of the base if there are no entries.
     pub fn last(&self) -> EntryId {
-        self.entries.back().filter(|_| self.entries.len() > self.removed).map_or(self.base, |entry| entry.id)
+        self.entries.last().map_or(self.base, |entry| entry.id)
     }
 
     /// Returns the last position that is known to be durable.
@@ -74,28 +71,21 @@ impl Log {
     /// Returns the entry at `index`, if it is in memory.
     pub fn entry(&self, index: LogIndex) -> Option<&Entry> {
         let before = usize::try_from(index.0.checked_sub(self.base.index.0 + 1)?).ok()?;
-        self.entries.get(before.checked_add(self.removed)?)
+        self.entries.get(before)
     }
 
     /// Returns the entries from `from` to `through`, up to a total size of `bytes`, but at least one if there is any.
     /// `from` must be after the base. `usize::MAX` means no limit.
-    pub fn slice(&self, from: LogIndex, through: LogIndex, bytes: usize) -> vec_deque::Iter<'_, Entry> {
+    pub fn slice(&self, from: LogIndex, through: LogIndex, bytes: usize) -> impl ExactSizeIterator<Item = &Entry> {
         debug_assert!(from > self.base.index, "what the snapshot holds is not in memory");
         let (start, end) = (self.count_through(from.previous()), self.count_through(through));
-        if start >= end {
-            return vec_deque::Iter::default();
-        }
-        if bytes == usize::MAX {
-            return self.entries.range(start..end);
-        }
-        let mut size = 0;
-        let fitting = self.entries.range(start..end).take_while(|entry| {
-            let before = size;
-            size += entry.bytes();
-            before == 0 || size <= bytes
-        });
-        let count = fitting.count();
-        self.entries.range(start..start + count)
+        let fits = |last| last == start || self.entries.bytes(start..last + 1) <= bytes;
+        (start..partition_point(start..end, fits)).map(|position| &self.entries[position])
+    }
+
+    /// Returns the total size of the entries after `after` up to `through`, which must not be less.
+    pub fn bytes_between(&self, after: LogIndex, through: LogIndex) -> usize {
+        self.entries.bytes(self.count_through(after)..self.count_through(through))
     }
 
     /// Returns the last entry at or before `index` whose term is at most `term`, or the base if there is none.
@@ -103,9 +93,8 @@ impl Log {
     /// The leader and the follower both use it to skip a whole conflicting term in one round trip (the end of section
     /// 5.3). Since terms never decrease along a log, an entry of a later term than `term` cannot match.
     pub fn last_with_term_at_most(&self, index: LogIndex, term: Term) -> EntryId {
-        let is_before = |entry: &Entry| entry.id.index <= self.base.index || entry.id.term <= term;
-        let count = self.entries.partition_point(is_before).min(self.count_through(index));
-        if count > self.removed { self.entries[count - 1].id } else { self.base }
+        let count = partition_point(0..self.count_through(index), |position| self.entries[position].id.term <= term);
+        count.checked_sub(1).map_or(self.base, |position| self.entries[position].id)
     }
 
     /// Appends entries.
@@ -117,9 +106,7 @@ impl Log {
             let last = self.last();
             assert_eq!(entry.id.index, last.index.next(), "an append continues the log");
             assert!(entry.id.term >= last.term, "terms never decrease along a log");
-            // The log must not grow faster than removed entries are freed.
-            self.free(entry.bytes());
-            self.entries.push_back(entry.clone());
+            self.entries.push(entry.clone());
         }
     }
 
@@ -137,48 +124,26 @@ impl Log {
         }
     }
 
-    /// Removes the entries up to `last`, whose effect is in a snapshot. Keeps the latest of them, up to a total of
+    /// Removes and returns the entries up to `last`, whose effect is in a snapshot. Keeps the latest of them, up to
     /// `bytes_kept` bytes: a follower that is slightly behind can receive these, and needs no snapshot.
-    pub fn compact(&mut self, last: LogIndex, bytes_kept: usize) {
+    pub fn compact(&mut self, last: LogIndex, bytes_kept: usize) -> Entries {
         let end = self.count_through(last);
-        let mut kept = 0;
-        let is_kept = |entry: &&Entry| {
-            kept += entry.bytes();
-            kept <= bytes_kept
-        };
-        let removed = end - self.entries.range(self.removed..end).rev().take_while(is_kept).count();
-        if removed > self.removed {
-            (self.base, self.removed) = (self.entries[removed - 1].id, removed);
-        }
-    }
-
-    /// Frees the memory of some of the entries that a snapshot has replaced.
-    pub fn free_removed(&mut self) {
-        self.free(FREED_BYTES);
-    }
-
-    fn free(&mut self, bytes: usize) {
-        let mut freed = 0;
-        while self.removed > 0
-            && freed < bytes
-            && let Some(entry) = self.entries.pop_front()
-        {
-            self.removed -= 1;
-            freed += entry.bytes();
-        }
+        let count = partition_point(0..end, |first| self.entries.bytes(first..end) > bytes_kept);
+        let removed = self.entries.take_first(count);
+        self.base = removed.last().map_or(self.base, |entry| entry.id);
+        removed
     }
 
     /// Replaces the whole log by a snapshot that ends with `base`. Only entries up to `committed` count as durable,
-    /// because a crash restores the old log until storage has carried out the replacement.
-    pub fn replace(&mut self, base: EntryId, committed: LogIndex) {
+    /// because a crash restores the old log until storage has carried out the replacement. Returns the old entries.
+    pub fn replace(&mut self, base: EntryId, committed: LogIndex) -> Entries {
         // Entries that were not handed to storage will never be. But storage must still carry out a pending truncation.
         // It may have the snapshot's last entry, although this log had removed it, and would then keep the entries
         // after it.
         self.durable = self.durable.min(committed);
-        self.entries.truncate(self.count_through(base.index));
-        self.removed = self.entries.len();
         self.base = base;
         self.unwritten = base.index.next();
+        std::mem::take(&mut self.entries)
     }
 
     /// Returns the changes for storage: the position from which to truncate the log, and the entries to append
@@ -200,11 +165,20 @@ impl Log {
         self.durable = self.durable.max(through);
     }
 
-    /// Returns the number of entries in memory at or before `index`, and at least that of the removed ones.
+    /// Returns the number of entries in memory at or before `index`.
     fn count_through(&self, index: LogIndex) -> usize {
         let count = index.0.saturating_sub(self.base.index.0);
-        usize::try_from(count).unwrap_or(usize::MAX).saturating_add(self.removed).min(self.entries.len())
+        usize::try_from(count).unwrap_or(usize::MAX).min(self.entries.len())
     }
+}
+
+/// Returns the first of the positions for which `is_before` is false, or their end. It must be false for all later ones.
+fn partition_point(mut positions: Range<usize>, is_before: impl Fn(usize) -> bool) -> usize {
+    while !positions.is_empty() {
+        let middle = positions.start.midpoint(positions.end);
+        positions = if is_before(middle) { middle + 1..positions.end } else { positions.start..middle };
+    }
+    positions.start
 }
 
 impl Entry {
@@ -317,19 +291,5 @@ mod tests {
         assert_eq!((cut, entries), (None, vec![entry(10, 3)]));
         log.persisted(LogIndex(10));
         assert_eq!(log.durable(), LogIndex(10));
-    }
-
-    #[test]
-    fn compacted_entries_are_freed_in_steps() {
-        let payload = Payload::Command(vec![0; FREED_BYTES].into());
-        let entry = |index| Entry { id: EntryId { term: Term(1), index: LogIndex(index) }, payload: payload.clone() };
-        let mut log = Log::new(EntryId::default(), (1..=4).map(entry).collect());
-        log.compact(LogIndex(3), 0);
-        log.append(&[entry(5)]);
-        for in_memory in [4, 3, 2, 2] {
-            assert_eq!((log.entries.len(), log.entry(LogIndex(3))), (in_memory, None));
-            assert!(log.slice(LogIndex(4), LogIndex(9), usize::MAX).eq(&[entry(4), entry(5)]));
-            log.free_removed();
-        }
     }
 }

@@ -13,7 +13,7 @@
 //! | Figure 2, state | persistent and volatile state, the rule for terms | `core.rs`, `state.rs` |
 //! | Figure 2, "stable storage" | which writes must be durable before which messages | `durability.rs` |
 //! | 5.2, 5.4.1 | leader election, the election restriction | `election.rs` |
-//! | 5.3 | log replication | `replication.rs` (leader and follower), `progress.rs`, `log.rs` |
+//! | 5.3 | log replication | `replication.rs` (leader and follower), `progress.rs`, `log.rs`, `entries.rs` |
 //! | 5.4.2 | committing entries of earlier terms | `replication.rs`, [`quorum`] |
 //! | 6 | membership changes by joint consensus | `membership.rs`, `configuration.rs` |
 //! | 7 | log compaction, snapshots for followers | `snapshot.rs` |
@@ -45,6 +45,7 @@ pub mod configuration;
 mod core;
 mod durability;
 mod election;
+mod entries;
 mod log;
 mod membership;
 pub mod message;
@@ -64,6 +65,7 @@ pub use self::{
     config::{Config, Start, Ticks},
     configuration::Configuration,
     core::{NotLeader, ProposeError, Raft},
+    entries::Entries,
     log::Log,
     membership::ChangeError,
     message::{Body, Message, Statement},

@@ -1,7 +1,7 @@
 //! The state that a leader keeps for each follower (Figure 2, nextIndex and matchIndex).
 
 use super::{
-    config::Ticks,
+    config::{BURST_ENTRIES, Ticks},
     message::Statement,
     types::{EntryId, LogIndex},
 };
@@ -16,6 +16,9 @@ pub struct Progress {
     pub next: LogIndex,
     /// How much the leader may send without a response.
     pub pace: Pace,
+    /// The number of entries that were sent to a follower that replicates since the last tick. Filling the whole window
+    /// at once would delay heartbeats.
+    pub burst: usize,
     /// When the follower last answered in this term. Initially the time at which the leader began to send to it.
     pub heard: Ticks,
     /// The last round of read confirmation that was sent to the follower.
@@ -106,6 +109,7 @@ impl Progress {
             matched: LogIndex(0),
             next,
             pace,
+            burst: 0,
             heard: now,
             round_sent: 0,
             round_answered: 0,
@@ -122,7 +126,7 @@ impl Progress {
             Pace::Replicate { in_flight } => {
                 let entries_in_flight = self.next.0 - self.matched.0 - 1;
                 let worth_an_append = (entries_in_flight / SHARES_IN_FLIGHT).max(1);
-                in_flight.fits(window) && waiting_entries >= worth_an_append
+                in_flight.fits(window) && self.burst < BURST_ENTRIES && waiting_entries >= worth_an_append
             }
             Pace::Snapshot { .. } => false,
         }
@@ -134,6 +138,7 @@ impl Progress {
             Pace::Probe { waiting } => *waiting = true,
             Pace::Replicate { in_flight } => {
                 in_flight.push(last, bytes);
+                self.burst += (last.0 + 1 - self.next.0) as usize;
                 self.next = last.next();
             }
             Pace::Snapshot { .. } => debug_assert!(false, "whoever gets a snapshot gets no entries"),

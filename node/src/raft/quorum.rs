@@ -1,5 +1,8 @@
 //! The arithmetic of majorities.
 
+/// A value for each node. A leader needs several of these per message, and usual clusters need no allocation for them.
+pub type PerNode<T> = smallvec::SmallVec<[T; 7]>;
+
 /// Returns the size of a quorum of `voters` nodes. Any two quorums share at least one node.
 pub fn size(voters: usize) -> usize {
     voters / 2 + 1
@@ -9,7 +12,8 @@ pub fn size(voters: usize) -> usize {
 ///
 /// # Panics
 /// If there are no voters.
-pub fn reached<T: Ord + Copy>(values: Vec<T>) -> T {
+pub fn reached<T: Ord + Copy>(values: impl IntoIterator<Item = T>) -> T {
+    let values: PerNode<T> = values.into_iter().collect();
     assert!(!values.is_empty(), "a quorum of nobody");
     let count = size(values.len());
     reached_by(values, count)
@@ -19,7 +23,8 @@ pub fn reached<T: Ord + Copy>(values: Vec<T>) -> T {
 ///
 /// # Panics
 /// If `count` is 0 or greater than the number of nodes.
-pub fn reached_by<T: Ord + Copy>(mut values: Vec<T>, count: usize) -> T {
+pub fn reached_by<T: Ord + Copy>(mut values: impl AsMut<[T]>, count: usize) -> T {
+    let values = values.as_mut();
     let position = values.len() - count;
     *values.select_nth_unstable(position).1
 }

@@ -2,6 +2,7 @@
 
 use super::{
     configuration::Configuration,
+    entries::Entries,
     message::Message,
     read::ReadState,
     state::Role,
@@ -36,6 +37,8 @@ pub struct Ready {
     /// The contexts of reads that cannot be answered, because this node is no longer the leader, or its leader did not
     /// confirm them. These reads were not executed.
     pub reads_refused: Vec<u64>,
+    /// Entries that a snapshot has replaced. Freeing millions of them takes long, so the caller chooses the thread.
+    pub removed: Vec<Entries>,
 }
 
 impl Ready {
@@ -48,6 +51,7 @@ impl Ready {
             && self.committed.is_empty()
             && self.reads.is_empty()
             && self.reads_refused.is_empty()
+            && self.removed.is_empty()
     }
 }
 

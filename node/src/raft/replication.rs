@@ -4,6 +4,7 @@ use super::{
     core::Raft,
     message::{Body, Statement},
     progress::{Pace, Progress},
+    quorum::PerNode,
     ready::Event,
     state::State,
     types::{Entry, EntryId, LogIndex, NodeId, Payload, Version},
@@ -40,8 +41,8 @@ impl Raft {
         }
     }
 
-    pub(super) fn followers(&self) -> Vec<NodeId> {
-        let State::Leader(leadership) = &self.state else { return Vec::new() };
+    pub(super) fn followers(&self) -> PerNode<NodeId> {
+        let State::Leader(leadership) = &self.state else { return PerNode::new() };
         leadership.followers.keys().copied().collect()
     }
 

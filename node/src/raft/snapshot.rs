@@ -37,7 +37,7 @@ impl Raft {
         self.ready.events.push(Event::Compact { last });
         self.unwritten_snapshot = Some(last);
         self.configurations.compact(last.index);
-        self.log.compact(last.index, self.config.log_bytes_kept);
+        self.ready.removed.push(self.log.compact(last.index, self.config.log_bytes_kept));
         self.snapshot = Some(snapshot);
     }
 
@@ -117,7 +117,7 @@ impl Raft {
             let committed = self.commit;
             self.config.bugs.on_install(self, last);
             self.clamp_pending(committed);
-            self.log.replace(last, committed);
+            self.ready.removed.push(self.log.replace(last, committed));
             self.unwritten_snapshot = Some(last);
             let configuration = self.config.bugs.installed(snapshot.configuration.clone(), self);
             self.configurations = Configurations::new(Placed { index: last.index, configuration });

@@ -1,6 +1,7 @@
 //! The connections of clients. Each one reads requests, and sends the replies in the order of the requests.
 
 use super::{
+    bulk,
     connections::Connections,
     info,
     input::{Handle, Input},
@@ -23,6 +24,7 @@ use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
     sync::{Semaphore, oneshot},
+    task::yield_now,
 };
 
 /// The free space in the input buffer before each read.
@@ -80,7 +82,7 @@ pub async fn accept(listener: TcpListener, clients: Arc<Clients>) {
                 clients.metrics.clients_accepted.add_one();
                 clients.connections.add(connections, from, address);
                 let mut connection = Connection::new(connections, address, clients.clone());
-                tokio::spawn(async move {
+                tokio::spawn(bulk::run(async move {
                     match connection.serve(stream).await {
                         Ok(()) => {}
                         Err(Closed::Lost(error)) => tracing::debug!(%from, %error, "client connection lost"),
@@ -92,7 +94,7 @@ pub async fn accept(listener: TcpListener, clients: Arc<Clients>) {
                     connection.clients.connections.remove(connection.id);
                     connection.clients.metrics.clients_gone.add_one();
                     drop(place);
-                });
+                }));
             }
             Err(error) => {
                 // The process is probably out of file descriptors, which is temporary.
@@ -137,7 +139,10 @@ struct Queue {
     operations: Vec<Operation>,
     /// The reply to each request.
     replies: Vec<Queued>,
+    /// The total length of the arguments.
     bytes: usize,
+    /// The memory that the arguments need beside their content, in bytes.
+    overhead: usize,
     /// Whether a request was refused, so that the transaction must not be executed.
     is_broken: bool,
 }
@@ -180,15 +185,18 @@ impl Connection {
             let mut is_over = false;
             // Start all requests that have arrived. Then send their replies together, in order.
             loop {
-                match input.next() {
+                let next = input.next();
+                if next.as_ref().is_ok_and(|request| request.as_deref().is_some_and(is_heavy)) {
+                    bulk::enter().await;
+                }
+                match next {
                     Ok(Some(arguments)) => match request::parse(&arguments) {
                         Ok(Request::Quit) => {
                             pending.push(Pending::Reply(Reply::Ok));
                             is_over = true;
                         }
                         Ok(request) if self.is_queued(&request) => {
-                            let bytes = arguments.iter().map(Bytes::len).sum();
-                            pending.push(Pending::Reply(self.enqueue(request, bytes)));
+                            pending.push(Pending::Reply(self.enqueue(request, &arguments)));
                         }
                         Ok(request) => self.start(request, &mut pending, &mut output).await?,
                         Err(refusal) => {
@@ -213,8 +221,10 @@ impl Connection {
             }
             output.send()?;
             if was_full {
+                yield_now().await;
                 continue;
             }
+            self.choose_thread(&mut input, &output).await;
             // Reserve room for many requests. A buffer that grows by a few bytes at a time needs several reads for one
             // request.
             input.bytes_mut().reserve(READ_BYTES);
@@ -236,6 +246,22 @@ impl Connection {
                 // The client has closed its sending side, but may still read replies.
                 return output.end().await;
             }
+            if read >= READ_BYTES {
+                // The next read will probably not have to wait, and so not let other tasks run.
+                yield_now().await;
+            }
+        }
+    }
+
+    /// Moves to a bulk thread if the connection holds much data, and back when it holds none.
+    async fn choose_thread(&self, input: &mut RequestBuffer, output: &Output<'_>) {
+        let bytes = input.unfinished_bytes() + self.queue.as_ref().map_or(0, |queue| queue.bytes + queue.overhead);
+        if bytes >= bulk::BYTES {
+            bulk::enter().await;
+        } else if bytes == 0 && output.is_empty() && bulk::is_entered() {
+            // A large buffer would allow large reads.
+            *input = RequestBuffer::new(Limits::default());
+            bulk::leave().await;
         }
     }
 
@@ -254,35 +280,29 @@ impl Connection {
             Request::Read(_) | Request::Watch(_) => true,
             _ => follows_read,
         };
-        if must_wait {
+        if must_wait && !pending.is_empty() {
             self.finish(pending, output).await?;
         }
         let next = match request {
-            Request::Write(change) => {
-                Pending::Answer(self.clients.handle.ask(|answer| Input::Write(change.into(), answer)).await)
-            }
-            Request::SetNx(change) => {
-                Pending::SetNx(self.clients.handle.ask(|answer| Input::Write(change.into(), answer)).await)
-            }
+            Request::Write(change) => Pending::Answer(self.clients.handle.write(change.into()).await),
+            Request::SetNx(change) => Pending::SetNx(self.clients.handle.write(change.into()).await),
             Request::Read(query) => {
                 self.queries.push(query);
                 Pending::Read
             }
             Request::Watch(keys) => Pending::Reply(self.watch(keys).await),
             Request::Exec => self.execute(Command::Work).await,
-            Request::OpenSession => {
-                Pending::Answer(self.clients.handle.ask(|answer| Input::Write(Command::OpenSession, answer)).await)
-            }
+            Request::OpenSession => Pending::Answer(self.clients.handle.write(Command::OpenSession).await),
             Request::CloseSession(session) => {
                 let command = Command::CloseSession { session };
-                Pending::Answer(self.clients.handle.ask(|answer| Input::Write(command, answer)).await)
+                Pending::Answer(self.clients.handle.write(command).await)
             }
             Request::InSession { session, sequence, request } => {
                 let numbered = |work| Command::InSession { session, sequence, work };
                 match *request {
                     Request::Write(change) => {
                         let command = numbered(Work::Change(change));
-                        Pending::Answer(self.clients.handle.ask(|answer| Input::Write(command, answer)).await)
+                        Pending::Answer(self.clients.handle.write(command).await)
                     }
                     // The only other request with a sequence number is `EXEC`.
                     _ => self.execute(numbered).await,
@@ -333,7 +353,7 @@ impl Connection {
     }
 
     /// Adds a request to the transaction, and returns the reply to it.
-    fn enqueue(&mut self, request: Request, bytes: usize) -> Reply {
+    fn enqueue(&mut self, request: Request, arguments: &[Bytes]) -> Reply {
         let (operation, reply) = match request {
             Request::Write(change) => (Some(Operation::Change(change)), Queued::Result),
             Request::SetNx(change) => (Some(Operation::Change(change)), Queued::SetNx),
@@ -348,7 +368,8 @@ impl Connection {
             _ => return self.break_transaction(NOT_IN_TRANSACTION.to_owned()),
         };
         let Some(queue) = &mut self.queue else { return Reply::Error(NOT_IN_TRANSACTION.to_owned()) };
-        queue.bytes += bytes;
+        queue.bytes += arguments.iter().map(Bytes::len).sum::<usize>();
+        queue.overhead += size_of_val(arguments);
         if queue.replies.len() == TRANSACTION_REQUESTS_MAX || queue.bytes > TRANSACTION_BYTES_MAX {
             return self.break_transaction(format!(
                 "ERR the transaction has more than {TRANSACTION_REQUESTS_MAX} requests or {TRANSACTION_BYTES_MAX} bytes"
@@ -381,7 +402,7 @@ impl Connection {
         }
         let transaction = Transaction { watched: watched.into_iter().collect(), operations: queue.operations };
         let command = command(Work::Transaction(transaction));
-        let answer = self.clients.handle.ask(|answer| Input::Write(command, answer)).await;
+        let answer = self.clients.handle.write(command).await;
         Pending::Transaction(answer, queue.replies)
     }
 
@@ -572,6 +593,12 @@ impl Connection {
     }
 }
 
+/// Returns whether a request has many arguments, or may ask for a table that takes long to make.
+fn is_heavy(arguments: &[Bytes]) -> bool {
+    let is = |position: usize, name: &[u8]| arguments.get(position).is_some_and(|word| word.eq_ignore_ascii_case(name));
+    size_of_val(arguments) >= bulk::BYTES || is(0, b"COMMAND") || is(0, b"CLIENT") && is(1, b"LIST")
+}
+
 /// Combines the replies of the state machine with those that were known before, in the order of the requests.
 fn merge(reply: Reply, replies: Vec<Queued>) -> Reply {
     let Reply::Array(results) = reply else { return reply };
@@ -625,6 +652,7 @@ mod tests {
                 while let Some(input) = inbox.recv().await {
                     match input {
                         Input::Write(command, client) => {
+                            let command: Command = Command::decode(&command.bytes).unwrap();
                             let _ = client.send(Answer::Reply(store.lock().unwrap().apply(&command)));
                         }
                         Input::Read(query, client) => {
@@ -709,6 +737,19 @@ mod tests {
         client.says("exec", "-ERR_EXEC_without_MULTI").await;
         client.says("multi; ping; exec; multi; exec", "+OK +QUEUED *1 +PONG +OK *0").await;
         client.says("multi; set k 9; discard; get k; discard", "+OK +QUEUED +OK $1 2 -ERR_DISCARD_without_MULTI").await;
+    }
+
+    #[tokio::test]
+    async fn large_requests_and_replies_keep_their_order_among_small_ones() {
+        let mut client = Node::start().await.connect().await;
+        let (part, keys) = ("x".repeat(50_000), vec!["k"; 3000].join(" "));
+        let value = format!("$100000 {part}{part}");
+        for _ in 0..3 {
+            let transaction = format!("multi; set k {part}; append k {part}; exec; strlen k");
+            client.says(&transaction, "+OK +QUEUED +QUEUED *2 +OK :100000 :100000").await;
+            client.says("get k; ping; get k", &format!("{value} +PONG {value}")).await;
+            client.says(&format!("exists {keys}; del k; exists {keys}"), ":3000 :1 :0").await;
+        }
     }
 
     #[tokio::test]

@@ -24,13 +24,15 @@ use std::{
 };
 use tokio::{
     sync::{mpsc, oneshot},
-    task::JoinSet,
+    task::{JoinSet, spawn_blocking, yield_now},
 };
 
 /// The unit of the core's time.
 const TICK: Duration = Duration::from_millis(1);
 /// The number of inputs that are processed before the resulting effects are carried out.
 const BATCH_MAX: usize = 512;
+/// The time after which the driver takes no more inputs before it carries out the effects.
+const TURN: Duration = Duration::from_micros(500);
 /// The maximum time for which a leader that was asked to stop waits until another node leads.
 const HANDOVER_MAX: Duration = Duration::from_secs(1);
 /// The time between two checks whether another node leads.
@@ -137,9 +139,8 @@ impl Driver {
                 () = &mut timer => {}
                 Some(input) = inbox.recv() => {
                     self.take(input);
-                    for _ in 1..BATCH_MAX {
-                        let Ok(input) = inbox.try_recv() else { break };
-                        self.take(input);
+                    if !inbox.is_empty() {
+                        self.take_waiting(inbox);
                     }
                 }
             }
@@ -150,11 +151,23 @@ impl Driver {
             self.replica.enrol(|configuration| self.identity.enrol(configuration));
             self.carry_out_all()?;
             self.peers.tidy();
+            if !inbox.is_empty() || !self.batch.is_empty() {
+                // The next step may not have to wait, and so not let the connections run.
+                yield_now().await;
+            }
         }
     }
 
     fn deadline(&self) -> Instant {
         self.clock.when(self.replica.deadline())
+    }
+
+    fn take_waiting(&mut self, inbox: &mut mpsc::Receiver<Input>) {
+        let began = Instant::now();
+        for _ in (1..BATCH_MAX).take_while(|_| began.elapsed() < TURN) {
+            let Ok(input) = inbox.try_recv() else { break };
+            self.take(input);
+        }
     }
 
     fn take(&mut self, input: Input) {
@@ -167,10 +180,10 @@ impl Driver {
             Input::Message(message, theirs) => replica.step(message, theirs),
             Input::Introduction(introduction, theirs) => self.answer_founder(&introduction, theirs),
             Input::Greeting(greeting) => self.peers.greeted(&greeting),
-            Input::Write(command, client) => replica.write(&command, client),
+            Input::Write(command, client) => replica.write(command, client),
             Input::Read(query, client) => replica.read(query, client),
             Input::ReadHere(query, client) => replica.read_here(query, client),
-            Input::StaleRead(query, client) => replica.read_stale(&query, client),
+            Input::StaleRead(query, client) => replica.read_stale(query, client),
             Input::Transfer(target, client) => replica.transfer(target, client),
             Input::Change(wish, client) => replica.change(wish, client),
             Input::Status(client) => {
@@ -216,6 +229,8 @@ impl Driver {
             Effect::Follow(configuration) => self.follow(&configuration)?,
             Effect::ForgetOthers => self.identity.forget_others(),
             Effect::Send(messages) => self.peers.send(&messages),
+            // A sync of the log may have to wait for the snapshot's data.
+            Effect::Store(write) if self.snapshots.is_writing() => self.stable.send(write),
             Effect::Store(write) => {
                 let is_leader = self.replica.raft().role() == Role::Leader;
                 if let Some(report) = self.stable.store(write, is_leader) {
@@ -240,12 +255,15 @@ impl Driver {
                 }
                 reach(CrashPoint::AfterInstall);
             }
-            Effect::DropState(state) => self.snapshots.drop_state(*state),
+            Effect::Free(memory) => drop(spawn_blocking(move || drop(memory))),
             // Sending an answer fails only if the client has disconnected.
             Effect::Answer(client, answer) => drop(client.send(answer)),
-            Effect::AnswerQuery(client, query, state) => {
-                let answer = move || client.send(Answer::Reply(state.query(&query)));
-                drop(tokio::task::spawn_blocking(answer));
+            Effect::AnswerQueries(queries, state) => {
+                spawn_blocking(move || {
+                    for (query, client) in queries {
+                        let _ = client.send(Answer::Reply(state.query(&query)));
+                    }
+                });
             }
             Effect::Redirect(client, leader) => {
                 let address = leader.and_then(|leader| self.peers.client_address(leader));
@@ -281,7 +299,7 @@ impl Driver {
 pub(super) mod tests {
     use super::*;
     use crate::{
-        kv::{Change, Command, Condition, Query, Reply},
+        kv::{Change, Command, Condition, EncodedCommand, Query, Reply},
         raft::{Config, Start},
         server::{
             address::Peer,
@@ -349,13 +367,13 @@ pub(super) mod tests {
             if status.role == Role::Leader && is_recorded && status.commit == status.last.index {
                 return;
             }
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
     }
 
-    pub fn set(bytes: usize) -> Command {
+    pub fn set(bytes: usize) -> EncodedCommand {
         let value = vec![b'x'; bytes].into();
-        Change::Set { key: "k".into(), value, condition: Condition::Always, get: false }.into()
+        (&Command::from(Change::Set { key: "k".into(), value, condition: Condition::Always, get: false })).into()
     }
 
     /// Returns whether a node would start from a snapshot now.
@@ -373,7 +391,7 @@ pub(super) mod tests {
         let written = node.ask(|client| Input::Write(set(3), client)).await.await.unwrap();
         assert_eq!(written, Answer::Reply(Reply::Ok));
         while !has_snapshot(&disk) {
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         let node = start_on(&disk.kill(), u64::MAX, None);
         settled(&node).await;

@@ -2,7 +2,7 @@
 
 use super::{membership::MembershipChange, replica::Answer, status::NodeStatus};
 use crate::{
-    kv::{Command, Query},
+    kv::{Command, EncodedCommand, Query},
     raft::{Incarnation, Message, NodeId},
     transport::{Greeting, Introduction},
 };
@@ -21,7 +21,7 @@ pub enum Input {
     /// A greeting from a peer that has just connected to this node.
     Greeting(Greeting),
     /// A client's command, which changes the state.
-    Write(Command, oneshot::Sender<Answer>),
+    Write(EncodedCommand, oneshot::Sender<Answer>),
     /// A client's linearizable read, which only the leader answers.
     Read(Query, oneshot::Sender<Answer>),
     /// A client's linearizable read that this node answers even if it is not the leader.
@@ -42,6 +42,11 @@ pub struct Handle(mpsc::Sender<Input>);
 impl Handle {
     pub fn new(inputs: mpsc::Sender<Input>) -> Handle {
         Handle(inputs)
+    }
+
+    /// Encodes a command, and sends it like [`Handle::ask`].
+    pub async fn write(&self, command: Command) -> oneshot::Receiver<Answer> {
+        self.ask(|answer| Input::Write((&command).into(), answer)).await
     }
 
     /// Sends an input to the driver. The answer arrives through the returned receiver, which fails only if the node is

@@ -22,8 +22,7 @@ use std::{
 /// The `Content-Type` of the [page](page).
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// A counter that several threads may increase. Only [`Metrics::clients`] compares counters with each other, and one
-/// thread uses those, so no memory ordering is necessary between counters.
+/// A counter that several threads may increase. There is no memory ordering between counters.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -125,9 +124,7 @@ impl Metrics {
 
     /// Returns the number of connected clients.
     pub fn clients(&self) -> u64 {
-        // Read `clients_gone` first, so that the difference cannot be negative.
-        let gone = self.clients_gone.get();
-        self.clients_accepted.get() - gone
+        self.clients_accepted.get().saturating_sub(self.clients_gone.get())
     }
 }
 

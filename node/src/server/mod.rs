@@ -17,6 +17,7 @@
 
 mod address;
 mod arguments;
+mod bulk;
 mod byte_size;
 mod client;
 mod clock;
@@ -89,6 +90,8 @@ use trace::Tracer;
 
 /// The time after which a client is disconnected if it reads nothing while too many replies wait for it.
 const CLIENT_PATIENCE: Duration = Duration::from_secs(10);
+/// The time after which an unused thread for long work ends. The driver may wait milliseconds when it starts a new one.
+const THREAD_IDLE: Duration = Duration::from_secs(3600);
 /// The number of connections that may wait to be accepted. With the common value of 128, the kernel drops some
 /// connections if 256 clients connect at once. It tries again only after a second, which delays the first requests of
 /// those clients.
@@ -169,10 +172,14 @@ impl ServeError {
 /// # Errors
 /// If the node cannot start or cannot continue.
 pub fn run(arguments: Arguments) -> Result<(), ServeError> {
-    // One thread runs everything except disk access: the core is sequential, and a node that shares its machine with
-    // others should use no more than it needs.
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(serve(arguments))
+    crate::allocator::start()?;
+    // One thread runs everything except disk access and long work: the core is sequential, and a node that shares its
+    // machine with others should use no more than it needs.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().thread_keep_alive(THREAD_IDLE).build()?;
+    let ended = runtime.block_on(serve(arguments));
+    // Do not wait for threads that still free memory or answer queries.
+    runtime.shutdown_background();
+    ended
 }
 
 async fn serve(arguments: Arguments) -> Result<(), ServeError> {
@@ -389,10 +396,12 @@ fn listen(address: SocketAddr, whom: &'static str) -> Result<TcpListener, ServeE
 fn stop_signal() -> io::Result<impl Future<Output = ()> + Send> {
     use tokio::signal::unix::{SignalKind, signal};
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    Ok(async move {
+    // The driver polls the future for each message, and polling a task is cheaper than polling signals.
+    let signalled = tokio::spawn(async move {
         tokio::select! {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}
         }
-    })
+    });
+    Ok(async move { drop(signalled.await) })
 }

@@ -5,22 +5,15 @@
 //! limit, the node does nothing more for the client until the client has read some of them. A client that reads nothing
 //! is disconnected, because its replies occupy the node's memory.
 
-use super::resp::{self, Version};
+use super::{
+    bulk,
+    resp::{self, Version},
+};
 use crate::kv::Reply;
 use bytes::{Buf, BytesMut};
 use std::{io, time::Duration};
-use tokio::{
-    io::AsyncWriteExt,
-    net::tcp::WriteHalf,
-    task::{spawn_blocking, yield_now},
-    time::timeout,
-};
+use tokio::{io::AsyncWriteExt, net::tcp::WriteHalf, time::timeout};
 
-/// Replies are collected up to this size before they are written to the socket.
-const SEND_BYTES: usize = 64 << 10;
-/// The most that is written to the socket at once. A client that reads quickly would otherwise keep the thread from
-/// sending heartbeats until its whole reply is sent.
-const SEND_BYTES_MAX: usize = 512 << 10;
 /// The capacity that an empty buffer may keep. Without a limit, one large reply would occupy its memory until the
 /// client disconnects.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
@@ -51,7 +44,7 @@ pub enum Closed {
     },
 }
 
-/// The replies to a client, which are sent in order.
+/// The replies to a client, which are sent in order. The task moves to a [`bulk`] thread if they are large.
 pub struct Output<'a> {
     writer: WriteHalf<'a>,
     waiting: BytesMut,
@@ -73,20 +66,13 @@ impl<'a> Output<'a> {
         self.version
     }
 
-    /// Adds a reply. Waits if the replies that are not sent yet exceed the limit, and while another thread encodes a
-    /// long reply.
+    /// Adds a reply. Waits if the replies that are not sent yet exceed the limit.
     pub async fn add(&mut self, reply: Reply) -> Result<(), Closed> {
-        self.make_room().await?;
-        if !reply.is_long() {
-            resp::write(&reply, self.version, &mut self.waiting);
-            return Ok(());
+        if reply.is_long() {
+            bulk::enter().await;
         }
-        let (version, mut waiting) = (self.version, std::mem::take(&mut self.waiting));
-        let encode = move || {
-            resp::write(&reply, version, &mut waiting);
-            waiting
-        };
-        self.waiting = spawn_blocking(encode).await.map_err(io::Error::from)?;
+        self.make_room().await?;
+        resp::write(&reply, self.version, &mut self.waiting);
         Ok(())
     }
 
@@ -97,8 +83,10 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
+    /// Replies are collected up to [`bulk::BYTES`] before they are written to the socket.
     async fn make_room(&mut self) -> Result<(), Closed> {
-        if self.waiting.len() >= SEND_BYTES {
+        if self.waiting.len() >= bulk::BYTES {
+            bulk::enter().await;
             self.send()?;
             self.wait_until_at_most(self.limits.bytes_max).await?;
         }
@@ -110,20 +98,18 @@ impl<'a> Output<'a> {
         self.waiting.is_empty()
     }
 
-    /// Sends as much as the operating system takes without waiting, up to [`SEND_BYTES_MAX`].
+    /// Sends as much as the operating system takes without waiting.
     pub fn send(&mut self) -> io::Result<()> {
-        if !self.waiting.is_empty() {
-            match self.writer.try_write(&self.waiting[..self.waiting.len().min(SEND_BYTES_MAX)]) {
+        while !self.waiting.is_empty() {
+            match self.writer.try_write(&self.waiting) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Ok(sent) => self.waiting.advance(sent),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Err(error) => return Err(error),
             }
         }
-        if self.waiting.is_empty() && self.waiting.try_reclaim(BUFFER_BYTES_KEPT + 1) {
-            // Returning a large buffer to the operating system takes milliseconds.
-            let buffer = std::mem::take(&mut self.waiting);
-            spawn_blocking(move || drop(buffer));
+        if self.waiting.try_reclaim(BUFFER_BYTES_KEPT + 1) {
+            self.waiting = BytesMut::new();
         }
         Ok(())
     }
@@ -131,7 +117,6 @@ impl<'a> Output<'a> {
     /// Waits until the operating system takes something, and sends it. The future may be dropped at any time without
     /// losing data.
     pub async fn send_some(&mut self) -> io::Result<()> {
-        yield_now().await;
         self.writer.writable().await?;
         self.send()
     }
@@ -177,6 +162,10 @@ mod tests {
 
     #[tokio::test]
     async fn client_that_does_not_read_is_cut_off_when_too_much_waits() {
+        bulk::run(cut_off()).await;
+    }
+
+    async fn cut_off() {
         let (_client, mut server) = connection().await;
         let (_, writer) = server.split();
         let mut output = Output::new(writer, LIMITS);
@@ -195,7 +184,7 @@ mod tests {
     #[tokio::test]
     async fn client_that_reads_gets_any_amount_in_order() {
         let (mut client, mut server) = connection().await;
-        let serve = async {
+        let serve = async move {
             let (_, writer) = server.split();
             // The timeout is long, because a busy machine may delay a client that does read.
             let mut output = Output::new(writer, OutputLimits { patience: Duration::from_secs(60), ..LIMITS });
@@ -205,7 +194,7 @@ mod tests {
             output.end().await.unwrap();
         };
         let mut received = Vec::new();
-        let (_, read) = tokio::join!(serve, client.read_to_end(&mut received));
+        let (_, read) = tokio::join!(bulk::run(serve), client.read_to_end(&mut received));
         read.unwrap();
         let expected: Vec<u8> = (0..32)
             .flat_map(|number| [format!("${REPLY_BYTES}\r\n").as_bytes(), &vec![number; REPLY_BYTES], b"\r\n"].concat())

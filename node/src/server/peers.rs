@@ -3,11 +3,11 @@
 use super::address::{Address, Peer};
 use crate::{
     crash_point::{CrashPoint, reach},
-    raft::{Body, Configuration, Message, NodeId},
+    raft::{Body, Configuration, Message, NodeId, quorum::PerNode},
     transport::{Greeting, Introduction, LinkCounts, Passport, Sender},
 };
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     net::SocketAddr,
     sync::Arc,
     time::{Duration, Instant},
@@ -73,6 +73,7 @@ impl Peers {
 
     /// Sends messages, except those to nodes whose address is unknown.
     pub fn send(&mut self, messages: &[Message]) {
+        let mut receivers = PerNode::new();
         for message in messages {
             match message.body {
                 Body::VoteResponse { granted: true } => reach(CrashPoint::BeforeVoteAnswer),
@@ -81,9 +82,12 @@ impl Peers {
             }
             if let Some(sender) = self.sender(message.to) {
                 sender.add(message);
+                if !receivers.contains(&message.to) {
+                    receivers.push(message.to);
+                }
             }
         }
-        for to in messages.iter().map(|message| message.to).collect::<BTreeSet<_>>() {
+        for to in receivers {
             if let Some(sender) = self.sender(to) {
                 sender.flush();
             }

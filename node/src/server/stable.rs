@@ -132,7 +132,8 @@ impl Stable {
         }
     }
 
-    fn send(&mut self, write: Write) {
+    /// Leaves a write to the thread.
+    pub fn send(&mut self, write: Write) {
         self.sent = (write.number, Instant::now());
         // If the thread has ended, it has reported the reason, which the driver will process next.
         let _ = self.thread.send(write);

@@ -16,6 +16,10 @@ use serde::{Deserialize, Serialize};
 /// The maximum length of a frame's payload, in bytes.
 pub const PAYLOAD_BYTES_MAX: usize = 64 << 20;
 
+/// The most bytes that the driver's thread encodes, decodes, reads or writes for a peer at once, so that heartbeats do not
+/// wait. A chunk of a snapshot is smaller.
+pub const STEP_BYTES: usize = 320 << 10;
+
 const HEADER_BYTES: usize = 8;
 // The kinds 1 and 2 stay unused: earlier versions of the protocol used them for messages and greetings without a stamp.
 const MESSAGE: u8 = 3;
@@ -153,6 +157,12 @@ impl postcard::ser_flavors::Flavor for Payload<'_> {
     fn finalize(self) -> postcard::Result<()> {
         Ok(())
     }
+}
+
+/// Returns whether the received bytes begin with a complete frame of more than [`STEP_BYTES`].
+pub fn has_large_frame(mut buffer: &[u8]) -> bool {
+    let received = buffer.len().saturating_sub(HEADER_BYTES);
+    buffer.try_get_u32_le().is_ok_and(|length| (STEP_BYTES + 1..=received).contains(&(length as usize)))
 }
 
 /// Removes the next frame from the received bytes. Returns it with its sender's stamp, or `None` if it is not complete

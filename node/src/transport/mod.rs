@@ -14,6 +14,7 @@
 
 mod counts;
 mod frame;
+mod outbox;
 mod passport;
 mod receiver;
 mod sender;

@@ -1,21 +1,24 @@
 //! The receiving end of all links.
 
 use super::{
-    frame::{Frame, FrameError, decode, encode_refusal},
+    frame::{Frame, FrameError, decode, encode_refusal, has_large_frame},
     passport::{OwnStamp, Refusal, Stamp},
 };
 use crate::raft::NodeId;
-use bytes::BytesMut;
-use std::{future::Future, io, sync::Arc, time::Duration};
+use bytes::{BufMut, BytesMut};
+use std::{error::Error, future::Future, io, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::{TcpListener, TcpStream},
+    task::{spawn_blocking, yield_now},
     time::timeout,
 };
 
 /// The maximum number of open connections from peers. It allows several for each member, because lost connections stay
 /// open until the loss is noticed.
 const CONNECTIONS_MAX: usize = 256;
+/// The most that is read before other tasks run, in bytes. It may contain thousands of entries.
+const READ_BYTES: usize = 128 << 10;
 /// The maximum time for sending a refusal and waiting until the sender closes the connection.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -75,15 +78,15 @@ where
 async fn read<F, D>(
     stream: &mut TcpStream,
     deliver: D,
-) -> Result<Option<(NodeId, Refusal)>, Box<dyn std::error::Error + Send + Sync>>
+) -> Result<Option<(NodeId, Refusal)>, Box<dyn Error + Send + Sync>>
 where
     D: Fn(Stamp, Frame) -> F,
     F: Future<Output = Verdict>,
 {
     stream.set_nodelay(true)?;
-    let mut buffer = BytesMut::with_capacity(64 << 10);
+    let (mut buffer, mut allowed) = (BytesMut::with_capacity(READ_BYTES), READ_BYTES);
     loop {
-        while let Some((stamp, frame)) = decode(&mut buffer)? {
+        while let Some((stamp, frame)) = next_frame(&mut buffer).await? {
             let peer = frame.from();
             match deliver(stamp, frame).await {
                 Verdict::Taken => {}
@@ -91,10 +94,26 @@ where
                 Verdict::End => return Ok(None),
             }
         }
-        if stream.read_buf(&mut buffer).await? == 0 {
-            return Ok(None);
+        if allowed == 0 {
+            yield_now().await;
+            allowed = READ_BYTES;
+        }
+        match stream.read_buf(&mut (&mut buffer).limit(allowed)).await? {
+            0 => return Ok(None),
+            read => allowed -= read,
         }
     }
+}
+
+/// Like [`decode`], but another thread decodes a large frame, and frees its buffer.
+async fn next_frame(buffer: &mut BytesMut) -> Result<Option<(Stamp, Frame)>, Box<dyn Error + Send + Sync>> {
+    if !has_large_frame(buffer) {
+        return Ok(decode(buffer)?);
+    }
+    let mut large = std::mem::replace(buffer, BytesMut::with_capacity(READ_BYTES));
+    let (frame, rest) = spawn_blocking(move || (decode(&mut large), large.to_vec())).await?;
+    buffer.extend_from_slice(&rest);
+    Ok(frame?)
 }
 
 /// Sends the refusal and waits until the sender has closed the connection. If this node closed it while more frames
@@ -176,6 +195,18 @@ mod tests {
         assert_eq!(arrived.recv().await, Some(Frame::Message(message())));
         assert!(matches!(stream.read(&mut [0]).await, Ok(0) | Err(_)), "the connection is over");
         assert!(arrived.try_recv().is_err() && rejected.try_recv().is_err());
+    }
+
+    #[tokio::test]
+    async fn bytes_after_a_large_frame_are_kept() {
+        let data = vec![7; 1 << 20].into();
+        let body = Body::Chunk { last: Default::default(), size: 0, checksum: 0, offset: 0, data };
+        let (messages, mut buffer) = ([Message { body, ..message() }, message()], BytesMut::new());
+        messages.iter().for_each(|message| encode(Passport::any().stamp.get(), message, &mut buffer));
+        assert!(has_large_frame(&buffer) && !has_large_frame(&buffer[..1 << 20]));
+        for message in messages {
+            assert!(next_frame(&mut buffer).await.unwrap().unwrap().1 == Frame::Message(message));
+        }
     }
 
     #[tokio::test]

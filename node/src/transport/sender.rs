@@ -2,23 +2,27 @@
 
 use super::{
     counts::LinkCounts,
-    frame::{Frame, Greeting, Introduction, decode, encode, encode_greeting, encode_introduction},
+    frame::{Frame, Greeting, Introduction, decode},
+    outbox::Outbox,
     passport::{OwnStamp, Passport, Refusal, Stamp},
 };
 use crate::raft::{Message, NodeId};
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use std::{
     io::{self, ErrorKind},
     net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
-use tokio::{net::TcpStream, sync::mpsc, time::sleep};
+use tokio::{
+    net::TcpStream,
+    sync::mpsc,
+    task::{spawn_blocking, yield_now},
+    time::sleep,
+};
 
 /// The maximum size of the messages that wait for a slow peer, in bytes. Further messages are dropped.
 const WAITING_BYTES_MAX: usize = 16 << 20;
-/// The maximum capacity of an empty buffer, in bytes. It releases the memory of an unusually large message.
-const BUFFER_BYTES_KEPT: usize = 1 << 20;
 /// The maximum size of an incomplete answer from a peer, in bytes. A refusal is shorter.
 const ANSWER_BYTES_MAX: usize = 256;
 const RETRY_MIN: Duration = Duration::from_millis(10);
@@ -43,8 +47,7 @@ struct Link {
     stamp: Arc<OwnStamp>,
     /// `None` while there is no connection.
     stream: Option<Arc<TcpStream>>,
-    /// Complete frames, except that the connection may already have accepted the beginning of the first one.
-    waiting: BytesMut,
+    waiting: Outbox,
     /// The first frame of each connection.
     greeting: Option<Greeting>,
     counts: Arc<LinkCounts>,
@@ -61,7 +64,7 @@ impl Sender {
         counts: Arc<LinkCounts>,
     ) -> Sender {
         let Passport { stamp, refusals } = passport.clone();
-        let link = Link { stamp, stream: None, waiting: BytesMut::new(), greeting, counts };
+        let link = Link { stamp, stream: None, waiting: Outbox::default(), greeting, counts };
         let link = Arc::new(Mutex::new(link));
         let (left, lefts) = mpsc::channel(1);
         tokio::spawn(keep_connected(peer, address, link.clone(), refusals, lefts));
@@ -70,12 +73,12 @@ impl Sender {
 
     /// Adds a message to those that the next [`flush`](Sender::flush) sends, or drops it if too much data is waiting.
     pub fn add(&self, message: &Message) {
-        lock(&self.link).put(|stamp, waiting| encode(stamp, message, waiting));
+        lock(&self.link).put(|stamp, waiting| waiting.add(stamp, message));
     }
 
     /// Like [`add`](Sender::add), for an introduction.
     pub fn add_introduction(&self, introduction: &Introduction) {
-        lock(&self.link).put(|stamp, waiting| encode_introduction(stamp, introduction, waiting));
+        lock(&self.link).put(|stamp, waiting| waiting.add_introduction(stamp, introduction));
     }
 
     /// Tries to connect at once if there is no connection. Called after a message from the peer, which shows that it is
@@ -101,11 +104,11 @@ impl Sender {
 }
 
 impl Link {
-    fn put(&mut self, encode: impl FnOnce(Stamp, &mut BytesMut)) {
+    fn put(&mut self, add: impl FnOnce(Stamp, &mut Outbox)) {
         // A connection that accepts no more data is a slow network, and a slow network may lose messages.
         let has_room = self.waiting.len() < WAITING_BYTES_MAX;
         if has_room {
-            encode(self.stamp.get(), &mut self.waiting);
+            add(self.stamp.get(), &mut self.waiting);
         }
         self.counts.add_message(has_room && self.stream.is_some());
     }
@@ -116,32 +119,25 @@ impl Link {
         if stream.is_some()
             && let Some(greeting) = &self.greeting
         {
-            // The greeting must precede the frames that were added while the connection was opened.
-            let waiting = std::mem::take(&mut self.waiting);
-            encode_greeting(self.stamp.get(), greeting, &mut self.waiting);
-            self.waiting.extend_from_slice(&waiting);
+            self.waiting.begin_with(self.stamp.get(), greeting);
         }
         self.stream = stream;
     }
 
-    /// Writes the data that the connection accepts now. Returns whether that was everything.
+    /// Writes the next bytes, as far as the connection accepts them now. Returns whether that was everything.
     fn write(&mut self) -> io::Result<bool> {
         let Link { stream: Some(stream), waiting, counts, .. } = self else { return Ok(true) };
-        while !waiting.is_empty() {
-            match stream.try_write(waiting) {
+        if let bytes @ [_, ..] = waiting.next_bytes() {
+            match stream.try_write(bytes) {
                 Ok(count) => {
                     waiting.advance(count);
                     counts.add_bytes(count);
                 }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(false),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) => return Err(error),
             }
         }
-        waiting.clear();
-        if waiting.capacity() > BUFFER_BYTES_KEPT {
-            *waiting = BytesMut::new();
-        }
-        Ok(true)
+        Ok(waiting.len() == 0)
     }
 }
 
@@ -222,6 +218,12 @@ async fn keep_sending(stream: TcpStream, link: &Mutex<Link>, lefts: &mut mpsc::R
             },
             writable = stream.writable(), if is_left => {
                 writable?;
+                yield_now().await;
+                let large = lock(link).waiting.large_message();
+                if let Some(encode) = large {
+                    let frame = spawn_blocking(encode).await?;
+                    lock(link).waiting.replace_large_message(frame);
+                }
                 is_left = !lock(link).write()?;
             }
             // The peer sends nothing on this connection except a refusal, so any other read means that the peer is
@@ -265,7 +267,7 @@ mod tests {
     async fn connected(listener: &TcpListener, sender: &Sender) -> TcpStream {
         let (stream, _) = listener.accept().await.unwrap();
         while lock(&sender.link).stream.is_none() {
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         stream
     }
@@ -306,7 +308,7 @@ mod tests {
         let sender = Sender::start(NodeId(2), address, &Passport::any(), Some(greeting.clone()), Arc::default());
         drop(connected(&listener, &sender).await);
         while lock(&sender.link).stream.is_some() {
-            tokio::task::yield_now().await;
+            yield_now().await;
         }
         sender.add(&message(1));
         let mut stream = connected(&listener, &sender).await;

@@ -348,8 +348,17 @@ impl Cluster {
     pub fn drain(&mut self, id: NodeId) {
         while let Some(ready) = self.node(id).raft.as_mut().and_then(Raft::ready) {
             self.invariants.events(id, &ready.events, &self.nodes);
-            let Ready { events, write, messages, chunks_to_send, received_chunks, committed, reads, reads_refused } =
-                ready;
+            let Ready {
+                events,
+                write,
+                messages,
+                chunks_to_send,
+                received_chunks,
+                committed,
+                reads,
+                reads_refused,
+                removed: _,
+            } = ready;
             self.tell_events(id, &events);
             let is_held = self.nodes[&id].is_held;
             let is_writing = write.is_some();

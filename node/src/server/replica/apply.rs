@@ -7,7 +7,7 @@
 use super::{Effect, Replica};
 use crate::{
     kv::{Budget, Command, Query, Reply, Size, Store},
-    raft::{Bugs, Entry, LogIndex, Payload, Role},
+    raft::{Bugs, Entry, Payload, Role},
 };
 
 /// Committed entries that take long, with the state before the first one.
@@ -59,10 +59,13 @@ impl<C> Replica<C> {
     /// If there was no such effect.
     pub fn batch_applied(&mut self, batch: AppliedBatch) {
         let Deferred { queries, .. } = self.deferred.take().expect("a batch has the state");
-        self.take_back(batch);
-        for (query, client) in queries {
-            self.answer_query(&query, client);
+        self.store = batch.store;
+        let unwanted = batch.replies.into_iter().filter_map(|(entry, reply)| self.note_applied(&entry, reply));
+        let unwanted = Reply::Array(unwanted.collect());
+        if unwanted.is_long() {
+            self.effects.push_back(Effect::Free(Box::new(unwanted)));
         }
+        self.answer_queries(queries);
         self.take_snapshot_if_due();
     }
 
@@ -87,18 +90,21 @@ impl<C> Replica<C> {
         let size = self.store.size();
         let batch =
             Batch { store: std::mem::take(&mut self.store), entries: entries.split_off(first_long), bugs: self.bugs };
-        if self.is_far_behind(last) {
-            return self.take_back(batch.apply());
-        }
         self.deferred = Some(Deferred { queries: Vec::new(), size });
         self.raft.hold_committed(true);
         self.effects.push_back(Effect::Apply(Box::new(batch)));
     }
 
-    /// Returns whether this is a follower with more committed entries than the core hands out at once. It must catch up
-    /// before it accepts more, or its log could grow without limit. A leader's clients wait for their replies instead.
-    fn is_far_behind(&self, handed_out: LogIndex) -> bool {
-        self.raft.role() != Role::Leader && handed_out < self.raft.status().commit
+    /// Tells the core of a durable write, and returns whether it did.
+    ///
+    /// A follower that is far behind with applying waits with this, or its log could grow without limit. Its leader sees
+    /// a slow disk: heartbeats are answered, entries are not, and the window fills. Votes do not wait.
+    pub(super) fn report_durable(&mut self) -> bool {
+        let raft = &self.raft;
+        let waits = || raft.role() == Role::Follower && raft.leader().is_some() && raft.is_far_behind();
+        let Some(number) = self.durable.take_if(|_| !waits()) else { return false };
+        self.raft.persisted(number);
+        true
     }
 
     /// Applies an entry if the budget is enough for it, and returns whether it was.
@@ -107,11 +113,11 @@ impl<C> Replica<C> {
             return false;
         }
         let reply = match command(entry, self.bugs) {
-            Ok(command) if !budget.spend_on_command(&command, &self.store) => return false,
+            Ok(command) if !budget.spend_on_command(&command, entry.bytes(), &self.store) => return false,
             Ok(command) => {
                 let before = self.store.frees_much(&command).then(|| Box::new(self.store.clone()));
                 let reply = self.store.apply(&command);
-                self.effects.extend(before.map(Effect::DropState));
+                self.effects.extend(before.map(|state| Effect::Free(state)));
                 reply
             }
             Err(reply) => reply,
@@ -120,18 +126,12 @@ impl<C> Replica<C> {
         true
     }
 
-    fn take_back(&mut self, batch: AppliedBatch) {
-        self.store = batch.store;
-        for (entry, reply) in batch.replies {
-            self.note_applied(&entry, reply);
-        }
-    }
-
-    fn note_applied(&mut self, entry: &Entry, reply: Reply) {
+    /// Returns the reply if no client waits for it.
+    fn note_applied(&mut self, entry: &Entry, reply: Reply) -> Option<Reply> {
         assert_eq!(entry.id.index, self.applied.index.next(), "entries are applied in order, each once");
         self.applied = entry.id;
         self.counts.applied += 1;
         self.schedule.applied(entry.bytes());
-        self.answer_writer(entry.id, reply);
+        self.answer_writer(entry.id, reply)
     }
 }

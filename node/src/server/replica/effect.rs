@@ -5,7 +5,7 @@ use crate::{
     kv::{self, Query, Reply, Store},
     raft::{ChunkRequest, Configuration, EntryId, Event, LogIndex, Message, NodeId, ReceivedChunk, Write},
 };
-use std::net::SocketAddr;
+use std::{any::Any, net::SocketAddr};
 
 /// An action that the caller of a [`Replica`](super::Replica) must carry out. `C` identifies a client.
 #[derive(Debug)]
@@ -39,11 +39,11 @@ pub enum Effect<C> {
     Installed {
         hash: u64,
     },
-    /// Free the memory of a state that is no longer needed, which may take a long time.
-    DropState(Box<Store>),
+    /// Free this memory, which may take a long time.
+    Free(Box<dyn Any + Send>),
     Answer(C, Answer),
-    /// Answer with the result of this query, which may take a long time.
-    AnswerQuery(C, Query, Box<Store>),
+    /// Answer with the results of these queries in this state, which may take a long time.
+    AnswerQueries(Vec<(Query, C)>, Box<Store>),
     /// Answer [`Answer::NotLeader`] with the address of this leader, if one is known.
     Redirect(C, Option<NodeId>),
 }

@@ -51,6 +51,8 @@ pub struct Replica<C> {
     deferred: Option<Deferred<C>>,
     /// Reports about snapshots that came while a batch had the state.
     reports: VecDeque<Report>,
+    /// The number of a durable write that the core has not been told of yet: see [`Replica::report_durable`].
+    durable: Option<u64>,
     /// The last entry that was applied to `store`.
     applied: EntryId,
     schedule: Schedule,
@@ -121,6 +123,7 @@ impl<C> Replica<C> {
             store,
             deferred: None,
             reports: VecDeque::new(),
+            durable: None,
             schedule,
             ticker: Ticker::new(bugs),
             bugs,
@@ -187,7 +190,8 @@ impl<C> Replica<C> {
         if std::mem::take(&mut self.is_full) {
             tracing::info!("there is space again");
         }
-        self.raft.persisted(number);
+        self.durable = self.durable.max(Some(number));
+        self.report_durable();
     }
 
     /// Records that writes have to wait until the disk has space again.
@@ -208,7 +212,7 @@ impl<C> Replica<C> {
                 self.finish(committed);
             } else if let Some(ready) = self.raft.ready() {
                 self.begin(ready);
-            } else if !self.resume() && !self.end_transfers() {
+            } else if !self.resume() && !self.report_durable() && !self.end_transfers() {
                 return None;
             }
         }
@@ -218,7 +222,17 @@ impl<C> Replica<C> {
     /// Handles the part of a [`Ready`] on which other nodes wait, in the order of its fields, except that messages are
     /// sent before the write: they do not depend on it, and the peers can start their own writes earlier.
     fn begin(&mut self, ready: Ready) {
-        let Ready { events, write, messages, chunks_to_send, received_chunks, committed, reads, reads_refused } = ready;
+        let Ready {
+            events,
+            write,
+            messages,
+            chunks_to_send,
+            received_chunks,
+            committed,
+            reads,
+            reads_refused,
+            removed,
+        } = ready;
         let mut configurations = Vec::new();
         for event in &events {
             match event {
@@ -239,12 +253,15 @@ impl<C> Replica<C> {
         self.effects.extend(write.map(Effect::Store));
         self.effects.extend(chunks_to_send.into_iter().map(Effect::SendChunk));
         self.effects.extend(received_chunks.into_iter().map(Effect::StoreChunk));
+        self.effects.extend(removed.into_iter().map(|entries| Effect::Free(Box::new(entries))));
         self.committed = Some(Committed { entries: committed, reads, reads_refused });
     }
 
     fn finish(&mut self, committed: Committed) {
         self.apply(committed.entries);
-        self.answer_reads(committed.reads, committed.reads_refused);
+        if !committed.reads.is_empty() || !committed.reads_refused.is_empty() {
+            self.answer_reads(committed.reads, committed.reads_refused);
+        }
         self.take_snapshot_if_due();
         self.note_changes();
         self.note_role();

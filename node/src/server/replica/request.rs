@@ -2,7 +2,7 @@
 
 use super::{Answer, Effect, Replica};
 use crate::{
-    kv::{Command, Query, Reply},
+    kv::{Budget, EncodedCommand, Query, Reply},
     raft::{EntryId, LogIndex, NodeId, NotLeader, ProposeError, Raft, ReadState, Role, TransferError, Version},
     transport::PAYLOAD_BYTES_MAX,
 };
@@ -24,20 +24,19 @@ pub enum Reading {
 
 impl<C> Replica<C> {
     /// Handles a command, which changes the state.
-    pub fn write(&mut self, command: &Command, client: C) {
+    pub fn write(&mut self, command: impl Into<EncodedCommand>, client: C) {
         if self.is_full && self.raft.leader() == Some(self.id) && self.raft.transfer_target().is_none() {
             return self.answer(client, Answer::Full);
         }
-        let since = command.since();
+        let EncodedCommand { bytes, since } = command.into();
         if since > Version::FIRST && self.raft.leader() == Some(self.id) && since > self.raft.members_version() {
             let why = "not all members are known to run a version that has this command; not executed";
             return self.refuse(client, why);
         }
-        let command = command.encode();
-        if command.len() > COMMAND_BYTES_MAX {
+        if bytes.len() > COMMAND_BYTES_MAX {
             return self.answer(client, Answer::TooLong);
         }
-        match self.raft.propose(command) {
+        match self.raft.propose(bytes) {
             Ok(id) => self.writers.push_back((id, client)),
             Err(ProposeError::NotLeader(not)) => self.redirect(client, not.leader),
             // Another node will soon be the leader, but it is not certain yet which one.
@@ -57,21 +56,29 @@ impl<C> Replica<C> {
     }
 
     /// Handles a read that this node answers from its present state, which may be out of date.
-    pub fn read_stale(&mut self, query: &Query, client: C) {
+    pub fn read_stale(&mut self, query: Query, client: C) {
         self.counts.stale_reads += query.count() as u64;
-        self.answer_query(query, client);
+        self.answer_queries([(query, client)]);
     }
 
-    pub(super) fn answer_query(&mut self, query: &Query, client: C) {
+    /// Answers as many queries as are quick together. Other threads answer the rest, from a copy of the state. A long
+    /// query gets its own thread, so that the quick ones do not wait for it.
+    pub(super) fn answer_queries(&mut self, queries: impl IntoIterator<Item = (Query, C)>) {
         if let Some(deferred) = &mut self.deferred {
-            return deferred.queries.push((query.clone(), client));
+            return deferred.queries.extend(queries);
         }
-        match self.store.is_long(query) {
-            true => {
-                let state = Box::new(self.store.clone());
-                self.effects.push_back(Effect::AnswerQuery(client, query.clone(), state));
+        let (mut budget, mut rest) = (Budget::default(), Vec::new());
+        for (query, client) in queries {
+            if self.store.is_long(&query) {
+                self.effects.push_back(Effect::AnswerQueries(vec![(query, client)], Box::new(self.store.clone())));
+            } else if budget.spend_on_query(&query, &self.store) {
+                self.answer(client, Answer::Reply(self.store.query(&query)));
+            } else {
+                rest.push((query, client));
             }
-            false => self.answer(client, Answer::Reply(self.store.query(query))),
+        }
+        if !rest.is_empty() {
+            self.effects.push_back(Effect::AnswerQueries(rest, Box::new(self.store.clone())));
         }
     }
 
@@ -103,15 +110,19 @@ impl<C> Replica<C> {
     }
 
     /// Answers the client that waits for an entry. If another entry has replaced the client's, the outcome is reported
-    /// as unknown: the index alone does not prove that the command failed.
-    pub(super) fn answer_writer(&mut self, id: EntryId, reply: Reply) {
+    /// as unknown: the index alone does not prove that the command failed. Returns the reply if no client gets it.
+    pub(super) fn answer_writer(&mut self, id: EntryId, reply: Reply) -> Option<Reply> {
         self.give_up_writers(id.index.previous());
         if self.writers.front().is_some_and(|(waiting, _)| waiting.index == id.index)
             && let Some((waiting, client)) = self.writers.pop_front()
         {
-            let is_own = self.bugs.is_own_entry(waiting == id);
-            self.answer(client, if is_own { Answer::Reply(reply) } else { Answer::Unknown });
+            if self.bugs.is_own_entry(waiting == id) {
+                self.answer(client, Answer::Reply(reply));
+                return None;
+            }
+            self.answer(client, Answer::Unknown);
         }
+        Some(reply)
     }
 
     /// Tells the clients that wait for an entry up to `through` that its outcome is unknown.
@@ -124,6 +135,7 @@ impl<C> Replica<C> {
     }
 
     pub(super) fn answer_reads(&mut self, allowed: Vec<ReadState>, refused: Vec<u64>) {
+        let mut queries = smallvec::SmallVec::<[_; 1]>::with_capacity(allowed.len());
         for read in allowed {
             debug_assert!(
                 read.index <= self.applied.index || self.deferred.is_some(),
@@ -133,11 +145,12 @@ impl<C> Replica<C> {
             match reading {
                 Reading::Query(query) => {
                     self.counts.reads += query.count() as u64;
-                    self.answer_query(&query, client);
+                    queries.push((query, client));
                 }
                 Reading::Granted => self.answer(client, Answer::Reply(Reply::Ok)),
             }
         }
+        self.answer_queries(queries);
         for context in refused {
             if let Some((_, client)) = self.readers.remove(&context) {
                 self.redirect(client, self.raft.leader());

@@ -33,7 +33,7 @@ impl<C> Replica<C> {
                 let last = snapshot.last;
                 match self.raft.install(from, term, snapshot) {
                     true => self.install(last, hash, state, bytes),
-                    false => self.effects.push_back(Effect::DropState(state)),
+                    false => self.effects.push_back(Effect::Free(state)),
                 }
             }
         }
@@ -45,7 +45,7 @@ impl<C> Replica<C> {
         std::mem::swap(&mut self.store, &mut state);
         self.applied = last;
         self.schedule.installed(bytes);
-        self.effects.extend([Effect::Installed { hash }, Effect::DropState(state)]);
+        self.effects.extend([Effect::Installed { hash }, Effect::Free(state)]);
         // It is unknown whether the snapshot contains the effects of these clients' entries, or of others at the same
         // indexes.
         self.give_up_writers(last.index);

@@ -18,7 +18,14 @@ use crate::{
     storage::SnapshotStore,
     transport,
 };
-use std::{io, sync::mpsc::Sender};
+use std::{
+    io,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc::Sender,
+    },
+};
 use tokio::sync::mpsc::UnboundedSender;
 
 /// A report of one of the threads to the driver.
@@ -74,7 +81,8 @@ pub enum Report {
 pub struct Snapshots {
     take: Sender<take::Request>,
     send: Sender<send::Request>,
-    receive: Sender<receive::Request>,
+    receive: Sender<ReceivedChunk>,
+    is_writing: Arc<AtomicBool>,
 }
 
 impl Snapshots {
@@ -83,11 +91,18 @@ impl Snapshots {
     /// # Errors
     /// If a thread cannot be created.
     pub fn start(own: NodeId, store: SnapshotStore, reports: UnboundedSender<Report>) -> io::Result<Snapshots> {
+        let is_writing = Arc::<AtomicBool>::default();
         Ok(Snapshots {
-            take: take::start(store.clone(), reports.clone())?,
+            take: take::start(store.clone(), reports.clone(), is_writing.clone())?,
             send: send::start(own, store.clone(), reports.clone())?,
             receive: receive::start(store, reports)?,
+            is_writing,
         })
+    }
+
+    /// Returns whether a snapshot of this node is being written or removed.
+    pub fn is_writing(&self) -> bool {
+        self.is_writing.load(Ordering::Relaxed)
     }
 
     /// Writes a snapshot of `state`, which is the state after the entry `last`.
@@ -107,12 +122,7 @@ impl Snapshots {
 
     /// Stores a chunk from the leader.
     pub fn receive(&self, chunk: ReceivedChunk) {
-        let _ = self.receive.send(receive::Request::Take(chunk));
-    }
-
-    /// Frees the memory of a state that was replaced.
-    pub fn drop_state(&self, state: Store) {
-        let _ = self.receive.send(receive::Request::Drop(state));
+        let _ = self.receive.send(chunk);
     }
 }
 

@@ -16,22 +16,14 @@ use std::{
 };
 use tokio::sync::mpsc::UnboundedSender;
 
-/// The time without requests after which an incomplete snapshot is discarded.
+/// The time without chunks after which an incomplete snapshot is discarded.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// A request to the thread.
-pub enum Request {
-    /// Stores a chunk from the leader.
-    Take(ReceivedChunk),
-    /// Frees the memory of a state that was replaced, which may take a long time.
-    Drop(kv::Store),
-}
-
 /// Starts the thread. It ends when the sender is dropped.
-pub fn start(store: SnapshotStore, reports: UnboundedSender<Report>) -> io::Result<Sender<Request>> {
-    let (sender, requests) = channel();
+pub fn start(store: SnapshotStore, reports: UnboundedSender<Report>) -> io::Result<Sender<ReceivedChunk>> {
+    let (sender, chunks) = channel();
     let mut intake = Intake { store, incoming: None, complaint: String::new() };
-    std::thread::Builder::new().name("receive-snaps".to_owned()).spawn(move || intake.run(&requests, &reports))?;
+    std::thread::Builder::new().name("receive-snaps".to_owned()).spawn(move || intake.run(&chunks, &reports))?;
     Ok(sender)
 }
 
@@ -63,17 +55,16 @@ enum Failure {
 }
 
 impl Intake {
-    fn run(&mut self, requests: &Receiver<Request>, reports: &UnboundedSender<Report>) {
+    fn run(&mut self, chunks: &Receiver<ReceivedChunk>, reports: &UnboundedSender<Report>) {
         loop {
-            match requests.recv_timeout(IDLE) {
-                Ok(Request::Take(chunk)) => {
+            match chunks.recv_timeout(IDLE) {
+                Ok(chunk) => {
                     if let Some(report) = self.take(chunk)
                         && reports.send(report).is_err()
                     {
                         return;
                     }
                 }
-                Ok(Request::Drop(state)) => drop(state),
                 Err(RecvTimeoutError::Timeout) => self.incoming = None,
                 Err(RecvTimeoutError::Disconnected) => return,
             }

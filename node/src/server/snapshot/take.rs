@@ -11,7 +11,11 @@ use crate::{
 };
 use std::{
     io,
-    sync::mpsc::{Receiver, Sender, channel},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+        mpsc::{Receiver, Sender, channel},
+    },
     time::Duration,
 };
 use tokio::sync::mpsc::UnboundedSender;
@@ -32,15 +36,24 @@ pub enum Request {
     RemoveOlder(EntryId),
 }
 
-/// Starts the thread. It ends when the sender is dropped.
-pub fn start(store: SnapshotStore, reports: UnboundedSender<Report>) -> io::Result<Sender<Request>> {
+/// Starts the thread. It ends when the sender is dropped. `is_busy` is set while it works on a request.
+pub fn start(
+    store: SnapshotStore,
+    reports: UnboundedSender<Report>,
+    is_busy: Arc<AtomicBool>,
+) -> io::Result<Sender<Request>> {
     let (sender, requests) = channel();
-    std::thread::Builder::new().name("take-snapshots".to_owned()).spawn(move || run(&store, &requests, &reports))?;
+    std::thread::Builder::new()
+        .name("take-snapshots".to_owned())
+        .spawn(move || run(&store, &requests, &reports, &is_busy))?;
     Ok(sender)
 }
 
-fn run(store: &SnapshotStore, requests: &Receiver<Request>, reports: &UnboundedSender<Report>) {
-    while let Ok(request) = requests.recv() {
+fn run(store: &SnapshotStore, requests: &Receiver<Request>, reports: &UnboundedSender<Report>, is_busy: &AtomicBool) {
+    loop {
+        is_busy.store(false, Ordering::Relaxed);
+        let Ok(request) = requests.recv() else { return };
+        is_busy.store(true, Ordering::Relaxed);
         let report = match request {
             Request::Take { last, preamble, state } => take(store, last, preamble, &state),
             Request::RemoveOlder(last) => {
@@ -93,7 +106,7 @@ mod tests {
     fn thread() -> (SimDisk, SnapshotStore, Sender<Request>, UnboundedReceiver<Report>) {
         let (disk, store) = disk_and_store();
         let (reports, reported) = unbounded_channel();
-        let requests = start(store.clone(), reports).unwrap();
+        let requests = start(store.clone(), reports, Arc::default()).unwrap();
         (disk, store, requests, reported)
     }
 

@@ -21,7 +21,7 @@ fn long_entries(count: u64) -> Vec<Entry> {
 fn leader_sends_heartbeats_and_replicates_while_later_entries_and_reads_wait() {
     let mut node = busy_leader();
     assert_eq!(node.tick(node.replica.deadline().0), ["Append to n2", "Append to n3"]);
-    node.replica.read_stale(&counter(), "b");
+    node.replica.read_stale(counter(), "b");
     node.read("c");
     assert_eq!(node.accept(), [""; 0]);
     assert_eq!(node.increment("d")[..4], ["trace", "Append to n2", "Append to n3", "store"]);
@@ -74,11 +74,57 @@ fn batch_does_not_replace_a_newer_snapshot_from_the_leader() {
     assert_eq!((node.replica.applied(), node.counted()), (id(8, 1), Reply::Bulk("1007".into())));
 }
 
+/// Returns a follower that applies entry 1, has two more to apply, and has stored a fourth one without saying so.
+fn follower_far_behind() -> Node {
+    let (mut node, entries) = (Node::start(Config { committed_bytes_max: 1, ..three() }), long_entries(4));
+    node.hear(N2, 1, append(EntryId::default(), &entries[..3], 0));
+    assert_eq!(node.hear(N2, 1, append(id(3, 1), &entries[3..], 3)), ["trace", "store", "trace applied 1", "apply"]);
+    node
+}
+
 #[test]
-fn follower_that_is_far_behind_catches_up_before_its_next_input() {
-    let mut node = Node::start(Config { committed_bytes_max: 1, ..three() });
-    node.hear(N2, 1, append(EntryId::default(), &long_entries(3), 3));
-    assert_eq!(node.replica.applied(), id(2, 1));
+fn follower_that_is_far_behind_answers_heartbeats_and_acknowledges_entries_later() {
+    let mut node = follower_far_behind();
+    assert_eq!(node.hear(N2, 1, append(id(4, 1), &[], 3)).last().unwrap(), "AppendAccepted to n2");
+    assert_eq!(node.apply(), ["trace applied 2", "apply"]);
+    assert_eq!(node.replica.raft().log().durable(), LogIndex(3));
+    assert_eq!(node.apply().last().unwrap(), "AppendAccepted to n2");
+    assert_eq!(node.replica.raft().log().durable(), LogIndex(4));
+}
+
+#[test]
+fn follower_that_is_far_behind_takes_part_in_elections() {
+    let mut node = follower_far_behind();
+    node.hear(N2, 1, Body::TimeoutNow);
+    node.hear(N3, 2, Body::VoteResponse { granted: true });
+    assert_eq!(node.replica.raft().role(), Role::Leader);
+}
+
+#[test]
+fn many_entries_are_sent_and_applied_in_parts() {
+    let mut node = Node::leader(Bugs::NONE);
+    (0..10_000).for_each(|_| node.replica.write(&Command::Work(increment()), "a"));
+    node.run();
+    node.accept();
+    let commit = node.replica.raft().status().commit;
+    assert!(commit < LogIndex(6000) && node.append.is_none(), "{commit}");
     node.apply();
-    assert_eq!(node.counted(), Reply::Bulk("3000".into()));
+    assert!(node.replica.applied().index < commit);
+    assert_eq!(node.tick(0), ["Append to n2", "Append to n3"]);
+}
+
+#[test]
+fn follower_leaves_a_long_reply_to_another_thread() {
+    let mut node = Node::start(three());
+    node.hear(N2, 1, append(EntryId::default(), &long_entries(11), 11));
+    assert_eq!(node.apply(), ["free"]);
+}
+
+#[test]
+fn many_quick_queries_are_long_together() {
+    let mut node = busy_leader();
+    for (client, keys) in [("b", 400), ("c", 400), ("d", 4000), ("e", 400)] {
+        node.replica.read_stale(Query::Exists { keys: vec!["n".into(); keys] }, client);
+    }
+    assert_eq!(node.apply()[1..], ["b: Reply(Integer(400))", "later: d", "later: ce"]);
 }

@@ -31,6 +31,8 @@ impl Cluster {
     fn new(seed: u64, bugs: Bugs) -> Cluster {
         let replica = |id: NodeId| {
             let config = Config { id, seed: 3 * seed + id.0, bugs, ..three() };
+            // With a low limit, followers are often far behind.
+            let config = if seed % 3 == 2 { Config { committed_bytes_max: 100, ..config } } else { config };
             Replica::new(config, Start::default(), Store::default(), Schedule::new(u64::MAX, 0), Ticks(0))
         };
         Cluster {

@@ -165,9 +165,11 @@ fn tell(effect: &Effect<&'static str>, lines: &mut Vec<String>) {
         Effect::TakeSnapshot { last, .. } => format!("take snapshot {last}"),
         Effect::Apply(_) => "apply".to_owned(),
         Effect::Installed { .. } => "installed".to_owned(),
-        Effect::DropState(_) => "drop state".to_owned(),
+        Effect::Free(_) => "free".to_owned(),
         Effect::Answer(client, answer) => format!("{client}: {answer:?}"),
-        Effect::AnswerQuery(client, query, _) => format!("{client}: later {query:?}"),
+        Effect::AnswerQueries(queries, _) => {
+            format!("later: {}", queries.iter().map(|(_, client)| *client).collect::<String>())
+        }
         Effect::Redirect(client, Some(leader)) => format!("{client}: ask {leader}"),
         Effect::Redirect(client, None) => format!("{client}: no leader is known"),
     });

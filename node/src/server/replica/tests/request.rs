@@ -58,7 +58,7 @@ fn follower_redirects_all_but_stale_reads() {
     assert_eq!(node.read("a"), ["a: ask n2"]);
     node.replica.change(MembershipChange::Remove(N3), "a");
     node.replica.transfer(N1, "b");
-    node.replica.read_stale(&counter(), "c");
+    node.replica.read_stale(counter(), "c");
     assert_eq!(node.run(), ["a: ask n2", "b: ask n2", "c: Reply(Nil)"]);
     node.replica.read_here(counter(), "a");
     assert_eq!(node.run(), ["ReadIndex to n2"]);
@@ -85,10 +85,10 @@ fn long_work_is_left_to_other_threads() {
     assert_eq!(node.run().last().unwrap(), "apply");
     assert_eq!(node.apply(), ["a: Reply(Integer(20000))"]);
     node.replica.read(Query::Smembers { key: "s".into() }, "b");
-    assert_eq!(node.run(), ["b: later Smembers { key: b\"s\" }"]);
+    assert_eq!(node.run(), ["later: b"]);
     node.replica.write(&Change::Flush.into(), "c");
     let lines = node.run();
-    assert_eq!(lines[lines.len() - 2..], ["drop state", "c: Reply(Ok)"]);
+    assert_eq!(lines[lines.len() - 2..], ["free", "c: Reply(Ok)"]);
 }
 
 #[test]

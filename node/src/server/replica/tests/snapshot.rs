@@ -14,7 +14,7 @@ fn one_snapshot_is_taken_at_a_time() {
     assert_eq!(snapshot, Snapshot { last: id(1, 1), configuration: Configuration::of([N1]) });
     assert_eq!(count(&node.increment("a")), 0);
     node.replica.snapshot_reported(Report::Taken { snapshot, bytes: 9 });
-    assert_eq!(node.run(), ["trace", "store", "take snapshot 2@1"]);
+    assert_eq!(node.run(), ["trace", "store", "free", "take snapshot 2@1"]);
     node.replica.snapshot_reported(Report::NotTaken);
     assert_eq!(node.run(), ["take snapshot 2@1"]);
     let (to, last) = (N2, id(1, 1));
@@ -35,10 +35,11 @@ fn snapshot_from_the_leader_replaces_the_state() {
     node.replica.snapshot_reported(whole(7, 70));
     let expected = [
         "installed",
-        "drop state",
+        "free",
         "trace",
         "follow n1 n2 n3",
         "store",
+        "free",
         "forget others",
         "trace",
         "AppendAccepted to n2",
@@ -46,6 +47,6 @@ fn snapshot_from_the_leader_replaces_the_state() {
     assert_eq!(node.run(), expected);
     assert_eq!((node.replica.applied(), node.counted()), (id(7, 1), Reply::Bulk("70".into())));
     node.replica.snapshot_reported(whole(5, 50));
-    assert_eq!(node.run().first().unwrap(), "drop state", "it is older");
+    assert_eq!(node.run().first().unwrap(), "free", "it is older");
     assert_eq!((node.replica.applied(), node.counted()), (id(7, 1), Reply::Bulk("70".into())));
 }
