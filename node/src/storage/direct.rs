@@ -4,6 +4,7 @@
 //! and marked as clean. If the file is open for direct and synchronous writes, the same block needs only one request.
 //! This saves a tenth of the time that a single client waits. The kernel keeps both ways of access to a file coherent.
 
+use nix::fcntl::{OFlag, PosixFadviseAdvice, posix_fadvise};
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::AsRawFd;
@@ -18,51 +19,79 @@ const BUFFER_BYTES_KEPT: usize = 1 << 20;
 /// A file, open for appends that are durable when they return.
 pub struct Direct {
     file: File,
-    /// A buffer with one additional block, so that the blocks in it can begin at an aligned address.
-    buffer: Vec<u8>,
-    /// The last block that was only partly written: its position in the file, and the written part.
-    last: Option<(u64, Vec<u8>)>,
+    blocks: Blocks,
+    /// The position after the last append, if it succeeded. `blocks` then begins with the block of that position,
+    /// including the zeros at its end.
+    end: Option<u64>,
 }
 
 impl Direct {
     /// Opens the same file again for direct writes. Returns `None` if its file system does not support them.
     pub fn open(file: &File) -> Option<Direct> {
-        let flags = nix::fcntl::OFlag::O_DIRECT | nix::fcntl::OFlag::O_DSYNC;
+        let flags = OFlag::O_DIRECT | OFlag::O_DSYNC;
         // Use the descriptor, because the file may have been renamed.
         let path = format!("/proc/self/fd/{}", file.as_raw_fd());
         let file = OpenOptions::new().write(true).custom_flags(flags.bits()).open(path).ok()?;
-        Some(Direct { file, buffer: Vec::new(), last: None })
+        Some(Direct { file, blocks: Blocks::new(BLOCK_BYTES), end: None })
     }
 
     /// Writes bytes at `offset`, and zeros after them up to the end of the block. `file` is used to read the existing
     /// bytes before them in the first block.
     pub fn append(&mut self, file: &File, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let head_bytes = offset as usize % BLOCK_BYTES;
-        let start = offset - head_bytes as u64;
-        let length = (head_bytes + bytes.len()).next_multiple_of(BLOCK_BYTES);
-        self.buffer.resize(length + BLOCK_BYTES, 0);
-        let begin = self.buffer.as_ptr().align_offset(BLOCK_BYTES);
-        let blocks = &mut self.buffer[begin..begin + length];
-        match &self.last {
-            Some((block, head)) if *block == start && head.len() == head_bytes => {
-                blocks[..head_bytes].copy_from_slice(head);
-            }
-            _ => file.read_exact_at(&mut blocks[..head_bytes], start)?,
+        let head = offset as usize % BLOCK_BYTES;
+        let (start, end) = (offset - head as u64, head + bytes.len());
+        if self.end.take() != Some(offset) {
+            self.blocks = Blocks::new(BLOCK_BYTES);
+            file.read_exact_at(&mut self.blocks.bytes()[..head], start)?;
+            self.evict();
         }
-        let (written, rest) = blocks.split_at_mut(head_bytes + bytes.len());
-        written[head_bytes..].copy_from_slice(bytes);
-        rest.fill(0);
-        // The stored copy of the last block is valid again only if the write succeeds.
-        let mut last = self.last.take().map_or_else(Vec::new, |(_, head)| head);
+        let length = end.next_multiple_of(BLOCK_BYTES);
+        if self.blocks.bytes().len() < length {
+            self.blocks.resize(length);
+        }
+        let blocks = &mut self.blocks.bytes()[..length];
+        blocks[head..end].copy_from_slice(bytes);
+        if end > BLOCK_BYTES {
+            blocks[end..].fill(0);
+        }
         self.file.write_all_at(blocks, start)?;
-        let whole = (head_bytes + bytes.len()) / BLOCK_BYTES * BLOCK_BYTES;
-        last.clear();
-        last.extend_from_slice(&blocks[whole..head_bytes + bytes.len()]);
-        self.last = Some((start + whole as u64, last));
-        if self.buffer.capacity() > BUFFER_BYTES_KEPT {
-            self.buffer = Vec::new();
+        if end >= BLOCK_BYTES {
+            let tail = end % BLOCK_BYTES;
+            blocks.copy_within(end - tail..end, 0);
+            blocks[tail..BLOCK_BYTES].fill(0);
         }
+        if length > BUFFER_BYTES_KEPT {
+            self.blocks.resize(BLOCK_BYTES);
+        }
+        self.end = Some(start + end as u64);
         Ok(())
+    }
+
+    /// Removes the synced parts of the file from the page cache. While any part is there, each direct write has to
+    /// search the cache.
+    pub fn evict(&self) {
+        // This is only a hint.
+        let _ = posix_fadvise(&self.file, 0, 0, PosixFadviseAdvice::POSIX_FADV_DONTNEED);
+    }
+}
+
+/// A buffer of at least one block, at an aligned address.
+struct Blocks(Vec<u8>);
+
+impl Blocks {
+    fn new(bytes: usize) -> Blocks {
+        Blocks(vec![0; bytes + BLOCK_BYTES])
+    }
+
+    fn bytes(&mut self) -> &mut [u8] {
+        let (begin, length) = (self.0.as_ptr().align_offset(BLOCK_BYTES), self.0.len() - BLOCK_BYTES);
+        &mut self.0[begin..begin + length]
+    }
+
+    /// Only the first block keeps its content.
+    fn resize(&mut self, bytes: usize) {
+        let mut old = std::mem::replace(self, Blocks::new(bytes));
+        self.bytes()[..BLOCK_BYTES].copy_from_slice(&old.bytes()[..BLOCK_BYTES]);
     }
 }
 
@@ -84,24 +113,29 @@ mod tests {
             panic!("the file system of the sources does not write past the page cache");
         };
         for round in 0..200 {
-            // From time to time, write to the file by other means and open it again.
+            // From time to time, write to the file by other means.
             if round % 50 == 49 {
                 file.write_all_at(&[7; 10], expected.len() as u64).unwrap();
                 expected.extend([7; 10]);
+            }
+            if round == 99 {
                 direct = Direct::open(&file).unwrap();
             }
-            let length = if rng.random_ratio(1, 10) { rng.random_range(0..20_000) } else { rng.random_range(1..500) };
+            let length = match rng.random_range(0..10) {
+                _ if round == 180 => BUFFER_BYTES_KEPT + 1,
+                0 => rng.random_range(1..20_000),
+                1 => rng.random_range(1..3) * BLOCK_BYTES - expected.len() % BLOCK_BYTES,
+                _ => rng.random_range(1..500),
+            };
             let bytes: Vec<u8> = (0..length).map(|_| rng.random()).collect();
             direct.append(&file, expected.len() as u64, &bytes).unwrap();
             expected.extend(&bytes);
-            let mut read = vec![0; expected.len()];
+            let mut read = vec![1; expected.len().next_multiple_of(BLOCK_BYTES)];
             file.read_exact_at(&mut read, 0).unwrap();
-            assert!(read == expected, "after {round} appends");
+            let (written, rest) = read.split_at(expected.len());
+            assert!(written == expected && rest.iter().all(|byte| *byte == 0), "after {round} appends");
         }
         let end = expected.len().next_multiple_of(BLOCK_BYTES);
-        let mut rest = vec![1; end - expected.len()];
-        file.read_exact_at(&mut rest, expected.len() as u64).unwrap();
-        assert!(rest.iter().all(|byte| *byte == 0), "to the end of the block");
         assert_eq!(file.metadata().unwrap().len(), ((1 << 20) + 100).max(end) as u64);
     }
 }

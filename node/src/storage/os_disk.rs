@@ -147,7 +147,9 @@ impl DiskFile for OsFile {
 
     fn sync(&mut self) -> io::Result<()> {
         // fdatasync omits timestamps and ownership, but not the length, without which the bytes could not be found.
-        observed(self.observer.as_ref(), || self.file.sync_data())
+        observed(self.observer.as_ref(), || self.file.sync_data())?;
+        self.direct.iter().flatten().for_each(Direct::evict);
+        Ok(())
     }
 }
 
