@@ -52,7 +52,7 @@ pub struct Config {
     /// The maximum number of entries that a learner may be behind the leader when it becomes a voter.
     pub promotion_lag_max: u64,
     pub reads: ReadMode,
-    /// Whether the core emits [`super::Event::Append`]. These events cost a copy of every entry.
+    /// Whether the core emits the events `Append`, `Ack` and `Commit`. They cost time for every entry.
     pub is_traced: bool,
     /// The seeded bugs that are switched on.
     pub bugs: Bugs,

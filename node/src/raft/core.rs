@@ -289,6 +289,20 @@ impl Raft {
         (!self.ready.is_empty()).then(|| std::mem::take(&mut self.ready))
     }
 
+    /// Takes the events and the messages out of the next [`Ready`], if it has messages already. So the caller can send
+    /// what [`Raft::persisted`] has released before it applies the entries of the last `Ready`.
+    pub fn take_messages(&mut self) -> Option<(Vec<Event>, Vec<Message>)> {
+        let Ready { events, messages, .. } = &mut self.ready;
+        (!messages.is_empty()).then(|| (std::mem::take(events), std::mem::take(messages)))
+    }
+
+    /// Emits an event that only the trace needs.
+    pub(super) fn trace(&mut self, event: Event) {
+        if self.config.is_traced {
+            self.ready.events.push(event);
+        }
+    }
+
     pub fn term(&self) -> Term {
         self.hard_state.term
     }
@@ -343,7 +357,7 @@ impl Raft {
     pub(super) fn commit_to(&mut self, index: LogIndex) {
         if index > self.commit {
             self.commit = index;
-            self.ready.events.push(Event::Commit { term: self.term(), index });
+            self.trace(Event::Commit { term: self.term(), index });
         }
     }
 }

@@ -126,7 +126,7 @@ impl Raft {
         }
         match message.body {
             Body::AppendAccepted { matched, .. } => {
-                self.ready.events.push(Event::Ack { term: message.term, index: matched });
+                self.trace(Event::Ack { term: message.term, index: matched });
             }
             // The election ended while the vote was written, so this candidate needs no more votes.
             Body::Vote { .. } if !matches!(self.state, State::Candidate { .. }) => return,

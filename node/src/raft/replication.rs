@@ -178,7 +178,7 @@ impl Raft {
         let State::Leader(leadership) = &mut self.state else { return };
         if index > leadership.matched {
             leadership.matched = index;
-            self.ready.events.push(Event::Ack { term, index });
+            self.trace(Event::Ack { term, index });
             self.advance_commit();
             self.advance_transfer();
         }

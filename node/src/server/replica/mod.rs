@@ -208,7 +208,12 @@ impl<C> Replica<C> {
     /// before it takes the next, until there is none. Of the inputs, only [`Replica::persisted`] is allowed in between.
     pub fn next_effect(&mut self) -> Option<Effect<C>> {
         while self.effects.is_empty() {
-            if let Some(committed) = self.committed.take() {
+            if self.committed.is_some()
+                && let Some((events, messages)) = self.raft.take_messages()
+            {
+                // The write is durable already, and a peer waits for this news.
+                self.announce(events, messages);
+            } else if let Some(committed) = self.committed.take() {
                 self.finish(committed);
             } else if let Some(ready) = self.raft.ready() {
                 self.begin(ready);
@@ -233,6 +238,15 @@ impl<C> Replica<C> {
             reads_refused,
             removed,
         } = ready;
+        self.announce(events, messages);
+        self.effects.extend(write.map(Effect::Store));
+        self.effects.extend(chunks_to_send.into_iter().map(Effect::SendChunk));
+        self.effects.extend(received_chunks.into_iter().map(Effect::StoreChunk));
+        self.effects.extend(removed.into_iter().map(|entries| Effect::Free(Box::new(entries))));
+        self.committed = Some(Committed { entries: committed, reads, reads_refused });
+    }
+
+    fn announce(&mut self, events: Vec<Event>, messages: Vec<Message>) {
         let mut configurations = Vec::new();
         for event in &events {
             match event {
@@ -250,11 +264,6 @@ impl<C> Replica<C> {
         if !messages.is_empty() {
             self.effects.push_back(Effect::Send(messages));
         }
-        self.effects.extend(write.map(Effect::Store));
-        self.effects.extend(chunks_to_send.into_iter().map(Effect::SendChunk));
-        self.effects.extend(received_chunks.into_iter().map(Effect::StoreChunk));
-        self.effects.extend(removed.into_iter().map(|entries| Effect::Free(Box::new(entries))));
-        self.committed = Some(Committed { entries: committed, reads, reads_refused });
     }
 
     fn finish(&mut self, committed: Committed) {

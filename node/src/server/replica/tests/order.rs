@@ -39,6 +39,13 @@ fn entries_are_applied_after_the_messages_are_sent_and_the_write_has_begun() {
 }
 
 #[test]
+fn follower_acknowledges_a_quick_write_before_it_applies_entries() {
+    let body = append(EntryId::default(), &[entry(id(1, 1), Payload::Noop)], 1);
+    let effects = Node::start(three()).hear(N2, 1, body);
+    assert_eq!(effects, ["trace", "store", "trace", "AppendAccepted to n2", "trace applied 1"]);
+}
+
+#[test]
 fn nothing_happens_before_the_deadline() {
     let mut follower = Node::start(three());
     let timeout = follower.replica.deadline().0;

@@ -40,9 +40,9 @@ fn snapshot_from_the_leader_replaces_the_state() {
         "follow n1 n2 n3",
         "store",
         "free",
-        "forget others",
         "trace",
         "AppendAccepted to n2",
+        "forget others",
     ];
     assert_eq!(node.run(), expected);
     assert_eq!((node.replica.applied(), node.counted()), (id(7, 1), Reply::Bulk("70".into())));
