@@ -265,7 +265,10 @@ impl Store {
             (false, false) => Reply::Nil,
         };
         if holds {
-            self.put(key, Value::String(value.into()));
+            match self.value_mut(key) {
+                Some(Value::String(old)) => old.replace(value),
+                _ => self.put(key, Value::String(value.into())),
+            }
         }
         Ok(reply)
     }

@@ -21,6 +21,18 @@ enum Form {
 }
 
 impl Text {
+    /// Replaces the bytes. Keeps the allocation if it has the right size, and no copy shares it.
+    pub fn replace(&mut self, bytes: &[u8]) {
+        if let Form::Long(old) = &mut self.0
+            && old.len() == bytes.len()
+            && let Some(old) = Arc::get_mut(old)
+        {
+            old.copy_from_slice(bytes);
+        } else {
+            *self = bytes.into();
+        }
+    }
+
     /// Returns the bytes for a reply. Long texts are not copied.
     pub fn to_bytes(&self) -> Bytes {
         match &self.0 {
@@ -97,6 +109,19 @@ impl fmt::Debug for Text {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    #[test]
+    fn replacing_a_text_changes_neither_its_copies_nor_replies() {
+        let mut text = Text::from(&[1; 100]);
+        let copy = text.clone();
+        text.replace(&[2; 100]);
+        let reply = text.to_bytes();
+        for bytes in [&[3; 100][..], &[4; 100], &[5; 99], &[6], &[7; 100]] {
+            text.replace(bytes);
+            assert_eq!(*text, *bytes);
+        }
+        assert!(*copy == [1; 100] && *reply == [2; 100]);
+    }
 
     #[test]
     fn short_ones_take_no_memory_besides() {

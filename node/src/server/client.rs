@@ -19,6 +19,7 @@ use crate::{
     raft::NodeId,
 };
 use bytes::Bytes;
+use smallvec::{SmallVec, smallvec};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -553,21 +554,23 @@ impl Connection {
     }
 
     /// Carries out the reads that wait, and returns the reply to each.
-    async fn read(&mut self) -> Vec<Reply> {
-        let queries = std::mem::take(&mut self.queries);
-        let count = queries.len();
-        if count == 0 {
-            return Vec::new();
-        }
+    async fn read(&mut self) -> SmallVec<[Reply; 1]> {
+        let count = self.queries.len();
+        let query = match count {
+            0 => return SmallVec::new(),
+            1 => self.queries.remove(0),
+            _ => Query::Several(std::mem::take(&mut self.queries)),
+        };
         let input = match self.reads {
             Reads::AtLeader => Input::Read,
             Reads::Here => Input::ReadHere,
             Reads::Stale => Input::StaleRead,
         };
-        match self.clients.handle.ask(|answer| input(Query::Several(queries), answer)).await.await {
-            Ok(Answer::Reply(Reply::Array(replies))) => replies,
-            Ok(answer) => vec![self.reply(answer); count],
-            Err(_) => vec![ending(); count],
+        let answer = self.clients.handle.ask(|answer| input(query, answer)).await.await;
+        match answer.map_or_else(|_| ending(), |answer| self.reply(answer)) {
+            reply if count == 1 => [reply].into(),
+            Reply::Array(replies) => replies.into(),
+            refusal => smallvec![refusal; count],
         }
     }
 

@@ -9,7 +9,7 @@
 use super::inline;
 use crate::kv::{Reply, parse_integer};
 use bytes::{Buf, Bytes, BytesMut};
-use std::fmt::Write as _;
+use std::{fmt::Write as _, ops::RangeInclusive};
 
 /// The maximum length of a line that announces a length. It contains a mark, a sign, the digits of a number, and the
 /// line end.
@@ -169,14 +169,11 @@ impl RequestBuffer {
 
     /// Parses the line with the number of arguments, if it has arrived.
     fn begin(&mut self) -> Result<Option<Partial>, ProtocolError> {
-        let Some(announced) = self.length_line()? else { return Ok(None) };
         let max = self.limits.arguments_max;
+        let refuse = |announced| ProtocolError::ArgumentCount { announced, max };
+        let Some(count) = self.length_line(i64::MIN..=max as i64, refuse)? else { return Ok(None) };
         // Like Redis, ignore a request with less than one argument.
-        let missing = match parse_integer(&announced) {
-            Some(..=0) => 0,
-            Some(count) if count.unsigned_abs() <= max as u64 => count as usize,
-            _ => return Err(ProtocolError::ArgumentCount { announced: announced.escape_ascii().to_string(), max }),
-        };
+        let missing = count.max(0) as usize;
         Ok(Some(Partial { arguments: Vec::with_capacity(missing), missing, request_bytes: 0, argument_bytes: None }))
     }
 
@@ -211,12 +208,10 @@ impl RequestBuffer {
             Some(b'$') => {}
             Some(found) => return Err(ProtocolError::NotAnArgument { found: *found }),
         }
-        let Some(announced) = self.length_line()? else { return Ok(None) };
         let max = self.limits.argument_bytes_max;
-        let length = match parse_integer(&announced) {
-            Some(length @ 0..) if length.unsigned_abs() <= max as u64 => length as usize,
-            _ => return Err(ProtocolError::ArgumentLength { announced: announced.escape_ascii().to_string(), max }),
-        };
+        let refuse = |announced| ProtocolError::ArgumentLength { announced, max };
+        let Some(length) = self.length_line(0..=max as i64, refuse)? else { return Ok(None) };
+        let length = length as usize;
         partial.request_bytes += length;
         if partial.request_bytes > self.limits.request_bytes_max {
             return Err(ProtocolError::RequestLength { max: self.limits.request_bytes_max });
@@ -227,8 +222,8 @@ impl RequestBuffer {
 
     /// Parses a line of words, if it has arrived.
     fn inline(&mut self) -> Result<Option<Vec<Bytes>>, ProtocolError> {
-        let Some(line) = self.line(INLINE_BYTES_MAX)? else { return Ok(None) };
-        let words = inline::words(&line).ok_or(ProtocolError::Quotes)?;
+        let parse = |line: &[u8]| inline::words(&Bytes::copy_from_slice(line)).ok_or(ProtocolError::Quotes);
+        let Some(words) = self.line(INLINE_BYTES_MAX, parse)? else { return Ok(None) };
         // Like Redis, refuse HTTP. Otherwise the lines that follow, which a web page may choose, would be executed.
         if words.first().is_some_and(|word| word.eq_ignore_ascii_case(b"POST") || word.eq_ignore_ascii_case(b"Host:")) {
             return Err(ProtocolError::Http);
@@ -240,24 +235,33 @@ impl RequestBuffer {
         Ok(Some(words))
     }
 
-    /// Removes the line with a number from the buffer, and returns it without the mark at its beginning.
-    fn length_line(&mut self) -> Result<Option<Bytes>, ProtocolError> {
-        let Some(line) = self.line(LENGTH_LINE_BYTES_MAX)? else { return Ok(None) };
-        match line.strip_suffix(b"\r") {
-            Some(line_without_end) => Ok(Some(line.slice_ref(&line_without_end[1..]))),
-            None => Err(ProtocolError::NotALineEnd),
-        }
+    /// Removes the line with a number from the buffer, if it has arrived. `refuse` makes the error for any other text
+    /// than an allowed number.
+    fn length_line(
+        &mut self,
+        allowed: RangeInclusive<i64>,
+        refuse: impl FnOnce(String) -> ProtocolError,
+    ) -> Result<Option<i64>, ProtocolError> {
+        self.line(LENGTH_LINE_BYTES_MAX, |line| {
+            let [_mark, announced @ .., b'\r'] = line else { return Err(ProtocolError::NotALineEnd) };
+            let number = parse_integer(announced).filter(|number| allowed.contains(number));
+            number.ok_or_else(|| refuse(announced.escape_ascii().to_string()))
+        })
     }
 
-    /// Removes a line from the buffer, and returns it without the line feed.
-    fn line(&mut self, max: usize) -> Result<Option<Bytes>, ProtocolError> {
+    /// Removes a line from the buffer, if it has arrived. `parse` gets it without the line feed.
+    fn line<T>(
+        &mut self,
+        max: usize,
+        parse: impl FnOnce(&[u8]) -> Result<T, ProtocolError>,
+    ) -> Result<Option<T>, ProtocolError> {
         let end = self.bytes.len().min(max);
         match self.bytes[self.scanned..end].iter().position(|byte| *byte == b'\n') {
             Some(position) => {
-                let line = self.bytes.split_to(self.scanned + position).freeze();
-                self.bytes.advance(1);
-                self.scanned = 0;
-                Ok(Some(line))
+                let length = std::mem::take(&mut self.scanned) + position;
+                let parsed = parse(&self.bytes[..length])?;
+                self.bytes.advance(length + 1);
+                Ok(Some(parsed))
             }
             None if end == max => Err(ProtocolError::LineLength { max }),
             None => {

@@ -94,6 +94,10 @@ where
                 Verdict::End => return Ok(None),
             }
         }
+        if buffer.is_empty() {
+            // The beginning of the buffer is still in the processor's cache.
+            buffer.reserve(READ_BYTES);
+        }
         if allowed == 0 {
             yield_now().await;
             allowed = READ_BYTES;
