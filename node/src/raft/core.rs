@@ -290,7 +290,7 @@ impl Raft {
     }
 
     /// Takes the events and the messages out of the next [`Ready`], if it has messages already. So the caller can send
-    /// what [`Raft::persisted`] has released before it applies the entries of the last `Ready`.
+    /// the messages that [`Raft::persisted`] has released before it applies the entries of the last `Ready`.
     pub fn take_messages(&mut self) -> Option<(Vec<Event>, Vec<Message>)> {
         let Ready { events, messages, .. } = &mut self.ready;
         (!messages.is_empty()).then(|| (std::mem::take(events), std::mem::take(messages)))
