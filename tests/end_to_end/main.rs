@@ -32,6 +32,7 @@ mod sandbox;
 mod schedules;
 mod serve;
 mod shrink;
+mod small_system;
 mod snapshots;
 mod systems;
 mod up;

@@ -1,0 +1,85 @@
+//! Small described systems, each of which shows one rule of a verdict. A server is a few lines on top of `store.py`.
+
+use super::{latest, results, stderr, stdout, whitewater};
+use serde_json::Value;
+use std::{fs, path::Path, process::Command};
+use tempfile::TempDir;
+
+const DESCRIPTION: &str = r#"
+[client]
+command = ["python3", "-S", "client.py", "{host}"]
+operations = ["read", "write", "cas", "add"]
+
+[node]
+command = ["python3", "-S", "server.py", "{name}", "{data}", "{hosts}"]
+ready = "tcp:7000"
+"#;
+
+/// The options of a test that does not name them.
+const DEFAULTS: [[&str; 2]; 4] = [["--nodes", "1"], ["--concurrency", "3"], ["--rate", "60"], ["--seed", "1"]];
+
+pub struct SmallSystem(TempDir);
+
+impl SmallSystem {
+    /// `server` is Python, and may use all names of `store.py`.
+    pub fn new(server: &str) -> SmallSystem {
+        SmallSystem(tempfile::tempdir().expect("a folder"))
+            .file("store.py", include_str!("store.py"))
+            .file("client.py", include_str!("client.py"))
+            .file("server.py", &format!("import time\nfrom store import *\n{server}\n"))
+            .file("system.toml", DESCRIPTION)
+    }
+
+    pub fn folder(&self) -> &Path {
+        self.0.path()
+    }
+
+    pub fn file(self, name: &str, text: &str) -> SmallSystem {
+        fs::write(self.folder().join(name), text).expect("a file");
+        self
+    }
+
+    pub fn replace(self, file: &str, old: &str, new: &str) -> SmallSystem {
+        let text = fs::read_to_string(self.folder().join(file)).expect("a file");
+        assert!(text.contains(old), "{file} lacks {old}");
+        self.file(file, &text.replace(old, new))
+    }
+
+    /// Adds lines to the table `[node]`.
+    pub fn node(self, lines: &str) -> SmallSystem {
+        self.replace("system.toml", "[node]\n", &format!("[node]\n{lines}\n"))
+    }
+
+    /// Writes the schedule `faults.toml`. Each fault is the inside of an inline table.
+    pub fn faults(self, faults: &[&str]) -> SmallSystem {
+        self.file("faults.toml", &format!("version = 1\nfaults = [{{{}}}]", faults.join("}, {")))
+    }
+
+    /// Returns the program with these arguments, in the folder of the system.
+    pub fn command(&self, arguments: &str) -> Command {
+        let mut command = whitewater();
+        command.current_dir(self.folder()).args(arguments.split_whitespace());
+        command
+    }
+
+    /// Runs the program, demands this exit code, and returns the output with single spaces between its words.
+    #[track_caller]
+    pub fn run(&self, arguments: &str, code: i32) -> String {
+        let output = self.command(arguments).output().expect("the program starts");
+        let said = stderr(&output) + &stdout(&output);
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        said.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    /// Runs `test` as [`SmallSystem::run`] does.
+    #[track_caller]
+    pub fn test(&self, options: &str, code: i32) -> String {
+        let defaults: Vec<_> = DEFAULTS.into_iter().filter(|[name, _]| !options.contains(name)).flatten().collect();
+        self.run(&format!("test --system system.toml {options} {}", defaults.join(" ")), code)
+    }
+
+    /// Returns the results of the last test.
+    pub fn results(&self) -> Value {
+        results(&latest(&self.folder().join("runs")))
+    }
+}
