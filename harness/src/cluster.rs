@@ -45,6 +45,7 @@ pub struct Cluster {
     test: Test,
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
+    damaged: Mutex<BTreeSet<String>>,
 }
 
 impl Deref for Cluster {
@@ -109,7 +110,13 @@ impl Cluster {
     }
 
     async fn start_in(world: ProcessWorld, system: Arc<dyn System>, test: &Test) -> Result<Cluster, WorldError> {
-        let cluster = Cluster { world: Box::new(world), system, test: test.clone(), upgraded: Mutex::default() };
+        let cluster = Cluster {
+            world: Box::new(world),
+            system,
+            test: test.clone(),
+            upgraded: Mutex::default(),
+            damaged: Mutex::default(),
+        };
         for node in cluster.nodes() {
             cluster.restart(node)?;
             cluster.sleep(cluster.system.first_start_interval()).await;
@@ -169,7 +176,17 @@ impl Cluster {
     pub fn restart_damaged(&self, node: &str, has_trace: bool) -> Result<u32, WorldError> {
         let mut spec = self.spec(node).clone();
         spec.trace = spec.trace.filter(|_| has_trace);
+        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).insert(node.to_owned());
         self.start_as(&spec, Some(OwnEnd::Failed))
+    }
+
+    /// Returns whether a fault has damaged or destroyed files of a node, so that it may rightly refuse to start.
+    pub fn has_damaged_data(&self, node: &str) -> bool {
+        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).contains(node)
+    }
+
+    pub(crate) fn forget_damage(&self, node: &str) {
+        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).remove(node);
     }
 
     /// Makes a node run the programs of [`Test::upgrade_to`] from its next start on.

@@ -122,8 +122,9 @@ pub(super) async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault,
     for (node, start) in nodes.iter().zip(&starts) {
         if context.mends(node) && start.needs_its_data(damage) {
             let _ = cluster.kill(node).await;
-            if let Err(error) = put_back(&cluster.spec(node).data) {
-                notes.push(format!("{node}: its data cannot be put back: {error}"));
+            match put_back(&cluster.spec(node).data) {
+                Ok(()) => cluster.forget_damage(node),
+                Err(error) => notes.push(format!("{node}: its data cannot be put back: {error}")),
             }
         }
     }
@@ -257,6 +258,7 @@ async fn go_on(
     // If the damage remains, the node may still detect it later.
     if start.is_accepted && damage != Damage::Loss && !is_lasting && !is_unknown(planned) {
         cluster.no_longer_expect(node, OwnEnd::Failed);
+        cluster.forget_damage(node);
     }
     if !start.is_refused() {
         let end = start.end.map_or("it lives all the same".to_owned(), |end| format!("it ended otherwise ({end})"));
