@@ -9,7 +9,7 @@ use crate::{
     registry,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
-use harness::{checker::Budget, nemesis::Targets, test::NetworkKind};
+use harness::{checker::Budget, disk::FileSystem, nemesis::Targets, test::NetworkKind};
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
 use std::{ops::Not, path::PathBuf};
@@ -159,6 +159,9 @@ pub struct TestOptions {
     /// How the nodes are connected: through `proxies`, or in a `sandbox` in which each node has an IP address of its own [default: proxies, if the system can use them]
     #[arg(long, value_name = "KIND")]
     pub network: Option<NetworkKind>,
+    /// What a power failure may take from another system than `raft`: only what `ext4` can lose, or all that `posix` allows
+    #[arg(long, value_name = "NAME")]
+    pub file_system: Option<FileSystem>,
     /// The number of nodes
     #[arg(long, value_name = "N")]
     pub nodes: Option<usize>,
@@ -530,6 +533,9 @@ pub struct ReplayOptions {
     /// Which nodes the faults hit
     #[arg(long, value_name = "WHOM", default_value = "recorded")]
     pub targets: ReplayTargets,
+    /// What a power failure may take, as for `test` [default: as in RUN]
+    #[arg(long, value_name = "NAME")]
+    pub file_system: Option<FileSystem>,
     /// The folder for the new run folders [default: beside RUN]; the link `latest` does not change
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
@@ -566,6 +572,9 @@ pub struct ShrinkOptions {
     /// The violated property to look for, such as `Linearizability` [default: the one that is violated most often]
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
+    /// What a power failure may take, as for `test` [default: as in RUN]
+    #[arg(long, value_name = "NAME")]
+    pub file_system: Option<FileSystem>,
     /// How long to search
     #[arg(long, value_name = "DURATION", default_value = "2m")]
     pub budget: Span,

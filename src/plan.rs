@@ -127,6 +127,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
         network: settings.network.unwrap_or(usual_network),
+        file_system: settings.file_system.expect(BUILT_IN),
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX)?,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
@@ -291,6 +292,7 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     let settings = [
         ("system", system),
         ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
+        ("file_system", test.file_system.name().to_owned()),
         ("binary", files(&test.binaries)),
         ("upgrade_to", files(&test.upgrade_to)),
         ("bug", test.bugs.join(",")),
@@ -368,7 +370,7 @@ mod tests {
              --operation-timeout 2s --nemesis-interval 700ms --nemesis-duration 1s100ms --nemesis-intensity 0 \
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
-             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze",
+             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix",
         );
         let names = toml::Table::try_from(&given).expect("settings");
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();

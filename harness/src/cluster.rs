@@ -2,10 +2,12 @@
 
 mod clock;
 mod disk;
+pub(crate) mod reservation;
+pub(crate) mod stop;
 
 use crate::{
     client::Endpoint,
-    disk::NodeDisk,
+    disk::{NodeDisk, Wound},
     machine,
     net::ProxyThread,
     store::RunDir,
@@ -45,7 +47,8 @@ pub struct Cluster {
     test: Test,
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
-    damaged: Mutex<BTreeSet<String>>,
+    ends: Mutex<stop::Ends>,
+    pub(crate) reservations: reservation::Reservations,
 }
 
 impl Deref for Cluster {
@@ -115,7 +118,8 @@ impl Cluster {
             system,
             test: test.clone(),
             upgraded: Mutex::default(),
-            damaged: Mutex::default(),
+            ends: Mutex::default(),
+            reservations: Default::default(),
         };
         for node in cluster.nodes() {
             cluster.restart(node)?;
@@ -127,7 +131,7 @@ impl Cluster {
         }
         cluster.prepare(START_TIMEOUT).await?;
         // Nodes are set up long before their power fails.
-        cluster.nodes().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::sync_all);
+        cluster.nodes().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::settle);
         Ok(cluster)
     }
 
@@ -174,19 +178,15 @@ impl Cluster {
     /// # Errors
     /// As for [`Cluster::restart`].
     pub fn restart_damaged(&self, node: &str, has_trace: bool) -> Result<u32, WorldError> {
+        self.restart_wounded(node, has_trace, None)
+    }
+
+    /// Starts a node as [`Cluster::restart_damaged`] does. The wound is healed if the node stops later.
+    pub(crate) fn restart_wounded(&self, node: &str, has_trace: bool, wound: Option<Wound>) -> Result<u32, WorldError> {
         let mut spec = self.spec(node).clone();
         spec.trace = spec.trace.filter(|_| has_trace);
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).insert(node.to_owned());
-        self.start_as(&spec, Some(OwnEnd::Failed))
-    }
-
-    /// Returns whether a fault has damaged or destroyed files of a node, so that it may rightly refuse to start.
-    pub fn has_damaged_data(&self, node: &str) -> bool {
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).contains(node)
-    }
-
-    pub(crate) fn forget_damage(&self, node: &str) {
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner).remove(node);
+        self.note_damage(node, wound);
+        self.start_as(&spec, self.system.data_files().map(|_| OwnEnd::Failed))
     }
 
     /// Makes a node run the programs of [`Test::upgrade_to`] from its next start on.
@@ -199,13 +199,11 @@ impl Cluster {
     }
 
     fn start_as(&self, spec: &NodeSpec, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
-        if let Some(disk) = self.disk(&spec.name) {
-            let error = |source| WorldError::File { node: spec.name.clone(), path: spec.data.clone(), source };
-            disk.start().map_err(error)?;
-        }
+        self.prepare_data(spec)?;
         let test = if self.is_upgraded(&spec.name) { self.test.upgraded() } else { self.test.clone() };
         let main = self.system.command(&test, spec);
         let commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
+        self.begin_setup(spec);
         let pid = self.world.start(&spec.name, commands, may_end)?;
         if let Some(clock) = self.clock(&spec.name) {
             clock.adopt(&self.pids(&spec.name));
@@ -220,11 +218,15 @@ impl Cluster {
     pub async fn wait_answering(&self, node: &str, limit: Duration) -> Result<NodeStatus, WorldError> {
         let (address, start) = (self.control_address(node), self.now());
         loop {
-            if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) {
+            if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) && !self.is_due(node) {
                 return Err(self.ended(node));
             }
             let error = match self.status(address).await {
-                Ok(status) => return Ok(status),
+                Ok(_) if self.is_due(node) => io::Error::other("it has stopped"),
+                Ok(status) => {
+                    self.note_answer(node);
+                    return Ok(status);
+                }
                 Err(error) => error,
             };
             if self.now() - start >= limit {

@@ -1,5 +1,6 @@
 //! The plan of a run, and of each node in it.
 
+use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
 
@@ -26,6 +27,9 @@ pub struct Test {
     /// The kind of network between the nodes.
     #[serde(default)]
     pub network: NetworkKind,
+    /// What a power failure may take from the disks that the harness serves.
+    #[serde(default = "FileSystem::unnamed")]
+    pub file_system: FileSystem,
     /// The number of nodes.
     pub nodes: usize,
     /// The number of client processes that run at a time.
@@ -193,6 +197,7 @@ impl Test {
             nemesis: vec![],
             skip_faults: vec![],
             network: NetworkKind::Proxies,
+            file_system: FileSystem::default(),
             nodes: 3,
             concurrency: 6,
             rate: Some(200.0),

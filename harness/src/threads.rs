@@ -1,6 +1,37 @@
 //! The threads of any process, as `/proc` shows them.
 
+use nix::{
+    libc,
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
 use std::{fs, io, path::PathBuf};
+
+/// Kills all that `processes` returns, so that none of them can react to the end of another one. Returns them, without
+/// waiting until they are gone.
+#[allow(unsafe_code)]
+pub(crate) fn kill_together(processes: impl Fn() -> Vec<u32>) -> Vec<u32> {
+    let mut stopped = Vec::new();
+    loop {
+        let new: Vec<u32> = processes().into_iter().filter(|pid| !stopped.contains(pid)).collect();
+        if new.is_empty() {
+            break;
+        }
+        for &pid in &new {
+            // A signal to the process would let its other threads run until one of them has taken it.
+            for thread in threads(pid).filter_map(|thread| thread.file_name()?.to_str()?.parse::<u32>().ok()) {
+                // SAFETY: the call takes only numbers.
+                unsafe { libc::syscall(libc::SYS_tgkill, pid, thread, libc::SIGSTOP) };
+            }
+        }
+        stopped.extend(new);
+    }
+    // Children come first, because the kernel continues a stopped process group that has lost its parent.
+    for pid in stopped.iter().rev() {
+        let _ended_meanwhile = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL);
+    }
+    stopped
+}
 
 /// Returns whether every thread of a process is stopped by a signal. The signal reaches the threads one after the
 /// other.

@@ -14,9 +14,9 @@ const HELPERS: &str = "future machine memory nearest parallel program seed span 
 /// may import, so there are no cycles.
 const HARNESS: &[(&str, &str)] = &[
     ("history", ""),
-    ("test", ""),
     ("clock", ""),
     ("disk", ""),
+    ("test", "disk"),
     ("generator", "history test"),
     ("outcome", "history"),
     ("net", "history"),
@@ -30,7 +30,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("workload", "checker client generator outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),
     ("shrink", "checker nemesis test"),
-    ("runner", "checker client cluster generator history nemesis net outcome store system test workload world"),
+    ("runner", "checker client cluster disk generator history nemesis net outcome store system test workload world"),
 ];
 
 /// The modules of the node, each with those that it may import.

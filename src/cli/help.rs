@@ -72,7 +72,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "leave_broken",
         ],
     ),
-    ("Nodes", &["network", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"]),
+    ("Nodes", &["network", "file_system", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"]),
     ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections"]),
     ("Settings and results", &["config", "out", "format"]),
 ];

@@ -128,6 +128,7 @@ impl Row {
                 let shrink = ShrinkOptions {
                     run,
                     property: None,
+                    file_system: None,
                     budget: options.budget,
                     jobs: None,
                     out: None,

@@ -67,6 +67,10 @@ fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorde
     if targets == Targets::Anew {
         test.reproduce.push_str(" --targets anew");
     }
+    if let Some(file_system) = options.file_system {
+        test.file_system = file_system;
+        test.reproduce.push_str(&format!(" --file-system {}", file_system.name()));
+    }
     Ok((test, plan, recorded))
 }
 

@@ -1,11 +1,39 @@
 //! Faults in disks that the harness serves, for systems that cannot inject them by themselves.
 
+use super::Cluster;
 use crate::{
     disk::{NEMESES, NodeDisk, Space},
     system::{InnerFault, InnerRequest, NodePart, System},
-    test::Test,
+    test::{NodeSpec, Test},
+    world::{ProcessState, WorldError},
 };
 use std::{collections::BTreeMap, io};
+
+impl Cluster {
+    /// Makes the data directory ready for a start of its node.
+    pub(super) fn prepare_data(&self, NodeSpec { name, data, .. }: &NodeSpec) -> Result<(), WorldError> {
+        // The disk may have to be mounted anew, so nothing may use it.
+        self.end_remains(name);
+        let has_noticed_damage = self.note_start(name);
+        if let Some(disk) = self.disk(name) {
+            disk.start().map_err(|source| WorldError::File { node: name.clone(), path: data.clone(), source })?;
+        }
+        if has_noticed_damage && !self.test.beyond_contract {
+            self.heal_wounds(name);
+        }
+        Ok(())
+    }
+
+    /// Makes the files durable with which a node is set up for its first start. The node cannot be blamed for their loss.
+    pub(super) fn begin_setup(&self, spec: &NodeSpec) {
+        if let Some(disk) = self.disk(&spec.name).filter(|_| self.state(&spec.name) == ProcessState::NotStarted) {
+            match self.system.setup_mark(&self.test, spec) {
+                Some(mark) => disk.set_up_until(mark),
+                None => disk.sync_all(),
+            }
+        }
+    }
+}
 
 pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
     let has_own_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));

@@ -1,8 +1,9 @@
 //! The bytes of a file, and what a power failure leaves of them.
 
-use super::Loss;
+use super::{FileSystem, Loss};
 use nix::{
     errno::Errno,
+    fcntl::{FallocateFlags, fallocate},
     unistd::{Whence, lseek},
 };
 use std::{
@@ -10,12 +11,15 @@ use std::{
     fs::File,
     io, mem,
     ops::Range,
-    os::unix::fs::FileExt,
+    os::unix::fs::{FileExt, MetadataExt},
     path::Path,
+    time::Instant,
 };
 
 /// The unit in which a disk writes, in bytes. A sector is stored completely or not at all.
 const SECTOR_BYTES: u64 = 512;
+/// The unit in which ext4 gives space to a file, in bytes.
+const BLOCK_BYTES: u64 = 4096;
 const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
 /// How many sectors are read at once.
 const PIECE_SECTORS: u64 = 2048;
@@ -28,6 +32,8 @@ pub(super) struct Content {
     /// The file on the disk below, with the newest bytes.
     file: File,
     length: u64,
+    /// The length up to which the file can grow without new space.
+    reserved: u64,
     /// The length that is stored.
     synced_length: u64,
     /// The changes that are not stored, the oldest first. A sync that begins closes the last group, and a new one follows.
@@ -46,11 +52,14 @@ struct Changes {
     /// The changed sectors as they were before.
     sectors: BTreeMap<u64, Sector>,
     bytes_written: u64,
+    first_write: Option<Instant>,
+    /// Whether a write has made the file longer, or has filled a hole.
+    has_grown: bool,
 }
 
 impl Changes {
     fn since(length: u64) -> Changes {
-        Changes { length, sectors: BTreeMap::new(), bytes_written: 0 }
+        Changes { length, sectors: BTreeMap::new(), bytes_written: 0, first_write: None, has_grown: false }
     }
 }
 
@@ -59,11 +68,48 @@ impl Content {
     pub fn create(path: &Path) -> io::Result<Content> {
         let file = File::options().read(true).write(true).create_new(true).open(path)?;
         let changes = VecDeque::from([Changes::since(0)]);
-        Ok(Content { file, length: 0, synced_length: 0, changes, groups_before: 0, failed: BTreeMap::new() })
+        Ok(Content {
+            file,
+            length: 0,
+            reserved: 0,
+            synced_length: 0,
+            changes,
+            groups_before: 0,
+            failed: BTreeMap::new(),
+        })
     }
 
     pub fn length(&self) -> u64 {
         self.length
+    }
+
+    /// Returns the length up to which writes need no new space.
+    pub fn room(&self) -> u64 {
+        self.length.max(self.reserved)
+    }
+
+    pub fn reserve(&mut self, length: u64) {
+        self.reserved = self.reserved.max(length);
+    }
+
+    /// Returns the space that the file takes, as in `st_blocks`.
+    pub fn sectors(&self) -> u64 {
+        self.file.metadata().map_or(0, |below| below.blocks()).max(self.reserved.div_ceil(SECTOR_BYTES))
+    }
+
+    /// Finds the next data or the next hole.
+    pub fn seek(&self, offset: i64, whence: Whence) -> Result<i64, Errno> {
+        lseek(&self.file, offset, whence)
+    }
+
+    /// Returns whether a write that is not stored has made the file longer, or has filled a hole.
+    pub fn has_grown(&self) -> bool {
+        self.changes.iter().any(|changes| changes.has_grown)
+    }
+
+    /// Returns the time of the oldest write that is not stored.
+    pub fn dirty_since(&self) -> Option<Instant> {
+        self.changes.iter().find_map(|changes| changes.first_write)
     }
 
     /// Returns the bytes from `offset` on, up to the end of the file.
@@ -76,6 +122,11 @@ impl Content {
     pub fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let end = offset + bytes.len() as u64;
         self.keep(offset, end)?;
+        if !self.newest().has_grown {
+            let is_hole = |at: u64| self.seek(at.cast_signed(), Whence::SeekData) != Ok(at.cast_signed());
+            self.newest().has_grown = is_hole(end.saturating_sub(1)) || is_hole(offset);
+        }
+        self.newest().first_write.get_or_insert_with(Instant::now);
         self.file.write_all_at(bytes, offset)?;
         self.length = self.length.max(end);
         self.newest().bytes_written += bytes.len() as u64;
@@ -83,17 +134,20 @@ impl Content {
     }
 
     pub fn set_length(&mut self, length: u64) -> io::Result<()> {
-        let mut start = length;
-        // Zeros need no copy: the file has them again when it gets back its length.
-        while start < self.length
-            && let Some(data) = self.next_data(start)?
-        {
-            self.keep(data.start, data.end)?;
-            start = data.end;
-        }
+        self.keep_data(length..self.length)?;
         self.file.set_len(length)?;
+        if length <= self.length {
+            self.reserved = self.reserved.min(length);
+        }
         self.length = length;
         Ok(())
+    }
+
+    /// Replaces a range with zeros that take no space. The length stays.
+    pub fn punch(&mut self, range: Range<u64>) -> io::Result<()> {
+        self.keep_data(range.clone())?;
+        let mode = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
+        Ok(fallocate(&self.file, mode, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
     }
 
     /// Begins a sync of all changes so far. Returns its number for [`Content::end_sync`].
@@ -129,16 +183,28 @@ impl Content {
     }
 
     /// Changes the file to what a power failure leaves of it. `label` distinguishes it from other files.
-    pub fn lose_power(&mut self, loss: Loss, label: &str) -> io::Result<()> {
+    pub fn lose_power(&mut self, file_system: FileSystem, loss: Loss, label: &str) -> io::Result<()> {
         self.groups_before += self.changes.len() as u64;
         let mut synced: BTreeMap<u64, Sector> = BTreeMap::new();
         for (sector, before) in mem::take(&mut self.changes).into_iter().flat_map(|changes| changes.sectors) {
             synced.entry(sector).or_insert(before);
         }
-        let survivors = loss.survivors(synced.len(), label);
+        let mut survivors = loss.survivors(synced.len(), label);
+        if file_system == FileSystem::Ext4 && self.length > self.synced_length {
+            // ext4 stores the new length after the blocks below it, so what was appended has no gaps.
+            let first = self.synced_length / BLOCK_BYTES;
+            let blocks = loss.first_survivors((self.length.div_ceil(BLOCK_BYTES) - first) as usize, label);
+            let end = (first + blocks as u64) * BLOCK_BYTES;
+            let sectors = synced.keys().zip(&mut survivors);
+            for (sector, survives) in sectors.filter(|(sector, _)| **sector >= self.synced_length / SECTOR_BYTES) {
+                *survives = sector * SECTOR_BYTES < end;
+            }
+        }
+        let may_lack_bytes = file_system == FileSystem::Posix && matches!(loss, Loss::Subset(_));
         let mut surviving = synced.keys().zip(&survivors).filter(|(_, survives)| **survives).map(|(sector, _)| *sector);
         let length = match surviving.clone().count() == synced.len() && loss != Loss::Whole {
             true => self.length,
+            false if may_lack_bytes && loss.spares(&format!("{label}/length")) => self.length,
             // The file becomes longer when the bytes at its end are stored.
             false if self.length > self.synced_length => {
                 let end = surviving.next_back().map_or(0, |last| (last + 1) * SECTOR_BYTES);
@@ -175,6 +241,17 @@ impl Content {
 
     fn newest(&mut self) -> &mut Changes {
         self.changes.back_mut().expect("the last group is never removed")
+    }
+
+    /// Keeps a range before it becomes zeros. Its holes need no copy.
+    fn keep_data(&mut self, Range { mut start, end }: Range<u64>) -> io::Result<()> {
+        while start < end
+            && let Some(data) = self.next_data(start)?.filter(|data| data.start < end)
+        {
+            self.keep(data.start, data.end.min(end))?;
+            start = data.end;
+        }
+        Ok(())
     }
 
     /// Keeps the sectors of this range as they are, before they change.

@@ -28,6 +28,7 @@ struct State {
     syncs_delayed: i64,
     syncs_failed: i64,
     writes_refused: i64,
+    times_seen_full: i64,
     /// Whether a sync has failed since the last reset.
     has_failed_sync: bool,
 }
@@ -171,10 +172,21 @@ impl Faults {
 
     /// Returns how often the faults have had an effect.
     pub fn counts(&self) -> BTreeMap<String, i64> {
-        let State { syncs_delayed, syncs_failed, writes_refused, .. } = *lock(&self.state);
-        let counts =
-            [("syncs_delayed", syncs_delayed), ("syncs_failed", syncs_failed), ("writes_refused", writes_refused)];
+        let State { syncs_delayed, syncs_failed, writes_refused, times_seen_full, .. } = *lock(&self.state);
+        let counts = [
+            ("syncs_delayed", syncs_delayed),
+            ("syncs_failed", syncs_failed),
+            ("writes_refused", writes_refused),
+            ("times_seen_full", times_seen_full),
+        ];
         counts.map(|(name, count)| (name.to_owned(), count)).into()
+    }
+
+    /// Answers a node that asks whether there is space.
+    pub fn report_space(&self) -> bool {
+        let mut state = lock(&self.state);
+        state.times_seen_full += i64::from(state.space != Space::Free);
+        state.space == Space::Free
     }
 
     /// Refuses a write if there is no space for it.

@@ -10,11 +10,16 @@ pub enum Loss {
     Whole,
     /// All but the first part.
     Torn(u64),
-    /// Random sectors and file names.
+    /// Random parts, as far as the file system allows it.
     Subset(u64),
 }
 
 impl Loss {
+    /// Returns whether a change survives that depends on no other one.
+    pub(super) fn spares(self, label: &str) -> bool {
+        self.first_survivors(1, label) == 1
+    }
+
     /// Returns how many of these changes survive if they are stored in their order.
     pub(super) fn first_survivors(self, count: usize, label: &str) -> usize {
         match self {

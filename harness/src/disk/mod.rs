@@ -1,17 +1,17 @@
 //! A disk for the data of any program, which loses what was not synced when its power fails.
 //!
 //! The harness serves the file system of such a disk itself (FUSE), so it sees all writes, syncs and changes of names. What
-//! a power failure leaves is what the usual file systems of Linux leave:
-//!
-//! - A sync of a file stores all that was written before the sync began (`content.rs`).
-//! - Names are stored in the order in which they change, as in the journal of ext4 and XFS (`names.rs`).
+//! a power failure leaves depends on the [`FileSystem`] (`volume/durability.rs`).
 //!
 //! The bytes of files are on the disk below, where they always have their newest version. Memory holds only what they have
 //! replaced since the last sync. So stores can be larger than the memory, a restarted node finds its data, and the run's
 //! folder has it in the end. The disk below is never synced: it has to survive the end of a node, but not of the machine.
 
+mod call;
 mod content;
 mod faults;
+mod file_system;
+mod journal;
 mod loss;
 mod names;
 mod node_disk;
@@ -20,14 +20,19 @@ mod step;
 #[cfg(test)]
 mod tests;
 mod unsynced;
+mod usage;
 mod volume;
+mod wound;
 
 pub use faults::Space;
+pub use file_system::FileSystem;
 pub use loss::Loss;
 pub use node_disk::NodeDisk;
 pub use server::DEVICE;
 pub use step::{DiskAction, DiskStep, is_meant};
 pub use unsynced::Unsynced;
+pub(crate) use usage::{DiskError, refusal};
+pub(crate) use wound::Wound;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,10 +1,8 @@
-//! The names of files, and which of them survive a power failure.
-//!
-//! They are stored in the order in which they change. A sync of a file or a directory stores all changes up to the last
-//! one that concerns it. So a new file that is synced keeps its name, and the directories above it theirs.
+//! The names of files.
 
+use super::journal::{ChangedName, Journal};
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     ffi::{OsStr, OsString},
     path::PathBuf,
 };
@@ -18,26 +16,7 @@ pub(super) struct Names {
     directories: BTreeMap<u64, BTreeMap<OsString, u64>>,
     /// How many names each file has.
     links: BTreeMap<u64, u32>,
-    /// The changes that are not stored, the oldest first.
-    changes: VecDeque<Change>,
-    /// How many changes there were before these.
-    changes_before: u64,
-}
-
-/// Names that change together, such as both names of a renamed file.
-type Change = Vec<ChangedName>;
-
-struct ChangedName {
-    directory: u64,
-    name: OsString,
-    before: Option<u64>,
-    after: Option<u64>,
-}
-
-impl ChangedName {
-    fn concerns(&self, file: u64) -> bool {
-        self.directory == file || self.before == Some(file) || self.after == Some(file)
-    }
+    pub journal: Journal,
 }
 
 impl Names {
@@ -55,7 +34,7 @@ impl Names {
 
     /// Returns whether a file has a name, or can get one back in a power failure.
     pub fn is_used(&self, file: u64) -> bool {
-        self.links(file) > 0 || self.changes.iter().flatten().any(|name| name.before == Some(file))
+        self.links(file) > 0 || self.journal.names().any(|name| name.before == Some(file))
     }
 
     /// Forgets a file that is not used.
@@ -72,50 +51,30 @@ impl Names {
             ChangedName { directory, name: name.to_owned(), before, after }
         });
         let change = change.collect();
-        self.changes.push_back(change);
-    }
-
-    /// Begins a sync of a file or directory. Returns its number for [`Names::end_sync`]. A sync of nothing but data omits
-    /// renames, which do not matter for reading it.
-    pub fn begin_sync(&self, file: u64, is_data_only: bool) -> u64 {
-        let is_stored =
-            |change: &Change| change.iter().any(|name| name.concerns(file)) && !(is_data_only && change.len() > 1);
-        self.changes_before + self.changes.iter().rposition(is_stored).map_or(0, |last| last as u64 + 1)
-    }
-
-    /// Returns the number of a sync of all changes so far.
-    pub fn begin_sync_of_all(&self) -> u64 {
-        self.changes_before + self.changes.len() as u64
-    }
-
-    /// Ends a sync, which has stored its changes. Returns the files that have lost a name in them.
-    pub fn end_sync(&mut self, number: u64) -> Vec<u64> {
-        let count = number.saturating_sub(self.changes_before).min(self.changes.len() as u64);
-        self.changes_before += count;
-        self.changes.drain(..count as usize).flatten().filter_map(|name| name.before).collect()
-    }
-
-    pub fn unsynced_count(&self) -> usize {
-        self.changes.len()
+        self.journal.add(change, None);
     }
 
     /// Returns the names that stand for another file than on the disk, or for none.
     pub fn unsynced(&self) -> Vec<PathBuf> {
         let (paths, mut stored) = (self.paths(), BTreeMap::new());
-        for ChangedName { directory, name, before, .. } in self.changes.iter().flatten() {
+        for ChangedName { directory, name, before, .. } in self.journal.names() {
             stored.entry((*directory, name)).or_insert(*before);
         }
         let changed = stored.into_iter().filter(|((directory, name), before)| self.find(*directory, name) != *before);
         changed.filter_map(|((directory, name), _)| Some(paths.get(&directory)?.join(name))).collect()
     }
 
-    /// Undoes all but the first `survivors` of the changes that are not stored.
-    pub fn lose_power(&mut self, survivors: usize) {
-        self.changes_before += self.changes.len() as u64;
-        for name in self.changes.split_off(survivors).into_iter().rev().flat_map(|change| change.into_iter().rev()) {
+    /// Undoes the changes that are not stored.
+    pub fn lose_power(&mut self) {
+        for name in self.journal.take_all().into_iter().flat_map(|entry| entry.names).rev() {
             self.set(name.directory, &name.name, name.before);
         }
-        self.changes.clear();
+        // A directory that has lost its name takes the names in it along.
+        let paths = self.paths();
+        for (_, names) in self.directories.iter_mut().filter(|(directory, _)| !paths.contains_key(directory)) {
+            names.values().for_each(|file| *self.links.entry(*file).or_default() -= 1);
+            names.clear();
+        }
     }
 
     /// Returns a path for each file that has one.

@@ -1,22 +1,27 @@
 //! The disk of a node, mounted at its data directory.
 
 use super::{
-    DiskStep, Loss, Space, Unsynced, lock, server,
+    DiskError, DiskStep, FileSystem, Loss, Space, Unsynced,
+    call::{self, Call},
+    lock, server,
     volume::{Metadata, Volume},
 };
+use crate::threads::kill_together;
 use fuser::BackgroundSession;
 use nix::{
+    errno::Errno,
     libc,
-    sys::signal::{Signal, kill},
-    unistd::{Pid, getgid, getuid},
+    sys::stat::{major, minor},
+    unistd::{getgid, getuid},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
     thread::{self, JoinHandle},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 /// How long the sync takes in which the power fails. A program that does not wait for it has time to show that.
@@ -42,6 +47,8 @@ struct Parts {
     mount: Mutex<Option<BackgroundSession>>,
     /// The losses of the last power failure, until the node is started again.
     unsynced: Mutex<Option<Result<Unsynced, String>>>,
+    /// Why the calls of `sync` and `syncfs` cannot be seen.
+    blindness: OnceLock<String>,
 }
 
 impl NodeDisk {
@@ -51,14 +58,27 @@ impl NodeDisk {
     /// # Errors
     /// Returns an error if a folder or a thread cannot be created.
     pub fn create(path: &Path, processes: impl Fn() -> Vec<u32> + Send + Sync + 'static) -> io::Result<NodeDisk> {
+        NodeDisk::create_with(FileSystem::default(), path, processes)
+    }
+
+    /// Creates a disk as [`NodeDisk::create`] does, with the losses of this file system.
+    ///
+    /// # Errors
+    /// As for [`NodeDisk::create`].
+    pub fn create_with(
+        file_system: FileSystem,
+        path: &Path,
+        processes: impl Fn() -> Vec<u32> + Send + Sync + 'static,
+    ) -> io::Result<NodeDisk> {
         fs::create_dir_all(path)?;
         let root = Metadata::new(libc::S_IFDIR | 0o700, getuid().as_raw(), getgid().as_raw());
         let parts = Arc::new(Parts {
-            volume: Arc::new(Volume::create(path.with_extension("disk"), root)?),
+            volume: Arc::new(Volume::create(path.with_extension("disk"), root, file_system)?),
             path: path.to_owned(),
             processes: Box::new(processes),
             mount: Mutex::default(),
             unsynced: Mutex::default(),
+            blindness: OnceLock::new(),
         });
         let supplied = Arc::clone(&parts);
         let supply = thread::Builder::new().name("power supply".to_owned()).spawn(move || {
@@ -87,7 +107,57 @@ impl NodeDisk {
             *mount = Some(server::mount(&self.parts.volume, &self.parts.path)?);
         }
         self.parts.volume.faults.reset();
+        self.parts.volume.usage().note_start();
         Ok(())
+    }
+
+    /// Returns a function for the thread that starts the processes of the node. It makes their `sync` and `syncfs` count.
+    pub(crate) fn interceptor(&self) -> impl FnOnce() + Send + use<> {
+        let (parts, weak) = (Arc::clone(&self.parts), Arc::downgrade(&self.parts));
+        move || {
+            if parts.volume.file_system != FileSystem::Ordered
+                && let Err(error) = call::intercept(move |call| weak.upgrade()?.answer(call))
+            {
+                parts.blindness.get_or_init(|| error.to_string());
+            }
+        }
+    }
+
+    /// Returns why `sync` and `syncfs` do not count on this machine, if they do not.
+    pub(crate) fn blindness(&self) -> Option<&String> {
+        self.parts.blindness.get()
+    }
+
+    /// Stores all that is written before this file exists, and does not count it as the node's own work.
+    pub(crate) fn set_up_until(&self, mark: PathBuf) {
+        self.parts.volume.set_up_until(mark);
+    }
+
+    /// Stores what would be stored if the node had been started long ago. POSIX promises nothing for age.
+    pub(crate) fn settle(&self) {
+        if self.parts.volume.file_system != FileSystem::Posix {
+            self.sync_all();
+        }
+    }
+
+    /// Notes that the node has completed its start.
+    pub(crate) fn note_ready(&self) {
+        self.parts.volume.usage().note_ready();
+    }
+
+    /// Returns whether the node has ever synced a write, or has changed anything after a start was complete.
+    pub(crate) fn has_data(&self) -> bool {
+        self.parts.volume.usage().has_data
+    }
+
+    /// Returns the last error that a fault has given to the node since it was started.
+    pub(crate) fn last_error(&self) -> Option<DiskError> {
+        self.parts.volume.usage().error
+    }
+
+    /// Returns the calls that this disk has refused although real ones serve them, each with the first time.
+    pub(crate) fn refusals(&self) -> BTreeMap<&'static str, Instant> {
+        self.parts.volume.usage().refusals.clone()
     }
 
     /// Makes everything durable.
@@ -136,23 +206,58 @@ impl NodeDisk {
         self.parts.volume.faults.mend();
     }
 
-    /// Returns how often the faults have had an effect: `syncs_delayed`, `syncs_failed` and `writes_refused`.
+    /// Returns how often the faults have had an effect: `syncs_delayed`, `syncs_failed`, `writes_refused` and
+    /// `times_seen_full`.
     pub fn counts(&self) -> BTreeMap<String, i64> {
         self.parts.volume.faults.counts()
     }
 }
 
 impl Parts {
+    /// Returns the result of a call, or `None` to leave it to the kernel.
+    fn answer(&self, call: Call) -> Option<Result<(), Errno>> {
+        // The disk cannot be unmounted while this thread uses it.
+        let mount = lock(&self.mount);
+        mount.as_ref()?;
+        let device = fs::metadata(&self.path).ok()?.dev();
+        if let Call::Syncfs(file) | Call::Unsupported(file, _) = &call
+            && fs::metadata(file).ok()?.dev() != device
+        {
+            return None;
+        }
+        if let Call::Unsupported(_, name) = call {
+            self.volume.usage().note_refusal(name);
+            return None;
+        }
+        self.write_maps(device);
+        let sync = self.volume.begin_sync_of_all();
+        drop(mount);
+        let synced = self.volume.finish_sync(sync);
+        // sync(2) reports no errors.
+        Some(if matches!(call, Call::Sync) { Ok(()) } else { synced })
+    }
+
+    /// Makes the kernel pass on what the node has written through memory maps, which it does when their file is closed.
+    fn write_maps(&self, device: u64) {
+        let device = format!("{:02x}:{:02x}", major(device), minor(device));
+        let file = |map: &str| match map.split(' ').collect::<Vec<_>>()[..] {
+            [_, _, _, on, file, ..] if on == device => file.parse().ok(),
+            _ => None,
+        };
+        let read = |pid| fs::read_to_string(format!("/proc/{pid}/maps")).ok();
+        let maps: String = (self.processes)().into_iter().filter_map(read).collect();
+        let mapped: BTreeSet<u64> = maps.lines().filter_map(file).collect();
+        for (_, path) in self.volume.paths().iter().filter(|(file, _)| mapped.contains(file)) {
+            drop(fs::File::open(self.path.join(path)));
+        }
+    }
+
     /// Ends the processes of the node, and removes what was not synced if there is a loss.
     fn lose_power(&self, loss: Option<Loss>) {
         let mut mount = lock(&self.mount);
         thread::sleep(LAST_SYNC);
         loop {
-            let pids = (self.processes)();
-            for pid in &pids {
-                // A process may have ended meanwhile.
-                let _ = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL);
-            }
+            let pids = kill_together(&self.processes);
             // A process can only end when its sync does.
             self.volume.faults.cut_power();
             if pids.is_empty() {
@@ -168,6 +273,7 @@ impl Parts {
     fn remove_unsynced(&self, mount: &mut Option<BackgroundSession>, loss: Loss) -> io::Result<Unsynced> {
         // The kernel now writes what memory maps have changed, and forgets all files.
         mount.take().map_or(Ok(()), BackgroundSession::umount_and_join)?;
+        self.volume.age(Instant::now());
         self.volume.lose_power(loss)
     }
 }

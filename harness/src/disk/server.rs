@@ -7,10 +7,11 @@
 use super::volume::{Metadata, Volume};
 use fuser::{
     BackgroundSession, BsdFileFlags, Config, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, LockOwner, MountOption, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory,
-    ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow, WriteFlags,
+    INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, MountOption, OpenFlags, Owner, RenameFlags, ReplyAttr,
+    ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyLseek, ReplyOpen, ReplyStatfs,
+    ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
-use nix::{errno::Errno as Error, libc, sys::statvfs::statvfs};
+use nix::{errno::Errno as Error, libc, sys::statvfs::statvfs, unistd::Whence};
 use std::{
     ffi::{OsStr, OsString},
     hash::{DefaultHasher, Hash, Hasher},
@@ -39,6 +40,12 @@ pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundS
 struct Server(Arc<Volume>);
 
 impl Server {
+    /// Refuses a call that real file systems serve.
+    fn refuse(&self, call: &'static str, error: Error) -> Error {
+        self.0.usage().note_refusal(call);
+        error
+    }
+
     /// Syncs a file or directory. A sync that takes long has a thread of its own, and delays no other request.
     fn sync(&self, file: INodeNo, is_data_only: bool, reply: ReplyEmpty) {
         let volume = Arc::clone(&self.0);
@@ -49,6 +56,12 @@ impl Server {
 }
 
 impl Filesystem for Server {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        // Without this, the kernel asks for the attribute `security.capability` before each write.
+        let _slower = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
+        Ok(())
+    }
+
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         entry(reply, self.0.look_up(parent.0, name));
     }
@@ -156,7 +169,7 @@ impl Filesystem for Server {
         let renamed = match flags.difference(RenameFlags::RENAME_NOREPLACE) {
             RenameFlags::RENAME_EXCHANGE => self.0.exchange(from, to),
             flags if flags.is_empty() => self.0.rename(from, to),
-            _ => Err(Error::EINVAL),
+            _ => Err(self.refuse("renameat2 with RENAME_WHITEOUT", Error::EINVAL)),
         };
         empty(reply, renamed);
     }
@@ -187,12 +200,28 @@ impl Filesystem for Server {
         reply: ReplyCreate,
     ) {
         let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
-        match self.0.make(parent.0, name, metadata) {
-            Ok(file) => {
-                reply.created(&TTL, &described(&file), Generation(0), FileHandle(0), FopenFlags::FOPEN_KEEP_CACHE);
-            }
-            Err(error) => reply.error(code(error)),
-        }
+        created(reply, self.0.make(parent.0, name, metadata));
+    }
+
+    fn tmpfile(
+        &self,
+        _: &Request,
+        parent: INodeNo,
+        mode: u32,
+        _: u32,
+        _: i32,
+        _: bool,
+        owner: Owner,
+        reply: ReplyCreate,
+    ) {
+        let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
+        // The kernel takes one link away.
+        created(reply, self.0.make_unnamed(parent.0, metadata).map(|file| Metadata { links: 1, ..file }));
+    }
+
+    fn flush(&self, _: &Request, ino: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
+        self.0.close(ino.0);
+        reply.ok();
     }
 
     fn read(
@@ -240,12 +269,55 @@ impl Filesystem for Server {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        let allocated = match mode {
-            0 => self.0.extend(ino.0, offset + length),
-            libc::FALLOC_FL_KEEP_SIZE => Ok(()),
-            _ => Err(Error::EOPNOTSUPP),
+        match self.0.allocate(ino.0, offset..offset + length, mode) {
+            // The disk below has no holes.
+            Err(error @ Error::EOPNOTSUPP) => reply.error(code(self.refuse("fallocate", error))),
+            allocated => empty(reply, allocated),
+        }
+    }
+
+    fn lseek(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: i64, whence: i32, reply: ReplyLseek) {
+        match self.0.seek(ino.0, offset, if whence == libc::SEEK_HOLE { Whence::SeekHole } else { Whence::SeekData }) {
+            Ok(offset) => reply.offset(offset),
+            Err(error) => reply.error(code(error)),
+        }
+    }
+
+    fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.0.attribute(ino.0, name));
+    }
+
+    fn listxattr(&self, _: &Request, ino: INodeNo, size: u32, reply: ReplyXattr) {
+        sized(reply, size, self.0.attribute_names(ino.0));
+    }
+
+    fn setxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, value: &[u8], flags: i32, _: u32, reply: ReplyEmpty) {
+        empty(reply, self.0.set_attribute(ino.0, name, Some(value), flags));
+    }
+
+    fn removexattr(&self, _: &Request, ino: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        empty(reply, self.0.set_attribute(ino.0, name, None, libc::XATTR_REPLACE));
+    }
+
+    fn ioctl(
+        &self,
+        _: &Request,
+        _: INodeNo,
+        _: FileHandle,
+        _: IoctlFlags,
+        command: u32,
+        _: &[u8],
+        _: u32,
+        reply: ReplyIoctl,
+    ) {
+        let call = match command.to_be_bytes() {
+            [.., b'f', 1 | 2] => "ioctl FS_IOC_GETFLAGS or FS_IOC_SETFLAGS",
+            [.., b'X', 31 | 32] => "ioctl FS_IOC_FSGETXATTR or FS_IOC_FSSETXATTR",
+            [.., b'f' | b'v', _] => "an ioctl of ext4",
+            // Real file systems refuse the others too, such as those for terminals.
+            _ => return reply.error(Errno::ENOTTY),
         };
-        empty(reply, allocated);
+        reply.error(code(self.refuse(call, Error::ENOTTY)));
     }
 
     fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
@@ -272,11 +344,13 @@ impl Filesystem for Server {
     }
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
+        let has_space = self.0.report_space();
+        let free = |blocks| if has_space { blocks } else { 0 };
         match statvfs(self.0.folder()) {
             Ok(below) => reply.statfs(
                 below.blocks(),
-                below.blocks_free(),
-                below.blocks_available(),
+                free(below.blocks_free()),
+                free(below.blocks_available()),
                 below.files(),
                 below.files_free(),
                 below.block_size() as u32,
@@ -320,7 +394,7 @@ fn described(file: &Metadata) -> FileAttr {
     FileAttr {
         ino: INodeNo(file.number),
         size: file.length,
-        blocks: file.length.div_ceil(512),
+        blocks: file.sectors,
         atime: file.accessed,
         mtime: file.modified,
         ctime: file.changed,
@@ -343,6 +417,23 @@ fn code(error: Error) -> Errno {
 fn entry(reply: ReplyEntry, file: Result<Metadata, Error>) {
     match file {
         Ok(file) => reply.entry(&TTL, &described(&file), Generation(0)),
+        Err(error) => reply.error(code(error)),
+    }
+}
+
+fn created(reply: ReplyCreate, file: Result<Metadata, Error>) {
+    match file {
+        Ok(file) => reply.created(&TTL, &described(&file), Generation(0), FileHandle(0), FopenFlags::FOPEN_KEEP_CACHE),
+        Err(error) => reply.error(code(error)),
+    }
+}
+
+/// Answers a caller that has room for `size` bytes. With none, it asks how many it needs.
+fn sized(reply: ReplyXattr, size: u32, bytes: Result<Vec<u8>, Error>) {
+    match bytes {
+        Ok(bytes) if size == 0 => reply.size(bytes.len() as u32),
+        Ok(bytes) if bytes.len() > size as usize => reply.error(Errno::ERANGE),
+        Ok(bytes) => reply.data(&bytes),
         Err(error) => reply.error(code(error)),
     }
 }

@@ -1,8 +1,8 @@
 //! Compares the file system with a simple model of it over random operations and power failures.
 
 use super::{
-    Loss,
-    volume::{Metadata, Sync, Volume},
+    FileSystem, Loss,
+    volume::{Metadata, Volume, durability::Sync},
 };
 use crate::seed;
 use nix::libc::{S_IFDIR, S_IFREG};
@@ -48,7 +48,8 @@ struct Begun {
 }
 
 fn empty_volume(folder: &tempfile::TempDir) -> Volume {
-    Volume::create(folder.path().join("disk"), Metadata::new(S_IFDIR | 0o700, 0, 0)).expect("a folder")
+    Volume::create(folder.path().join("disk"), Metadata::new(S_IFDIR | 0o700, 0, 0), FileSystem::Ordered)
+        .expect("a folder")
 }
 
 impl Model {

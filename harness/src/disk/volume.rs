@@ -1,28 +1,38 @@
 //! The operations of a file system whose bytes are on the disk below, and whose names are in memory.
 
+mod attribute;
+pub(super) mod durability;
+#[cfg(test)]
+mod tests;
+
 use super::{
-    DiskAction, Loss, Unsynced,
+    DiskAction, FileSystem,
     content::Content,
-    faults::{Faults, SyncEnd},
+    faults::Faults,
     lock,
     names::{Names, ROOT},
+    usage::Usage,
 };
-use nix::{errno::Errno, libc};
+use nix::{errno::Errno, libc, unistd::Whence};
 use std::{
     collections::BTreeMap,
     ffi::{OsStr, OsString},
     fs, io,
+    ops::Range,
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard},
-    time::SystemTime,
+    time::{Instant, SystemTime},
 };
 
 /// A file system. Files and directories have numbers, which are never used again.
 pub(super) struct Volume {
     /// The folder on the disk below that has the bytes of each file.
     folder: PathBuf,
+    pub file_system: FileSystem,
     pub faults: Faults,
+    // Locked last.
+    usage: Mutex<Usage>,
     // Locked before the content of a file, never after it.
     state: Mutex<State>,
 }
@@ -31,6 +41,8 @@ struct State {
     names: Names,
     inodes: BTreeMap<u64, Inode>,
     next: u64,
+    /// While the node is being set up, the file that appears when that is done.
+    setup_mark: Option<PathBuf>,
 }
 
 struct Inode {
@@ -38,6 +50,17 @@ struct Inode {
     data: Data,
     /// How often the kernel has been told of the file, and has not forgotten it.
     references: u64,
+    attributes: BTreeMap<OsString, Vec<u8>>,
+    /// Whether the metadata has changed since its last sync, as it does with each write.
+    is_touched: bool,
+    /// Whether the file was cut to nothing since it was last closed.
+    was_emptied: bool,
+}
+
+impl Inode {
+    fn new(metadata: Metadata, data: Data) -> Inode {
+        Inode { metadata, data, references: 0, attributes: BTreeMap::new(), is_touched: false, was_emptied: false }
+    }
 }
 
 /// The data of a file besides its metadata.
@@ -58,6 +81,7 @@ pub(super) struct Metadata {
     pub group: u32,
     pub device: u32,
     pub length: u64,
+    pub sectors: u64,
     pub links: u32,
     pub accessed: SystemTime,
     pub modified: SystemTime,
@@ -75,6 +99,7 @@ impl Metadata {
             group,
             device: 0,
             length: 0,
+            sectors: 0,
             links: 0,
             accessed: now,
             modified: now,
@@ -87,20 +112,32 @@ impl Metadata {
     }
 }
 
-/// A sync that has begun.
-pub(super) struct Sync {
-    file: u64,
-    content: Option<(Arc<Mutex<Content>>, u64)>,
-    names: u64,
-}
-
 impl Volume {
     /// Creates an empty file system. The metadata is that of its uppermost directory.
-    pub fn create(folder: PathBuf, root: Metadata) -> io::Result<Volume> {
+    pub fn create(folder: PathBuf, root: Metadata, file_system: FileSystem) -> io::Result<Volume> {
         fs::create_dir_all(&folder)?;
-        let root = Inode { metadata: Metadata { number: ROOT, ..root }, data: Data::None, references: 1 };
-        let state = State { names: Names::default(), inodes: BTreeMap::from([(ROOT, root)]), next: ROOT + 1 };
-        Ok(Volume { folder, faults: Faults::default(), state: Mutex::new(state) })
+        let root = Inode::new(Metadata { number: ROOT, ..root }, Data::None);
+        let state =
+            State { names: Names::default(), inodes: BTreeMap::from([(ROOT, root)]), next: ROOT + 1, setup_mark: None };
+        Ok(Volume { folder, file_system, faults: Faults::default(), usage: Mutex::default(), state: Mutex::new(state) })
+    }
+
+    /// Stores all that is written before this file exists, and does not count it as the node's own work.
+    pub fn set_up_until(&self, mark: PathBuf) {
+        self.state().setup_mark = Some(mark);
+    }
+
+    pub fn usage(&self) -> MutexGuard<'_, Usage> {
+        lock(&self.usage)
+    }
+
+    /// Answers a node that asks whether there is space. A no is an error like that of a write.
+    pub fn report_space(&self) -> bool {
+        let has_space = self.faults.report_space();
+        if !has_space {
+            self.usage().note_error(ROOT);
+        }
+        has_space
     }
 
     pub fn folder(&self) -> &Path {
@@ -129,11 +166,17 @@ impl Volume {
 
     /// Creates a file of any type but a symbolic link.
     pub fn make(&self, directory: u64, name: &OsStr, metadata: Metadata) -> Result<Metadata, Errno> {
-        let data = |file: u64| match metadata.file_type() {
-            libc::S_IFREG => Ok(Data::Bytes(Arc::new(Mutex::new(Content::create(&self.bytes_of(file))?)))),
-            _ => Ok(Data::None),
-        };
-        self.add(directory, name, metadata.clone(), data)
+        let is_regular = metadata.file_type() == libc::S_IFREG;
+        self.add(directory, Some(name), metadata, |file| if is_regular { self.no_bytes(file) } else { Ok(Data::None) })
+    }
+
+    /// Creates a regular file without a name.
+    pub fn make_unnamed(&self, directory: u64, metadata: Metadata) -> Result<Metadata, Errno> {
+        self.add(directory, None, metadata, |file| self.no_bytes(file))
+    }
+
+    fn no_bytes(&self, file: u64) -> io::Result<Data> {
+        Ok(Data::Bytes(Arc::new(Mutex::new(Content::create(&self.bytes_of(file))?))))
     }
 
     pub fn make_link(
@@ -143,34 +186,35 @@ impl Volume {
         metadata: Metadata,
         target: &Path,
     ) -> Result<Metadata, Errno> {
-        self.add(directory, name, metadata, |_| Ok(Data::Target(target.to_owned())))
+        self.add(directory, Some(name), metadata, |_| Ok(Data::Target(target.to_owned())))
     }
 
     fn add(
         &self,
         directory: u64,
-        name: &OsStr,
+        name: Option<&OsStr>,
         metadata: Metadata,
         data: impl FnOnce(u64) -> io::Result<Data>,
     ) -> Result<Metadata, Errno> {
-        self.faults.admit_write(true)?;
         let mut state = self.state();
-        if state.names.find(directory, name).is_some() {
+        self.admit_write(directory, true)?;
+        if name.is_some_and(|name| state.names.find(directory, name).is_some()) {
             return Err(Errno::EEXIST);
         }
         let file = state.next;
-        let inode =
-            Inode { metadata: Metadata { number: file, ..metadata }, data: data(file).map_err(errno)?, references: 0 };
+        let inode = Inode::new(Metadata { number: file, ..metadata }, data(file).map_err(errno)?);
         state.next += 1;
         state.inodes.insert(file, inode);
-        state.names.change(&[(directory, name, Some(file))]);
+        if let Some(name) = name {
+            state.names.change(&[(directory, name, Some(file))]);
+        }
         state.refer(file)
     }
 
     /// Gives a file another name.
     pub fn link(&self, file: u64, directory: u64, name: &OsStr) -> Result<Metadata, Errno> {
-        self.faults.admit_write(true)?;
         let mut state = self.state();
+        self.admit_write(directory, true)?;
         if state.names.find(directory, name).is_some() {
             return Err(Errno::EEXIST);
         }
@@ -193,7 +237,9 @@ impl Volume {
         let file = state.names.find(from.0, from.1).ok_or(Errno::ENOENT)?;
         if let Some(replaced) = state.names.find(to.0, to.1) {
             state.check_empty(replaced)?;
+            self.note_replacement(&mut state, file);
         }
+        self.usage().note_change(to.0);
         state.names.change(&[(from.0, from.1, None), (to.0, to.1, Some(file))]);
         Ok(())
     }
@@ -234,9 +280,9 @@ impl Volume {
     /// Changes the metadata of a file, except for its length and its links.
     pub fn change(&self, file: u64, change: impl FnOnce(&mut Metadata)) -> Result<Metadata, Errno> {
         let mut state = self.state();
-        let metadata = &mut state.inodes.get_mut(&file).ok_or(Errno::ENOENT)?.metadata;
-        metadata.changed = SystemTime::now();
-        change(metadata);
+        let inode = state.inode(file)?;
+        (inode.metadata.changed, inode.is_touched) = (SystemTime::now(), true);
+        change(&mut inode.metadata);
         state.metadata(file)
     }
 
@@ -248,97 +294,55 @@ impl Volume {
     pub fn write(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
         let content = self.modified(file)?;
         let mut content = lock(&content);
-        self.faults.admit_write(offset + bytes.len() as u64 > content.length())?;
+        self.admit_write(file, offset + bytes.len() as u64 > content.room())?;
         content.write(offset, bytes).map_err(errno)
     }
 
     pub fn set_length(&self, file: u64, length: u64) -> Result<(), Errno> {
         let content = self.modified(file)?;
+        if length > lock(&content).room() {
+            self.admit_write(file, true)?;
+        }
+        lock(&content).set_length(length).map_err(errno)?;
+        self.state().inode(file)?.was_emptied |= length == 0;
+        self.note_layout(file);
+        Ok(())
+    }
+
+    /// Reserves or frees the space of a range. The mode is that of fallocate(2).
+    pub fn allocate(&self, file: u64, range: Range<u64>, mode: i32) -> Result<(), Errno> {
+        let content = self.modified(file)?;
         let mut content = lock(&content);
-        if length > content.length() {
-            self.faults.admit_write(true)?;
+        if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
+            if range.end > content.room() {
+                self.admit_write(file, true)?;
+            }
+            content.reserve(range.end);
         }
-        content.set_length(length).map_err(errno)
-    }
-
-    /// Makes a file at least this long.
-    pub fn extend(&self, file: u64, length: u64) -> Result<(), Errno> {
-        let is_longer = lock(&*self.state().content(file)?).length() >= length;
-        if is_longer { Ok(()) } else { self.set_length(file, length) }
-    }
-
-    /// Begins a sync of a file or a directory. With `is_data_only`, only of what is needed to read its data.
-    pub fn begin_sync(&self, file: u64, is_data_only: bool) -> Sync {
-        let state = self.state();
-        let content = state.content(file).ok().map(|content| {
-            let number = lock(&content).begin_sync();
-            (content, number)
-        });
-        Sync { file, content, names: state.names.begin_sync(file, is_data_only) }
-    }
-
-    /// Lets a sync take its time, and ends it as the faults of the disk demand.
-    pub fn finish_sync(&self, sync: Sync) -> Result<(), Errno> {
-        if self.faults.awaits(DiskAction::Sync)
-            && let Some(path) = self.state().names.paths().get(&sync.file)
-        {
-            self.faults.reach(DiskAction::Sync, path);
+        let grows = mode & libc::FALLOC_FL_KEEP_SIZE == 0 && range.end > content.length();
+        if grows {
+            content.set_length(range.end).map_err(errno)?;
         }
-        match self.faults.pass_sync() {
-            SyncEnd::Cut => Err(Errno::EIO),
-            end => self.end_sync(sync, end == SyncEnd::Stored),
+        let clears = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
+        if clears {
+            content.punch(range).map_err(errno)?;
         }
-    }
-
-    /// Ends a sync, which has stored what it had to store, or has failed.
-    pub fn end_sync(&self, sync: Sync, is_stored: bool) -> Result<(), Errno> {
-        if let Some((content, number)) = sync.content {
-            lock(&content).end_sync(number, is_stored);
-        }
-        if !is_stored {
-            return Err(Errno::EIO);
-        }
-        let mut state = self.state();
-        for file in state.names.end_sync(sync.names) {
-            self.tidy(&mut state, file);
+        drop(content);
+        if grows || clears {
+            self.note_layout(file);
         }
         Ok(())
     }
 
-    /// Stores everything.
-    pub fn sync_all(&self) {
-        let files: Vec<u64> = self.state().inodes.keys().copied().collect();
-        let names = self.state().names.begin_sync_of_all();
-        for file in files {
-            let sync = Sync { names, ..self.begin_sync(file, false) };
-            self.end_sync(sync, true).expect("a sync that has stored everything has not failed");
-        }
+    /// Finds the next data or the next hole.
+    pub fn seek(&self, file: u64, offset: i64, whence: Whence) -> Result<i64, Errno> {
+        let content = self.state().content(file)?;
+        lock(&content).seek(offset, whence)
     }
 
-    /// Changes the file system to what a power failure leaves of it, and returns what was not synced. The kernel must have
-    /// forgotten all files.
-    pub fn lose_power(&self, loss: Loss) -> io::Result<Unsynced> {
-        let mut state = self.state();
-        let (paths, mut files) = (state.names.paths(), Vec::new());
-        for (file, inode) in &state.inodes {
-            let Data::Bytes(content) = &inode.data else { continue };
-            let mut content = lock(content);
-            if let (Some(path), Some(bytes)) = (paths.get(file), content.unsynced_bytes()) {
-                files.push((path.clone(), bytes));
-            }
-            content.lose_power(loss, &format!("file/{file}"))?;
-        }
-        let names = state.names.unsynced();
-        let survivors = loss.first_survivors(state.names.unsynced_count(), "names");
-        state.names.lose_power(survivors);
-        let numbers: Vec<u64> = state.inodes.keys().copied().collect();
-        for file in numbers {
-            if let Some(inode) = state.inodes.get_mut(&file) {
-                inode.references = 0;
-            }
-            self.tidy(&mut state, file);
-        }
-        Ok(Unsynced { files, names })
+    /// Returns a path for each file that has one.
+    pub fn paths(&self) -> BTreeMap<u64, PathBuf> {
+        self.state().names.paths()
     }
 
     /// Moves everything to an empty folder on the disk below, where ordinary programs can read it. This ends the file
@@ -367,12 +371,28 @@ impl Volume {
                     Data::None => {}
                 }
             }
+            // The owner has to be able to fill the folders below, and to delete the run.
+            let mode = state.inodes[&directory].metadata.mode & 0o7777 | 0o700;
+            fs::set_permissions(&folder, fs::Permissions::from_mode(mode))?;
         }
         fs::remove_dir_all(&self.folder)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        lock(&self.state)
+        let mut state = lock(&self.state);
+        // Each request comes by here, so none of the node's own is taken for a part of the setup.
+        if state.setup_mark.take_if(|mark| mark.exists()).is_some() {
+            self.store_all(&mut state);
+            self.usage().has_data = false;
+        }
+        state
+    }
+
+    /// Refuses a change of a file or directory if there is no space for it.
+    fn admit_write(&self, file: u64, is_growth: bool) -> Result<(), Errno> {
+        self.faults.admit_write(is_growth).inspect_err(|_| self.usage().note_error(file))?;
+        self.usage().note_change(file);
+        Ok(())
     }
 
     fn bytes_of(&self, file: u64) -> PathBuf {
@@ -382,9 +402,9 @@ impl Volume {
     /// Returns the content of a file that is about to change.
     fn modified(&self, file: u64) -> Result<Arc<Mutex<Content>>, Errno> {
         let mut state = self.state();
-        if let Some(inode) = state.inodes.get_mut(&file) {
-            inode.metadata.modified = SystemTime::now();
-        }
+        self.write_back(&mut state, file, Instant::now());
+        let inode = state.inode(file)?;
+        (inode.metadata.modified, inode.is_touched) = (SystemTime::now(), true);
         state.content(file)
     }
 
@@ -402,6 +422,10 @@ impl Volume {
 }
 
 impl State {
+    fn inode(&mut self, file: u64) -> Result<&mut Inode, Errno> {
+        self.inodes.get_mut(&file).ok_or(Errno::ENOENT)
+    }
+
     fn metadata(&self, file: u64) -> Result<Metadata, Errno> {
         let Inode { metadata, data, .. } = self.inodes.get(&file).ok_or(Errno::ENOENT)?;
         let length = match data {
@@ -409,7 +433,8 @@ impl State {
             Data::Bytes(content) => lock(content).length(),
             Data::Target(target) => target.as_os_str().as_bytes().len() as u64,
         };
-        Ok(Metadata { length, links: self.names.links(file).max(u32::from(file == ROOT)), ..metadata.clone() })
+        let sectors = self.content(file).map_or(0, |content| lock(&content).sectors());
+        Ok(Metadata { length, sectors, links: self.names.links(file).max(u32::from(file == ROOT)), ..metadata.clone() })
     }
 
     fn refer(&mut self, file: u64) -> Result<Metadata, Errno> {

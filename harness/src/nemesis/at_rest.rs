@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     cluster::Cluster,
+    disk::{NodeDisk, Wound},
     future::join_all,
     history::{Effect, Fault},
     seed,
@@ -24,6 +25,7 @@ use rand::RngExt;
 use std::{
     fs, io,
     ops::Range,
+    os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
     process::ExitStatus,
     time::Duration,
@@ -123,13 +125,20 @@ pub(super) async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault,
         if context.mends(node) && start.needs_its_data(damage) {
             let _ = cluster.kill(node).await;
             match put_back(&cluster.spec(node).data) {
-                Ok(()) => cluster.forget_damage(node),
+                Ok(()) if start.is_spoilt => cluster.forget_damage(node),
+                Ok(()) => {}
                 Err(error) => notes.push(format!("{node}: its data cannot be put back: {error}")),
             }
+            store(cluster, node);
         }
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Keeps a power failure from taking what the harness has written.
+fn store(cluster: &Cluster, node: &str) {
+    cluster.disk(node).into_iter().for_each(NodeDisk::sync_all);
 }
 
 /// Ends a fault beyond the contract. Nodes that did not survive the start stay down for the rest of the run, even if
@@ -168,13 +177,14 @@ struct Start {
     /// How the process ended, if it did.
     end: Option<ExitStatus>,
     what: String,
+    wound: Option<Wound>,
 }
 
 impl Start {
-    /// Returns whether the node itself refused to continue. A signal does not count, because another fault may have
+    /// Returns whether the node itself refused to continue. SIGKILL does not count, because another fault may have
     /// killed the node before it read its data.
     fn is_refused(&self) -> bool {
-        self.end.is_some_and(|end| end.code().is_some_and(|code| code != 0))
+        self.end.is_some_and(|end| end.signal() != Some(9))
     }
 
     /// Returns whether the data is to be restored, whatever ended the process. A node that accepted its damaged data
@@ -211,8 +221,13 @@ async fn try_to_spoil(
     let random = seed::derive(planned.random, node);
     let what = match damage {
         Damage::Loss => wipe(&data),
-        _ => locate(cluster, &data, planned, random).and_then(|(path, range)| break_file(&path, range, damage, random)),
+        _ => locate(cluster, &data, planned, random).and_then(|(path, range)| {
+            let (what, wound) = break_file(&path, range, damage, random)?;
+            start.wound = Some(wound);
+            Ok(what)
+        }),
     };
+    store(cluster, node);
     what.map_err(text)
 }
 
@@ -242,7 +257,7 @@ async fn go_on(
         return start;
     }
     let (begun, is_lasting) = (cluster.now(), cluster.test().beyond_contract);
-    let pid = match cluster.restart_damaged(node, damage != Damage::Loss || is_lasting) {
+    let pid = match cluster.restart_wounded(node, damage != Damage::Loss || is_lasting, start.wound.take()) {
         Ok(pid) => pid,
         Err(error) => {
             start.what += &format!("; {error}");
@@ -275,32 +290,32 @@ fn wipe(data: &Path) -> io::Result<String> {
 }
 
 /// Damages a random place in this range of a file, and returns a description.
-fn break_file(path: &Path, range: Range<u64>, damage: Damage, random: u64) -> io::Result<String> {
-    let mut bytes = fs::read(path)?;
+fn break_file(path: &Path, range: Range<u64>, damage: Damage, random: u64) -> io::Result<(String, Wound)> {
     let at = seed::rng(random, "place").random_range(range) as usize;
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let what = if damage == Damage::Truncation {
-        bytes.truncate(at);
-        format!("{name} cut off at byte {at}")
-    } else {
-        bytes[at] ^= 1 << (random % 8);
-        format!("bit {} of byte {at} of {name} flipped", random % 8)
+    let bit = (damage == Damage::Flip).then_some(random % 8);
+    let what = match bit {
+        Some(bit) => format!("bit {bit} of byte {at} of {name} flipped"),
+        None => format!("{name} cut off at byte {at}"),
     };
-    fs::write(path, bytes)?;
-    Ok(what)
+    Ok((what, Wound::inflict(path, at, bit)?))
 }
 
 fn copy_of(data: &Path) -> PathBuf {
     data.with_extension("good")
 }
 
-/// Returns the paths of all files in a folder and in the folders in it.
+/// Returns the paths of all regular files in a folder and in the folders in it.
 pub(super) fn paths(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
-            if entry.file_type()?.is_dir() { &mut folders } else { &mut files }.push(entry.path());
+            match entry.file_type()? {
+                kind if kind.is_dir() => folders.push(entry.path()),
+                kind if kind.is_file() => files.push(entry.path()),
+                _ => {}
+            }
         }
     }
     files.sort();
@@ -310,7 +325,9 @@ pub(super) fn paths(folder: &Path) -> io::Result<Vec<PathBuf>> {
 /// Replaces the files in `to` with copies of those in `from`. Creates `to` if it does not exist.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
-    wipe(to)?;
+    // The other files are overwritten, so that they keep their links and their extended attributes.
+    let is_new = |file: &&PathBuf| !from.join(file.strip_prefix(to).unwrap_or(file)).exists();
+    paths(to)?.iter().filter(is_new).try_for_each(fs::remove_file)?;
     for file in paths(from)? {
         let copy = to.join(file.strip_prefix(from).unwrap_or(&file));
         copy.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -328,7 +345,6 @@ fn put_back(data: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::process::ExitStatusExt;
 
     #[test]
     fn a_file_is_damaged_where_it_matters_and_put_back() {
@@ -359,7 +375,7 @@ mod tests {
             has_copy: true,
             is_accepted: end.is_none(),
             end: end.map(ExitStatus::from_raw),
-            what: String::new(),
+            ..Start::default()
         };
         let (refused, killed, accepted) = (start(Some(1 << 8)), start(Some(9)), start(None));
         assert!(refused.is_refused() && refused.needs_its_data(Damage::Flip));

@@ -1,5 +1,6 @@
 //! Slow, failing and full disks. To undo the fault, the disk is made to work again, and nodes that terminated because
-//! of it are restarted. The evidence is what the node or its disk counted (delayed or failed syncs, refused writes), or that its
+//! of it are restarted (later ones: `cluster/stop.rs`).
+//! The evidence is what the node or its disk counted (delayed or failed syncs, refused writes), or that its
 //! process has ended.
 
 use super::{
@@ -10,7 +11,7 @@ use crate::{
     future::join_all,
     history::{Effect, Fault},
     system::{InnerFault, InnerRequest, NodePart},
-    world::OwnEnd,
+    world::{Ended, OwnEnd},
 };
 use std::{collections::BTreeMap, convert::Infallible, time::Duration};
 
@@ -19,8 +20,6 @@ const EVERY_WRITE: &str = "every-write";
 const WRITES_REFUSED: &str = "writes_refused";
 /// How often a node is asked whether the fault has had an effect.
 const STEP: Duration = Duration::from_millis(50);
-/// How long a program that others wrote may take to end after an error of its disk.
-const END_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) static SLOW_SYNC: FaultKind = FaultKind {
     name: "slow-sync",
@@ -93,10 +92,14 @@ async fn inject(
     // A program that others wrote may stop when its disk is full.
     let may_stop = |node: &&String| counted == WRITES_REFUSED && context.cluster.disk(node).is_some();
     let may_stop: Vec<String> = nodes.iter().filter(may_stop).cloned().collect();
+    // A node that looks for space before it writes feels a full disk without a refusal.
+    let seen_full = || -> i64 {
+        may_stop.iter().filter_map(|node| context.cluster.disk(node)?.counts().remove("times_seen_full")).sum()
+    };
+    let seen_full_before = seen_full();
     fault.started = Some(context.now());
     for node in &may_stop {
         context.reservations.take(node, Reservation::Killed);
-        context.cluster.expect(node, OwnEnd::Failed);
     }
     let victims = context.inject_inside(&nodes, &inner_fault, &mut notes).await;
     fault.evidence.effect = Effect::Indeterminate;
@@ -123,7 +126,9 @@ async fn inject(
         fault.evidence.numbers.insert(format!("{node} {counted}"), count);
         sum += count;
     }
-    if sum > 0 {
+    let is_seen = seen_full() > seen_full_before;
+    notes.extend(is_seen.then(|| "a node has asked for the free space, and found none".to_owned()));
+    if sum > 0 || is_seen {
         fault.evidence.effect = Effect::Installed;
     }
     fault.evidence.numbers.insert(counted.to_owned(), sum);
@@ -131,21 +136,9 @@ async fn inject(
     let failed: Vec<String> = taken_back.into_iter().filter_map(Result::err).collect();
     fault.healed = failed.is_empty().then(|| context.now());
     if !may_stop.is_empty() {
-        // A node may end only after the disk has space again. So its end is expected until it is started again.
-        await_ends(context, &victims, counted, &before).await;
         bring_all_back(context, &may_stop, fault, &mut notes).await;
     }
     notes.iter().chain(&failed).for_each(|note| fault.evidence.note += &format!("; {note}"));
-}
-
-/// Waits for the ends of nodes whose disks the harness serves, if these disks have had errors.
-async fn await_ends(context: &NemesisContext<'_>, victims: &[Victim], counted: &str, before: &BTreeMap<String, i64>) {
-    let has_failed = |victim: &&Victim| {
-        let disk = context.cluster.disk(&victim.node);
-        disk.is_some_and(|disk| since(&victim.node, &disk.counts(), counted, before) > 0)
-    };
-    let failed = victims.iter().filter(has_failed);
-    join_all(failed.map(|victim| context.cluster.await_own_end(&victim.node, victim.pid, END_TIMEOUT))).await;
 }
 
 /// Records for each victim the first count above zero. Runs until it is dropped.
@@ -194,28 +187,33 @@ async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut 
     // Reserve the nodes immediately, so that no other fault that ends processes chooses them as well.
     for node in &nodes {
         context.reservations.take(node, Reservation::Killed);
-        cluster.expect(node, OwnEnd::Failed);
+        // A disk that the harness serves knows whether the node got an error.
+        if cluster.disk(node).is_none() {
+            cluster.expect(node, OwnEnd::Failed);
+        }
     }
     let before = counts(context, &nodes, "syncs_failed").await;
     let failing = InnerFault::FailingSyncs(planned.parameters.count("syncs"));
     let victims = context.inject_inside(&nodes, &failing, &mut notes).await;
     context.keep_in_force(&planned, fault).await;
-    await_ends(context, &victims, "syncs_failed", &before).await;
 
     let (mut ended, mut failed) = (0, 0);
     for victim in &victims {
         let Victim { node, pid } = victim;
+        let has_caused = |end: &Ended| match cluster.disk(node) {
+            Some(disk) => since(node, &disk.counts(), "syncs_failed", &before) > 0,
+            None => end.status.code().is_some_and(|code| code != 0),
+        };
         match context.ask(victim, &InnerRequest::ReadDisk).await {
             Some(numbers) => failed += since(node, &numbers, "syncs_failed", &before),
             None => match cluster.await_own_end(node, *pid, Duration::ZERO).await {
-                Some(end) if end.status.code().is_some_and(|code| code != 0) => ended += 1,
+                Some(end) if has_caused(&end) => ended += 1,
                 Some(end) => notes.push(format!("{node} ended otherwise ({})", end.status)),
                 None => notes.push(format!("{node} does not answer")),
             },
         }
         let is_taken_back = context.take_back(victim, NodePart::Disk).await.is_ok();
-        // Until the node accepts this command, one of the remaining failures may still end it. If the harness serves the
-        // disk, the disk accepts it, and the node may notice the failure later.
+        // Until the node accepts this command, one of the remaining failures may still end it.
         if is_taken_back && cluster.disk(node).is_none() && cluster.pid(node) == Some(*pid) {
             cluster.no_longer_expect(node, OwnEnd::Failed);
         }

@@ -34,7 +34,6 @@ mod plan;
 mod power;
 mod rate;
 mod reorder;
-mod reservation;
 mod reset;
 mod restart;
 mod rule;
@@ -49,6 +48,7 @@ mod wait;
 /// The shortest time that a node can notice: nodes measure time in milliseconds.
 const NOTICEABLE: std::time::Duration = std::time::Duration::from_millis(1);
 
+use crate::cluster::reservation;
 pub(crate) use corrupt::UNEXPLAINED;
 pub use family::{FAMILIES, Family, are_all, usual_families};
 pub use kind::{Aim, Aims, FaultKind};

@@ -54,7 +54,7 @@ pub(super) static TORN: FaultKind = FaultKind {
 
 pub(super) static SUBSET: FaultKind = FaultKind {
     name: "subset",
-    summary: "the power of nodes fails; random sectors and file names that were not synced are kept",
+    summary: "the power of nodes fails; random parts of what was not synced are kept, as far as the file system allows it",
     needs: Need::Power,
     parameters: PARAMETERS,
     aims: AIMS,
@@ -87,13 +87,22 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             None => notes.push(format!("{} lives", victim.node)),
         }
     }
-    fault.evidence.effect = if failures > 0 { Effect::Installed } else { Effect::Indeterminate };
+    let is_unused = |node: &&str| cluster.disk(node).is_some_and(|disk| !disk.has_data());
+    let unused: Vec<&str> = fault.nodes_down.iter().map(String::as_str).filter(is_unused).collect();
+    fault.evidence.effect = if failures > unused.len() as u64 { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.numbers.insert("power_failures".to_owned(), failures);
     let bytes: u64 =
         nodes.iter().filter_map(|node| fault.evidence.numbers.get(&format!("{node} bytes not synced"))).sum();
     fault.evidence.numbers.insert("bytes_not_synced".to_owned(), bytes);
     fault.evidence.note =
         format!("the power of {failures} of {} nodes failed, with {bytes} bytes not synced", nodes.len());
+    if !unused.is_empty() {
+        let said = format!(
+            "{} stored nothing in the data folder, {{data}}, so the power failure had nothing to lose",
+            unused.join(" ")
+        );
+        fault.evidence.note = format!("{said}; {}", fault.evidence.note);
+    }
     context.keep_in_force(&planned, fault).await;
 
     for node in &nodes {

@@ -92,7 +92,7 @@ pub async fn run_requested(
 /// The state that the faults of a run share.
 pub(super) struct NemesisContext<'a> {
     pub cluster: &'a Cluster,
-    pub reservations: Reservations,
+    pub reservations: &'a Reservations,
     /// Locked by a fault that changes the members or damages their data, until that is undone, so that there is only
     /// one such fault at a time. True if the original members could not be restored.
     pub operator: Mutex<bool>,
@@ -118,7 +118,7 @@ impl<'a> NemesisContext<'a> {
     ) -> NemesisContext<'a> {
         NemesisContext {
             cluster,
-            reservations: Reservations::default(),
+            reservations: &cluster.reservations,
             operator: Mutex::default(),
             core: OnceLock::new(),
             voters: std::sync::Mutex::new(vec![cluster.nodes().iter().cloned().collect()]),

@@ -25,9 +25,6 @@ pub static UPGRADE: FaultKind = FaultKind {
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 };
 
-/// How long a node may take to terminate. Databases complete their files first.
-const END_TIMEOUT: Duration = Duration::from_secs(10);
-
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let cluster = context.cluster;
     let mut notes = Vec::new();
@@ -83,8 +80,17 @@ async fn upgrade(
     notes: &mut Vec<String>,
 ) -> Result<bool, WorldError> {
     context.reservations.take(node, Reservation::Killed);
-    if context.cluster.end(node, END_TIMEOUT).await.is_some_and(|ended| ended.is_killed) {
-        notes.push(format!("{node} was killed because it did not terminate within {END_TIMEOUT:?}"));
+    // Databases hand over their role and complete their files first.
+    let test = context.cluster.test();
+    let limit = test.fail_over().max(Duration::from_millis(test.recovery_ms));
+    match context.cluster.end(node, limit).await {
+        Some(ended) if ended.is_killed => {
+            notes.push(format!("{node} was killed because it did not terminate within {limit:?}"))
+        }
+        Some(ended) if ended.status.code().is_some_and(|code| code != 0) => {
+            notes.push(format!("{node} terminated with {}", ended.status))
+        }
+        _ => {}
     }
     context.cluster.upgrade(node);
     match bring_back(context, node).await {

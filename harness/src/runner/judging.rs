@@ -227,7 +227,8 @@ fn network(kind: NetworkKind, faults: &[Fault], scans: &Scans) -> CheckResult {
 pub const PROCESS_LIVENESS: &str = "Process Liveness";
 
 fn died(exit: &UnexpectedExit, clock: Clock) -> Violation {
-    let mut explanation = vec![format!("{} ended, although it had not been told to stop: {}", exit.node, exit.status)];
+    let mut explanation =
+        vec![format!("{} ended, and no fault or request to stop explains how: {}", exit.node, exit.status)];
     if exit.last_output.trim().is_empty() {
         explanation.push("it printed nothing".to_string());
     } else {

@@ -6,6 +6,7 @@
 
 mod clients;
 mod clock;
+mod disks;
 mod early;
 mod event;
 mod exit;

@@ -3,6 +3,7 @@
 use super::{
     Clients, Clock, Counts, Observer, Phase, RunEvent,
     clients::told,
+    disks,
     early::Early,
     exit::PROCESSES,
     folder::{Folders, deleted},
@@ -194,7 +195,10 @@ async fn begin(
         watchers,
         interrupt,
     };
-    let results = Box::pin(life.live(plan)).await;
+    let results = tokio::select! {
+        results = Box::pin(life.live(plan)) => results,
+        never = cluster.restart_stopped() => match never {},
+    };
     watchers.phase(Phase::Teardown);
     cluster.stop().await;
     results
@@ -306,7 +310,7 @@ impl TestRun<'_> {
             epoch: clock.epoch(),
             trace_end: clock.epoch() + clock.now(),
         };
-        let facts = Facts {
+        let mut facts = Facts {
             sources,
             recorded: history.recorded(),
             checkers: judging::checkers(&*self.workload, self.test),
@@ -325,7 +329,10 @@ impl TestRun<'_> {
             trouble,
             warnings: self.watchers.warnings(),
         };
+        disks::weigh(self.cluster, &mut facts);
+        log.revise(&facts.faults);
         let mut results = spawn_blocking(|| judging::judge(facts)).await.map_err(RunError::Judging)?;
+        disks::name_file_system(self.cluster, &mut results);
         for (name, result) in &results.checkers {
             self.watchers.tell(&RunEvent::Judged { name: name.clone(), result: result.clone() });
         }

@@ -149,6 +149,11 @@ impl<'a> FaultLog<'a> {
         lock(&self.faults).known.values().cloned().collect()
     }
 
+    /// Saves what is known of the faults in the end.
+    pub(super) fn revise(&self, faults: &[Fault]) {
+        self.save(&faults.iter().map(|fault| (fault.id, fault.clone())).collect());
+    }
+
     fn in_force(&self) -> Vec<String> {
         lock(&self.faults).in_force.values().cloned().collect()
     }

@@ -130,6 +130,12 @@ pub trait System: Send + Sync {
         let _ = client;
         None
     }
+    /// Returns a file that appears when the first command of a node has set it up, and goes on to start it. Returns `None`
+    /// if the command starts it at once.
+    fn setup_mark(&self, _test: &Test, _node: &NodeSpec) -> Option<std::path::PathBuf> {
+        None
+    }
+
     /// Returns whether the nodes write a trace of their protocol (see [`crate::history::trace`]), which is then checked
     /// as well.
     fn has_trace(&self) -> bool {

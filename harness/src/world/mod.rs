@@ -81,6 +81,11 @@ pub trait World: Send + Sync {
     /// Returns an error if the node is running, or if a process cannot be started.
     fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError>;
 
+    /// Kills the processes that have outlived the main one of a node, and waits until they are gone.
+    fn end_remains(&self, node: &str) {
+        let _ = node;
+    }
+
     /// Returns the state of a node's main process, as the kernel reports it.
     fn state(&self, node: &str) -> ProcessState;
 
@@ -90,7 +95,7 @@ pub trait World: Send + Sync {
     /// Returns the IDs of all processes of a node that are alive.
     fn pids(&self, node: &str) -> Vec<u32>;
 
-    /// Kills all processes of a node with SIGKILL, whether they are running or stopped, and waits until they are gone.
+    /// Kills all processes of a node at the same moment, whether they are running or stopped, and waits until they are gone.
     /// Returns how the main one has ended.
     fn kill<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<Ended, WorldError>>;
 

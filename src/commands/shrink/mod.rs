@@ -75,6 +75,7 @@ pub fn search(options: &ShrinkOptions) -> Result<Option<(ShrinkResult, Option<Ru
         return Err(Failure::bad_input(format!("--budget {} is not between 5s and 24h", options.budget)));
     }
     let mut recorded = Recorded::read(&options.run, options.out.as_deref()).map_err(Failure::bad_input)?;
+    recorded.test.file_system = options.file_system.unwrap_or(recorded.test.file_system);
     let results = recorded.results().map_err(Failure::bad_input)?;
     let (wanted, seen_ns) =
         symptoms(&recorded.folder, results, options.property.as_deref()).map_err(Failure::bad_input)?;

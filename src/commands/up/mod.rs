@@ -112,6 +112,7 @@ async fn keep_up(
         let requests = Arc::new(Requests::new(Arc::clone(&cluster), addresses, faults, stop));
         tokio::select! {
             () = run_requested(requested, &cluster, stopped, &*requests) => {}
+            never = cluster.restart_stopped() => match never {},
             () = Arc::clone(&requests).listen(control) => {}
             () = Arc::clone(&requests).prompt(lines(can_read)) => {}
         }

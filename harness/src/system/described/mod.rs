@@ -107,6 +107,11 @@ impl System for DescribedSystem {
         processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
     }
 
+    fn setup_mark(&self, test: &Test, node: &NodeSpec) -> Option<PathBuf> {
+        let start = self.start(test, node);
+        start.has_preparation().then(|| start.prepared())
+    }
+
     fn program_names(&self) -> BTreeSet<String> {
         let NodeDescription { command, first_command, setup, processes, .. } = &self.description.node;
         let commands = [command].into_iter().chain(first_command).chain(setup).chain(processes.values());

@@ -57,14 +57,14 @@ impl Start<'_> {
         self.shell(format!("until [ -e {prepared} ]; do sleep 0.01; done\nexec {}\n", self.line(command)))
     }
 
-    fn has_preparation(&self) -> bool {
+    pub fn has_preparation(&self) -> bool {
         let NodeDescription { first_command, setup, files, .. } = self.description;
         first_command.is_some() || setup.is_some() || !files.is_empty()
     }
 
     /// Returns the path of a file that exists once the node has been prepared. It is not in the data folder, which some
     /// systems want to be empty, and in which faults may delete files.
-    fn prepared(&self) -> PathBuf {
+    pub fn prepared(&self) -> PathBuf {
         self.data.with_file_name("prepared")
     }
 

@@ -58,14 +58,10 @@ pub(super) async fn signal_until_done(
     }
 }
 
-/// Kills all processes that `forked` returns, without an async runtime.
-pub(super) fn kill(forked: impl Fn() -> Vec<u32>) {
-    loop {
-        let pids = forked();
-        if pids.is_empty() {
-            return;
-        }
-        signal(&pids, Signal::SIGKILL);
+/// Waits without an async runtime until these processes are gone, after they were killed.
+pub(super) fn await_killed(pids: &[u32]) {
+    let start = Instant::now();
+    while !pids.iter().all(|pid| has_ended(*pid)) && start.elapsed() < SIGNAL_TIMEOUT {
         thread::sleep(STEP);
     }
 }

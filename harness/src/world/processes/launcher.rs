@@ -3,7 +3,7 @@
 //! A node must not outlive the harness, even if the harness is killed with SIGKILL and cannot clean up. On Linux, a
 //! process can request a signal for the time when its parent dies (PR_SET_PDEATHSIG). In this case, however, the parent
 //! is the *thread* that started the process. The threads of a pool may end at any time, and their nodes would die with
-//! them. Therefore one thread starts all nodes, and lives as long as their cluster.
+//! them. Therefore each node has a thread that starts it, and lives as long as the cluster.
 
 use crate::{machine::raise_open_files, world::WorldError};
 use nix::{
@@ -36,9 +36,13 @@ struct Request {
 }
 
 impl Launcher {
-    pub fn start() -> Result<Launcher, WorldError> {
+    /// `begin` runs on the thread first, to set what the processes inherit.
+    pub fn start(begin: Option<impl FnOnce() + Send + 'static>) -> Result<Launcher, WorldError> {
         let (requests, inbox) = mpsc::channel::<Request>();
         let serve = move || {
+            if let Some(begin) = begin {
+                begin();
+            }
             for Request { mut command, answer } in inbox {
                 prepare(&mut command);
                 // The sender of the request waits for the answer, so this does not fail.

@@ -5,14 +5,13 @@ use super::{launcher::Launcher, node_process::NodeProcess};
 use crate::{
     store::RunDir,
     test::NodeSpec,
-    world::{Ended, NodeCommands, OwnEnd, UnexpectedExit, WorldError},
+    world::{NodeCommands, OwnEnd, UnexpectedExit, WorldError},
 };
 use std::{
     collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
-    time::Duration,
 };
 
 /// A node and its processes.
@@ -22,22 +21,18 @@ pub(super) struct Member {
     others: Mutex<BTreeMap<String, Arc<NodeProcess>>>,
     /// The files for the output of the main process. Those of the others have its name added.
     output: [PathBuf; 2],
+    launcher: Launcher,
 }
 
 impl Member {
-    pub fn new(spec: NodeSpec, run: &RunDir) -> Member {
+    pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
         let main = NodeProcess::new(spec.name.clone(), output.clone());
-        Member { spec, main, others: Mutex::default(), output }
+        Member { spec, main, others: Mutex::default(), output, launcher }
     }
 
-    /// Starts the processes that are not running. `may_end` is a way in which the main one may end by itself.
-    pub fn start(
-        &self,
-        launcher: &Launcher,
-        commands: NodeCommands,
-        may_end: Option<OwnEnd>,
-    ) -> Result<u32, WorldError> {
+    /// Starts the processes. `may_end` is a way in which the main one may end by itself.
+    pub fn start(&self, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         let data = &self.spec.data;
         // The parent directory exists from the beginning. If it was deleted, so was the data that the node has to keep.
         // The start must fail then, instead of creating an empty data directory.
@@ -47,17 +42,14 @@ impl Member {
             }
             _ => {}
         }
-        let pid = self.main.spawn(launcher, commands.main, may_end)?;
+        let pid = self.main.spawn(&self.launcher, commands.main, may_end)?;
         for (name, command) in commands.others {
             let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
             let process = others.entry(name).or_insert_with_key(|name| {
                 let file = |path: &PathBuf| path.with_file_name(format!("{}-{name}", file_name(path)));
                 Arc::new(NodeProcess::new(self.spec.name.clone(), self.output.each_ref().map(file)))
             });
-            // A process can outlive the main one if that one has ended by itself.
-            if !process.is_alive() {
-                process.spawn(launcher, command, None)?;
-            }
+            process.spawn(&self.launcher, command, None)?;
         }
         Ok(pid)
     }
@@ -66,12 +58,13 @@ impl Member {
         self.main.pid().into_iter().chain(self.others().iter().filter_map(|other| other.pid())).collect()
     }
 
-    pub async fn kill(&self) -> Result<Ended, WorldError> {
-        let ended = self.main.kill().await;
-        for other in self.living_others() {
-            other.kill().await?;
+    /// Waits until all processes are gone that were killed.
+    pub async fn await_killed(&self) -> Result<(), WorldError> {
+        let others = self.others();
+        for process in others.iter().map(Arc::as_ref).chain([&self.main]) {
+            process.await_killed().await?;
         }
-        ended
+        Ok(())
     }
 
     pub async fn pause(&self) -> Result<u32, WorldError> {
@@ -94,19 +87,10 @@ impl Member {
         self.others().iter().for_each(|other| other.ask_to_end());
     }
 
-    /// Waits until all processes have ended, and kills those that still exist after `limit`. Returns how the main one
-    /// has ended, or `None` if it was not alive.
-    pub async fn await_end(&self, limit: Duration) -> Option<Ended> {
-        let ended = self.main.await_end(limit).await;
-        for other in self.others() {
-            other.await_end(limit).await;
-        }
-        ended
-    }
-
-    pub fn signal_kill(&self) {
-        self.main.signal_kill();
-        self.others().iter().for_each(|other| other.signal_kill());
+    /// Declares that the harness is about to kill all processes.
+    pub fn doom(&self) {
+        self.main.doom();
+        self.others().iter().for_each(|other| other.doom());
     }
 
     pub fn reap_killed(&self) {

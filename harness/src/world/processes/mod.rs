@@ -13,13 +13,14 @@ mod node_process;
 use super::{Ended, NodeCommands, OwnEnd, ProcessState, UnexpectedExit, World, WorldError};
 use crate::{
     clock::NodeClock,
-    disk::NodeDisk,
+    disk::{NodeDisk, refusal},
     future::BoxFuture,
     history::Link,
     net::Links,
     seed,
     store::RunDir,
     test::{NodeSpec, PeerSpec, Test},
+    threads::kill_together,
 };
 use launcher::Launcher;
 use member::Member;
@@ -84,7 +85,6 @@ pub struct ProcessWorld {
     members: Vec<Member>,
     network: Box<dyn NodeNetwork>,
     devices: Devices,
-    launcher: Launcher,
 }
 
 impl ProcessWorld {
@@ -125,9 +125,10 @@ impl ProcessWorld {
                 // Nodes whose speed is measured are configured as in production.
                 allows_faults: are_observed,
             };
-            members.push(Member::new(spec, run));
+            let launcher = Launcher::start(devices.disks.get(name).map(NodeDisk::interceptor))?;
+            members.push(Member::new(spec, run, launcher));
         }
-        Ok(ProcessWorld { nodes, spares, members, network, devices, launcher: Launcher::start()? })
+        Ok(ProcessWorld { nodes, spares, members, network, devices })
     }
 
     fn member(&self, node: &str) -> &Member {
@@ -146,21 +147,37 @@ impl ProcessWorld {
         forked::signal_until_done(&member.spec.name, || self.forked(member), signal).await
     }
 
-    fn ask_to_end(&self, member: &Member) {
-        let forked = self.forked(member);
+    /// Returns whether the main process was alive.
+    fn ask_to_end(&self, member: &Member) -> bool {
+        let (forked, is_alive) = (self.forked(member), member.main.is_alive());
         member.ask_to_end();
         [Signal::SIGTERM, Signal::SIGCONT].into_iter().for_each(|signal| forked::signal(&forked, signal));
+        is_alive
     }
 
+    /// Waits until all processes have ended, and kills those that still exist after `limit`.
     async fn await_end(&self, member: &Member, limit: Duration) -> Option<Ended> {
         let start = Instant::now();
-        let ended = member.await_end(limit).await;
-        while !self.forked(member).is_empty() && start.elapsed() < limit {
+        while !self.pids(&member.spec.name).is_empty() && start.elapsed() < limit {
             sleep(POLL).await;
         }
         // A process that survives SIGKILL is reported when the node is started again, for example because a port is in use.
-        let _ = self.signal_forked(member, Signal::SIGKILL).await;
-        ended
+        self.kill_all(member).await.ok()?;
+        member.main.asked_end()
+    }
+
+    fn signal_kill(&self, member: &Member) -> Vec<u32> {
+        member.doom();
+        kill_together(|| self.pids(&member.spec.name))
+    }
+
+    async fn kill_all(&self, member: &Member) -> Result<(), WorldError> {
+        let own = member.pids();
+        let mut forked = self.signal_kill(member);
+        forked.retain(|pid| !own.contains(pid));
+        member.await_killed().await?;
+        forked::signal_until_done(&member.spec.name, || [&forked[..], &self.forked(member)].concat(), Signal::SIGKILL)
+            .await
     }
 }
 
@@ -206,9 +223,18 @@ impl World for ProcessWorld {
     }
 
     fn start(&self, node: &str, mut commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
+        self.end_remains(node);
         let others = commands.others.iter_mut().map(|(_, command)| command);
         others.chain([&mut commands.main]).for_each(|command| self.network.place(node, command));
-        self.member(node).start(&self.launcher, commands, may_end)
+        self.member(node).start(commands, may_end)
+    }
+
+    fn end_remains(&self, node: &str) {
+        let member = self.member(node);
+        if member.main.state() == ProcessState::Dead {
+            forked::await_killed(&self.signal_kill(member));
+            member.reap_killed();
+        }
     }
 
     fn state(&self, node: &str) -> ProcessState {
@@ -227,9 +253,9 @@ impl World for ProcessWorld {
     fn kill<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<Ended, WorldError>> {
         Box::pin(async {
             let member = self.member(node);
-            let ended = member.kill().await;
-            self.signal_forked(member, Signal::SIGKILL).await?;
-            ended
+            let is_alive = member.main.is_alive();
+            self.kill_all(member).await?;
+            member.main.asked_end().filter(|_| is_alive).ok_or_else(|| member.main.wrong_state("kill"))
         })
     }
 
@@ -253,19 +279,19 @@ impl World for ProcessWorld {
     fn end<'a>(&'a self, node: &'a str, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
         Box::pin(async move {
             let member = self.member(node);
-            self.ask_to_end(member);
-            self.await_end(member, limit).await
+            let is_alive = self.ask_to_end(member);
+            self.await_end(member, limit).await.filter(|_| is_alive)
         })
     }
 
     fn stop(&self) -> BoxFuture<'_, Vec<Ended>> {
         Box::pin(async {
-            self.members.iter().for_each(|member| self.ask_to_end(member));
+            let alive: Vec<bool> = self.members.iter().map(|member| self.ask_to_end(member)).collect();
             let start = Instant::now();
             let mut ended = Vec::new();
-            for member in &self.members {
+            for (member, is_alive) in self.members.iter().zip(alive) {
                 let limit = STOP_TIMEOUT.saturating_sub(start.elapsed());
-                ended.extend(self.await_end(member, limit).await);
+                ended.extend(self.await_end(member, limit).await.filter(|_| is_alive));
             }
             ended
         })
@@ -288,19 +314,25 @@ impl World for ProcessWorld {
     }
 
     fn ended(&self, node: &str) -> WorldError {
-        self.member(node).main.ended()
+        WorldError::Ended {
+            node: node.to_owned(),
+            status: self.member(node).main.last_status(),
+            stderr: self.last_output(node),
+        }
     }
 
     fn last_output(&self, node: &str) -> String {
-        self.member(node).main.last_output()
+        // A node that does not start may have needed one of these calls.
+        let refused = self.disk(node).map(NodeDisk::refusals).unwrap_or_default().into_keys();
+        refused.fold(self.member(node).main.last_output(), |output, call| format!("{output}\n({})", refusal(call)))
     }
 }
 
 impl Drop for ProcessWorld {
     fn drop(&mut self) {
         // All are signalled before the first is waited for, so that they die at the same time.
-        self.members.iter().for_each(Member::signal_kill);
+        let killed: Vec<u32> = self.members.iter().flat_map(|member| self.signal_kill(member)).collect();
         self.members.iter().for_each(Member::reap_killed);
-        self.members.iter().for_each(|member| forked::kill(|| self.forked(member)));
+        forked::await_killed(&killed);
     }
 }

@@ -25,6 +25,8 @@ use tokio::time::sleep;
 /// How long a signal may take to have an effect. Usually it takes microseconds, but it can take much longer on an
 /// overloaded machine.
 pub(super) const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The exit codes of a panic in Go and in Rust.
+const PANIC_CODES: [i32; 2] = [2, 101];
 
 /// A process of a node.
 pub(super) struct NodeProcess {
@@ -79,9 +81,20 @@ impl Asked {
     fn explains(self, status: ExitStatus) -> bool {
         let is_killed = status.signal() == Some(Signal::SIGKILL as i32);
         let has_failed = status.code().is_some_and(|code| code != 0);
-        // A process that was asked to terminate may have ended by itself immediately before.
-        self.to_end || is_killed && (self.killed || self.own_kills > 0) || has_failed && self.own_failures > 0
+        self.to_end && !is_crash(status)
+            || is_killed && (self.killed || self.own_kills > 0)
+            || has_failed && self.own_failures > 0
     }
+}
+
+/// Returns whether this end is a crash even for a process that was asked to terminate. Many programs answer that request
+/// with an exit code such as 1 or 143.
+fn is_crash(status: ExitStatus) -> bool {
+    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+    // A shell adds 128 to the signal that has ended its command.
+    let signal = status.signal().or(status.code().map(|code| code - 128));
+    [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP].iter().any(|crash| signal == Some(*crash as i32))
+        || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
 }
 
 impl NodeProcess {
@@ -130,12 +143,24 @@ impl NodeProcess {
         self.look().unexpected.clone()
     }
 
-    pub async fn kill(&self) -> Result<Ended, WorldError> {
-        let pid = self.signal(Signal::SIGKILL, "kill")?;
-        match self.await_reaped(pid, SIGNAL_TIMEOUT).await {
-            Some(status) => Ok(Ended { node: self.node.clone(), pid, status, is_killed: true }),
-            None => Err(self.no_effect("SIGKILL", pid, "it is still there")),
-        }
+    /// Declares that the harness is about to kill the process, if it is alive.
+    pub fn doom(&self) {
+        let mut process = self.look();
+        process.asked.killed |= process.child.is_some();
+    }
+
+    /// Waits until the process is gone, after it was killed.
+    pub async fn await_killed(&self) -> Result<(), WorldError> {
+        let Some(pid) = self.pid() else { return Ok(()) };
+        let status = self.await_reaped(pid, SIGNAL_TIMEOUT).await;
+        status.map(drop).ok_or_else(|| self.no_effect("SIGKILL", pid, "it is still there"))
+    }
+
+    /// Returns how the last process has ended, if the harness has killed it or has asked it to terminate.
+    pub fn asked_end(&self) -> Option<Ended> {
+        let process = self.look();
+        let (pid, status) = process.last.filter(|_| process.asked.to_end || process.asked.killed)?;
+        Some(Ended { node: self.node.clone(), pid, status, is_killed: process.asked.killed })
     }
 
     pub async fn pause(&self) -> Result<u32, WorldError> {
@@ -174,38 +199,15 @@ impl NodeProcess {
         Some(Ended { node: self.node.clone(), pid, status, is_killed: false })
     }
 
-    /// Waits until the process has ended, and kills it if it still exists after `limit`. Returns `None` if it was not
-    /// alive.
-    pub async fn await_end(&self, limit: Duration) -> Option<Ended> {
-        let pid = self.pid().or_else(|| {
-            // It may have terminated already, after the request.
-            let process = self.look();
-            process.last.filter(|_| process.asked.to_end).map(|(pid, _)| pid)
-        })?;
-        let node = self.node.clone();
-        match self.await_reaped(pid, limit).await {
-            Some(status) => Some(Ended { node, pid, status, is_killed: false }),
-            None => self.kill().await.ok(),
-        }
-    }
-
-    /// Sends SIGKILL to the process, if it is alive. Followed by [`NodeProcess::reap_killed`], this ends the process
-    /// without an async runtime.
-    pub fn signal_kill(&self) {
-        let _ = self.signal(Signal::SIGKILL, "kill");
-    }
-
-    /// Waits until the process is gone, after [`NodeProcess::signal_kill`].
+    /// Waits without an async runtime until the process is gone, after it was killed.
     pub fn reap_killed(&self) {
         if let Some(mut child) = self.lock().child.take() {
             let _ = child.wait();
         }
     }
 
-    /// Returns the error that reports the end of the process.
-    pub fn ended(&self) -> WorldError {
-        let status = self.look().last.map(|(_, status)| status);
-        WorldError::Ended { node: self.node.clone(), status, stderr: self.last_output() }
+    pub fn last_status(&self) -> Option<ExitStatus> {
+        self.look().last.map(|(_, status)| status)
     }
 
     /// Returns the last lines that the process has printed: on standard error, or else on standard output, where some
@@ -249,11 +251,7 @@ impl NodeProcess {
             drop(process);
             return Err(self.wrong_state(action));
         };
-        match signal {
-            Signal::SIGKILL => process.asked.killed = true,
-            Signal::SIGTERM => process.asked.to_end = true,
-            _ => {}
-        }
+        process.asked.to_end |= signal == Signal::SIGTERM;
         signal::kill(Pid::from_raw(pid.cast_signed()), signal)
             .map_err(|error| self.no_effect(signal.as_str(), pid, error.desc()))?;
         Ok(pid)
@@ -309,7 +307,7 @@ impl NodeProcess {
         WorldError::File { node: self.node.clone(), path: path.to_owned(), source }
     }
 
-    fn wrong_state(&self, action: &'static str) -> WorldError {
+    pub fn wrong_state(&self, action: &'static str) -> WorldError {
         WorldError::State { node: self.node.clone(), action, state: self.state() }
     }
 
@@ -329,7 +327,9 @@ mod tests {
         let explained = |asked: Asked| [killed, failed, aborted].map(|status| asked.explains(status));
         let nothing = Asked::default();
         assert_eq!(explained(nothing), [false; 3]);
-        assert_eq!(explained(Asked { to_end: true, ..nothing }), [true; 3]);
+        assert_eq!(explained(Asked { to_end: true, ..nothing }), [true, true, false]);
+        let codes = [0, 1, 143, 101, 139];
+        assert_eq!(codes.map(|code| is_crash(ExitStatus::from_raw(code << 8))), [false, false, false, true, true]);
         assert_eq!(explained(Asked { killed: true, ..nothing }), [true, false, false]);
         let mut asked = Asked::by_itself(Some(OwnEnd::Killed));
         assert_eq!(explained(asked), [true, false, false]);

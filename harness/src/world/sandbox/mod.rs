@@ -84,7 +84,7 @@ pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Resu
         check_disks()?;
         for (node, namespace) in &network.nodes {
             let path = run.node_data(node);
-            let disk = NodeDisk::create(&path, namespace.processes());
+            let disk = NodeDisk::create_with(test.file_system, &path, namespace.processes());
             let disk = disk.map_err(|source| WorldError::File { node: node.clone(), path, source })?;
             devices.disks.insert(node.clone(), disk);
         }

@@ -8,14 +8,14 @@ use std::{
 
 /// The way in which a fault holds a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Reservation {
+pub(crate) enum Reservation {
     Killed,
     Paused,
 }
 
 /// The number of faults that hold each node, for each kind of reservation.
 #[derive(Default)]
-pub(super) struct Reservations(Mutex<BTreeMap<(String, Reservation), u32>>);
+pub(crate) struct Reservations(Mutex<BTreeMap<(String, Reservation), u32>>);
 
 impl Reservations {
     /// Reserves a node for a fault. Must be called before the node is touched, so that other faults know in time.

@@ -1,0 +1,148 @@
+//! Nodes that stop after an error of their disk, or with a damaged file. They may do so in any way and at any time, and are
+//! started again, as an operator would do it.
+
+use super::{Cluster, POLL, reservation::Reservation};
+use crate::{
+    disk::{DiskError, Wound},
+    future::join_all,
+    world::{ProcessState, UnexpectedExit},
+};
+use std::{
+    collections::BTreeMap,
+    convert::Infallible,
+    future::pending,
+    sync::{MutexGuard, PoisonError},
+    time::{Duration, Instant},
+};
+
+/// The end of a process that a fault of its disk or its files may have caused.
+#[derive(Clone)]
+pub(crate) struct Stop {
+    pub exit: UnexpectedExit,
+    /// The last error before the end; `None` if the node had a damaged file, which it may notice at any time.
+    pub error: Option<DiskError>,
+    /// When the node answered again.
+    pub back: Option<Instant>,
+    is_restarted: bool,
+}
+
+/// The ends that the world did not expect, divided by what came before them.
+#[derive(Default)]
+pub(super) struct Ends {
+    stops: Vec<Stop>,
+    crashes: Vec<UnexpectedExit>,
+    /// The damage that the files of each node have, the oldest first; `None` for damage that is no wound.
+    damage: BTreeMap<String, Vec<Option<Wound>>>,
+}
+
+impl Ends {
+    fn is_damaged(&self, node: &str) -> bool {
+        self.damage.get(node).is_some_and(|damage| !damage.is_empty())
+    }
+
+    /// Returns the stops after which a node has not answered yet.
+    fn open(&mut self, node: &str) -> impl Iterator<Item = &mut Stop> {
+        self.stops.iter_mut().filter(move |stop| stop.exit.node == node && stop.back.is_none())
+    }
+}
+
+impl Cluster {
+    /// Returns the ends of processes that no fault can explain, in the order in which they were noticed.
+    pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+        self.ends().crashes.clone()
+    }
+
+    pub(crate) fn stops(&self) -> Vec<Stop> {
+        self.ends().stops.clone()
+    }
+
+    /// Returns whether a fault has damaged or destroyed files of a node, so that it may rightly refuse to start.
+    pub fn has_damaged_data(&self, node: &str) -> bool {
+        self.ends().is_damaged(node)
+    }
+
+    pub(super) fn note_damage(&self, node: &str, wound: Option<Wound>) {
+        let mut ends = self.ends();
+        // The next start must not take an earlier stop for a reason to heal this wound.
+        ends.open(node).for_each(|stop| stop.is_restarted = true);
+        ends.damage.entry(node.to_owned()).or_default().push(wound);
+    }
+
+    /// Notes that the last damage to the files of a node is undone.
+    pub(crate) fn forget_damage(&self, node: &str) {
+        self.ends().damage.get_mut(node).and_then(Vec::pop);
+    }
+
+    /// Starts nodes again that have stopped because of their disk or their files, for as long as it is polled.
+    pub async fn restart_stopped(&self) -> Infallible {
+        join_all(self.nodes().iter().map(|node| self.attend(node))).await;
+        pending().await
+    }
+
+    async fn attend(&self, node: &str) {
+        loop {
+            self.sleep(POLL).await;
+            if self.is_due(node) {
+                // The main process may have outlived the one that has stopped.
+                let _dead_already = self.kill(node).await;
+            }
+            if self.is_due(node)
+                && let Err(error) = self.restart(node)
+            {
+                tracing::warn!("{error}");
+            }
+            if self.ends().open(node).any(|stop| stop.is_restarted) && self.state(node) == ProcessState::Running {
+                let _not_yet = self.wait_answering(node, Duration::ZERO).await;
+            }
+        }
+    }
+
+    /// Returns whether a node has stopped and is about to be started again.
+    pub(super) fn is_due(&self, node: &str) -> bool {
+        let mut ends = self.ends();
+        let refuses = ends.is_damaged(node) && ends.open(node).any(|stop| stop.is_restarted);
+        ends.open(node).any(|stop| !stop.is_restarted)
+            && !refuses
+            && !self.reservations.is_held(node, Reservation::Killed)
+    }
+
+    /// Notes that a node is being started. Returns whether it had stopped with a damaged file.
+    pub(super) fn note_start(&self, node: &str) -> bool {
+        let mut has_noticed = false;
+        for stop in self.ends().open(node).filter(|stop| !stop.is_restarted) {
+            stop.is_restarted = true;
+            has_noticed |= stop.error.is_none();
+        }
+        has_noticed
+    }
+
+    pub(super) fn note_answer(&self, node: &str) {
+        self.ends().open(node).filter(|stop| stop.is_restarted).for_each(|stop| stop.back = Some(self.now()));
+        self.disk(node).inspect(|disk| disk.note_ready());
+    }
+
+    /// Undoes the damage over which a node has written nothing.
+    pub(super) fn heal_wounds(&self, node: &str) {
+        if let Some(damage) = self.ends().damage.get_mut(node) {
+            damage.retain(|wound| !wound.as_ref().is_some_and(|wound| wound.heal().unwrap_or_default()));
+        }
+        self.disk(node).inspect(|disk| disk.sync_all());
+    }
+
+    /// Returns the ends so far. It divides the new ones, so it has to run before an error or damage is forgotten.
+    fn ends(&self) -> MutexGuard<'_, Ends> {
+        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        for exit in self.world.unexpected_exits() {
+            if ends.crashes.contains(&exit) || ends.stops.iter().any(|stop| stop.exit == exit) {
+                continue;
+            }
+            // A system whose files are known has to refuse them in its own way, which the world expects.
+            let is_damaged = ends.is_damaged(&exit.node) && self.system.data_files().is_none();
+            match self.disk(&exit.node).and_then(|disk| disk.last_error()).filter(|_| !is_damaged) {
+                None if !is_damaged => ends.crashes.push(exit),
+                error => ends.stops.push(Stop { exit, error, back: None, is_restarted: false }),
+            }
+        }
+        ends
+    }
+}

@@ -1,0 +1,108 @@
+//! The changes of names and lengths that are not stored, and which of them can only be stored together.
+
+use std::{
+    collections::BTreeSet,
+    ffi::OsString,
+    mem,
+    time::{Duration, Instant},
+};
+
+/// The changes that are not stored, the oldest first.
+#[derive(Default)]
+pub(super) struct Journal {
+    entries: Vec<Entry>,
+    next: u64,
+}
+
+/// A change that a power failure undoes completely or not at all.
+pub(super) struct Entry {
+    number: u64,
+    made: Instant,
+    /// Names that change together, such as both names of a renamed file.
+    pub names: Vec<ChangedName>,
+    /// A file, and the number of a sync of its content that ends when this entry is stored.
+    pub content: Option<(u64, u64)>,
+}
+
+pub(super) struct ChangedName {
+    pub directory: u64,
+    pub name: OsString,
+    pub before: Option<u64>,
+    pub after: Option<u64>,
+}
+
+/// The numbers of some entries.
+pub(super) type Selection = BTreeSet<u64>;
+
+impl Entry {
+    fn changes(&self, file: u64) -> bool {
+        self.names.iter().any(|name| name.directory == file) || self.content.is_some_and(|(own, _)| own == file)
+    }
+
+    fn concerns(&self, file: u64) -> bool {
+        self.changes(file) || self.names.iter().any(|name| [name.before, name.after].contains(&Some(file)))
+    }
+}
+
+impl Journal {
+    pub fn add(&mut self, names: Vec<ChangedName>, content: Option<(u64, u64)>) {
+        self.entries.push(Entry { number: self.next, made: Instant::now(), names, content });
+        self.next += 1;
+    }
+
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    pub fn names(&self) -> impl Iterator<Item = &ChangedName> {
+        self.entries.iter().flat_map(|entry| &entry.names)
+    }
+
+    pub fn first(&self, count: usize) -> Selection {
+        self.entries.iter().take(count).map(|entry| entry.number).collect()
+    }
+
+    pub fn all(&self) -> Selection {
+        self.first(self.len())
+    }
+
+    pub fn older_than(&self, age: Duration, now: Instant) -> Selection {
+        self.first(self.entries.partition_point(|entry| entry.made + age < now))
+    }
+
+    /// Selects all up to the last entry that concerns a file. Renames do not matter for reading its data.
+    pub fn up_to_last_of(&self, file: u64, is_data_only: bool) -> Selection {
+        let matters = |entry: &Entry| entry.concerns(file) && !(is_data_only && entry.names.len() > 1);
+        self.first(self.entries.iter().rposition(matters).map_or(0, |last| last + 1))
+    }
+
+    /// Selects the changes in a file or directory, but not those of its own name.
+    pub fn inside(&self, file: u64) -> Selection {
+        self.with_causes(|place| self.entries[place].changes(file))
+    }
+
+    /// Selects the entries at some places, and those that they build on: earlier changes of the same name, and those that
+    /// have emptied a directory that they remove.
+    pub fn with_causes(&self, is_chosen: impl Fn(usize) -> bool) -> Selection {
+        let (mut selection, mut names, mut removed) = (Selection::new(), BTreeSet::new(), BTreeSet::new());
+        for (place, entry) in self.entries.iter().enumerate().rev() {
+            let mut own = entry.names.iter();
+            let is_cause = own.any(|it| names.contains(&(it.directory, &it.name)) || removed.contains(&it.directory));
+            if is_cause || is_chosen(place) {
+                selection.insert(entry.number);
+                names.extend(entry.names.iter().map(|it| (it.directory, &it.name)));
+                let is_removed = |file: &u64| entry.names.iter().all(|it| it.after != Some(*file));
+                removed.extend(entry.names.iter().filter_map(|it| it.before).filter(is_removed));
+            }
+        }
+        selection
+    }
+
+    pub fn take(&mut self, selection: &Selection) -> Vec<Entry> {
+        self.entries.extract_if(.., |entry| selection.contains(&entry.number)).collect()
+    }
+
+    pub fn take_all(&mut self) -> Vec<Entry> {
+        mem::take(&mut self.entries)
+    }
+}

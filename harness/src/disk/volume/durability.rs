@@ -1,0 +1,203 @@
+//! When changes are stored, and what a power failure leaves of the others.
+//!
+//! ext4 has one journal for all names and lengths. It stores the whole journal whenever a sync needs a part of it, and after
+//! some time. POSIX promises only that a sync stores what is inside of its file or directory.
+
+use super::{Data, ROOT, State, Volume};
+use crate::disk::{DiskAction, FileSystem, Loss, Unsynced, faults::SyncEnd, journal::Selection, lock};
+use nix::errno::Errno;
+use std::{
+    io, mem,
+    time::{Duration, Instant},
+};
+
+/// The age at which ext4 has stored an entry of its journal: its option `commit`.
+const JOURNAL_AGE_MAX: Duration = Duration::from_secs(5);
+/// The age at which ext4 has stored a write: `vm.dirty_expire_centisecs`, `vm.dirty_writeback_centisecs`, and `commit`.
+const WRITE_AGE_MAX: Duration = Duration::from_secs(30 + 5 + 5);
+
+/// A sync that has begun.
+pub struct Sync {
+    file: u64,
+    /// Files, each with the number of the sync of its content.
+    contents: Vec<(u64, u64)>,
+    entries: Selection,
+}
+
+impl Volume {
+    /// Begins a sync of a file or a directory. With `is_data_only`, only of what is needed to read its data.
+    pub fn begin_sync(&self, file: u64, is_data_only: bool) -> Sync {
+        let mut state = self.state();
+        let is_touched = !is_data_only && state.inode(file).is_ok_and(|inode| mem::take(&mut inode.is_touched));
+        let journal = &state.names.journal;
+        let entries = match self.file_system {
+            FileSystem::Posix => journal.inside(file),
+            FileSystem::Ordered => journal.up_to_last_of(file, is_data_only),
+            FileSystem::Ext4 => {
+                // The sync of a directory, which has no content, always stores the journal.
+                let needs_journal = is_touched
+                    || state.content(file).map_or(true, |content| lock(&content).has_grown())
+                    || !journal.up_to_last_of(file, is_data_only).is_empty();
+                if needs_journal { journal.all() } else { Selection::new() }
+            }
+        };
+        Sync { file, contents: state.begin_sync(file).into_iter().collect(), entries }
+    }
+
+    pub fn begin_sync_of_all(&self) -> Sync {
+        self.state().begin_sync_of_all()
+    }
+
+    /// Lets a sync of the node take its time, and ends it as the faults of the disk demand.
+    pub fn finish_sync(&self, sync: Sync) -> Result<(), Errno> {
+        let state = self.state();
+        let files = sync.contents.iter().map(|(file, _)| *file);
+        let written: Vec<u64> = files.filter(|file| state.dirty_since(*file).is_some()).collect();
+        if self.faults.awaits(DiskAction::Sync) {
+            let paths = state.names.paths();
+            let files = written.iter().filter(|file| **file != sync.file).chain([&sync.file]);
+            for path in files.filter_map(|file| paths.get(file)) {
+                self.faults.reach(DiskAction::Sync, path);
+            }
+        }
+        drop(state);
+        self.usage().has_data |= !written.is_empty();
+        match self.faults.pass_sync() {
+            SyncEnd::Cut => Err(Errno::EIO),
+            end => self.end_sync(sync, end == SyncEnd::Stored),
+        }
+    }
+
+    /// Ends a sync, which has stored what it had to store, or has failed.
+    pub fn end_sync(&self, sync: Sync, is_stored: bool) -> Result<(), Errno> {
+        let mut state = self.state();
+        if is_stored {
+            self.store(&mut state, &sync.contents, &sync.entries);
+            return Ok(());
+        }
+        sync.contents.into_iter().for_each(|content| state.end_sync(content, false));
+        self.usage().note_error(sync.file);
+        Err(Errno::EIO)
+    }
+
+    /// Stores everything, whatever faults the disk has.
+    pub fn sync_all(&self) {
+        self.store_all(&mut self.state());
+    }
+
+    pub(super) fn store_all(&self, state: &mut State) {
+        let sync = state.begin_sync_of_all();
+        self.store(state, &sync.contents, &sync.entries);
+    }
+
+    /// Enters the present content of a file in the journal, after a change that is no write.
+    pub(super) fn note_layout(&self, file: u64) {
+        if self.file_system != FileSystem::Ordered {
+            self.state().enter_content(file);
+        }
+    }
+
+    /// ext4 stores a file that replaces another one together with the journal: its option `auto_da_alloc`.
+    pub(super) fn note_replacement(&self, state: &mut State, file: u64) {
+        if self.file_system == FileSystem::Ext4 && state.content(file).is_ok_and(|content| lock(&content).has_grown()) {
+            state.enter_content(file);
+        }
+    }
+
+    /// Notes that a descriptor of a file is closed. A file that was emptied and written again has replaced itself.
+    pub fn close(&self, file: u64) {
+        let mut state = self.state();
+        let has_bytes = state.content(file).is_ok_and(|content| lock(&content).length() > 0);
+        if has_bytes && state.inode(file).is_ok_and(|inode| mem::take(&mut inode.was_emptied)) {
+            self.note_replacement(&mut state, file);
+        }
+    }
+
+    /// Stores a file if the kernel would have done so by now. Must precede each change of the file.
+    pub(super) fn write_back(&self, state: &mut State, file: u64, now: Instant) {
+        if self.file_system == FileSystem::Ext4 && state.dirty_since(file).is_some_and(|it| it + WRITE_AGE_MAX < now) {
+            let (content, entries) = (state.begin_sync(file), state.names.journal.all());
+            self.store(state, content.as_slice(), &entries);
+        }
+    }
+
+    /// Stores all that the kernel would have stored by now.
+    pub fn age(&self, now: Instant) {
+        if self.file_system == FileSystem::Ext4 {
+            let mut state = self.state();
+            let old = state.names.journal.older_than(JOURNAL_AGE_MAX, now);
+            self.store(&mut state, &[], &old);
+            state.files().into_iter().for_each(|file| self.write_back(&mut state, file, now));
+        }
+    }
+
+    /// Changes the file system to what a power failure leaves of it, and returns what was not synced. The kernel must have
+    /// forgotten all files.
+    pub fn lose_power(&self, loss: Loss) -> io::Result<Unsynced> {
+        let mut state = self.state();
+        let unsynced = |(file, path)| Some((path, lock(&*state.content(file).ok()?).unsynced_bytes()?));
+        let files = state.names.paths().into_iter().filter_map(unsynced).collect();
+        let (names, journal) = (state.names.unsynced(), &state.names.journal);
+        let survivors = match self.file_system {
+            FileSystem::Posix => {
+                let survives = loss.survivors(journal.len(), "names");
+                journal.with_causes(|place| survives[place])
+            }
+            FileSystem::Ext4 if loss.spares("journal") => journal.all(),
+            _ => journal.first(loss.first_survivors(journal.len(), "names")),
+        };
+        // On ext4, a file cannot keep a new length while an earlier entry of the journal is lost.
+        let is_behind = self.file_system == FileSystem::Ext4 && survivors.len() < journal.len();
+        let loss = if is_behind { Loss::Whole } else { loss };
+        self.store(&mut state, &[], &survivors);
+        state.names.lose_power();
+        for (file, inode) in &mut state.inodes {
+            (inode.references, inode.is_touched, inode.was_emptied) = (0, false, false);
+            if let Data::Bytes(content) = &inode.data {
+                lock(content).lose_power(self.file_system, loss, &format!("file/{file}"))?;
+            }
+        }
+        state.files().into_iter().for_each(|file| self.tidy(&mut state, file));
+        Ok(Unsynced { files, names })
+    }
+
+    fn store(&self, state: &mut State, contents: &[(u64, u64)], entries: &Selection) {
+        let entries = state.names.journal.take(entries);
+        for content in entries.iter().filter_map(|entry| entry.content).chain(contents.iter().copied()) {
+            state.end_sync(content, true);
+        }
+        for file in entries.into_iter().flat_map(|entry| entry.names).filter_map(|name| name.before) {
+            self.tidy(state, file);
+        }
+    }
+}
+
+impl State {
+    fn files(&self) -> Vec<u64> {
+        self.inodes.keys().copied().collect()
+    }
+
+    fn dirty_since(&self, file: u64) -> Option<Instant> {
+        lock(&*self.content(file).ok()?).dirty_since()
+    }
+
+    fn begin_sync(&self, file: u64) -> Option<(u64, u64)> {
+        Some((file, lock(&*self.content(file).ok()?).begin_sync()))
+    }
+
+    fn begin_sync_of_all(&self) -> Sync {
+        let contents = self.inodes.keys().filter_map(|file| self.begin_sync(*file)).collect();
+        Sync { file: ROOT, contents, entries: self.names.journal.all() }
+    }
+
+    fn end_sync(&self, (file, number): (u64, u64), is_stored: bool) {
+        if let Ok(content) = self.content(file) {
+            lock(&content).end_sync(number, is_stored);
+        }
+    }
+
+    fn enter_content(&mut self, file: u64) {
+        let content = self.begin_sync(file);
+        self.names.journal.add(Vec::new(), content);
+    }
+}

@@ -1,0 +1,90 @@
+//! What each file system leaves of the usual ways to write files.
+
+use super::*;
+use crate::disk::{
+    FileSystem::{Ext4, Ordered, Posix},
+    Loss,
+};
+use std::{collections::BTreeSet, time::Duration};
+
+/// Carries out steps on a disk that has the synced files `a` and `log`, each with the text `old`. Returns the text that a
+/// power failure leaves at a path, or `-`.
+fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let volume = Volume::create(folder.path().join("disk"), Metadata::new(libc::S_IFDIR, 0, 0), file_system).unwrap();
+    let find = |path: &str| volume.paths().into_iter().find(|(_, it)| it == Path::new(path)).map(|(file, _)| file);
+    for step in format!("make a, append a old, make log, append log old, sync, {steps}").split(", ") {
+        let mut words = step.split(' ');
+        let [verb, path, text] = [(); 3].map(|()| words.next().unwrap_or_default());
+        let (directory, name) = path.split_once('/').unwrap_or(("", path));
+        let (directory, name, file) = (find(directory).unwrap(), OsStr::new(name), find(path).unwrap_or_default());
+        match verb {
+            "make" | "mkdir" => {
+                let mode = if verb == "make" { libc::S_IFREG } else { libc::S_IFDIR };
+                volume.make(directory, name, Metadata::new(mode, 0, 0)).unwrap();
+            }
+            "append" => volume.write(file, volume.metadata(file).unwrap().length, text.as_bytes()).unwrap(),
+            "overwrite" => volume.write(file, 0, text.as_bytes()).unwrap(),
+            "empty" => volume.set_length(file, 0).unwrap(),
+            "punch" => volume.allocate(file, 1..2, libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE).unwrap(),
+            "close" => volume.close(file),
+            "rename" => volume.rename((directory, name), (ROOT, OsStr::new(text))).unwrap(),
+            "fsync" | "fdatasync" => volume.finish_sync(volume.begin_sync(file, verb == "fdatasync")).unwrap(),
+            "wait" => volume.age(Instant::now() + Duration::from_secs(path.parse().unwrap())),
+            "sync" => volume.sync_all(),
+            _ => panic!("{step}"),
+        }
+    }
+    volume.lose_power(loss).unwrap();
+    find(path).map_or("-".to_owned(), |file| String::from_utf8(volume.read(file, 0, usize::MAX).unwrap()).unwrap())
+}
+
+#[test]
+fn each_file_system_keeps_what_it_promises_and_no_more() {
+    for (steps, path, expected) in [
+        ("fsync b", "b", ["new", "-", "new"]),
+        ("fsync b, fsync", "b", ["new", "new", "new"]),
+        ("fsync b, rename b a", "a", ["old", "old", "old"]),
+        ("fsync b, rename b a, fsync", "a", ["new", "new", "new"]),
+        ("fsync b, rename b a, append log x, fdatasync log", "a", ["new", "old", "old"]),
+        ("fsync b, rename b a, append a x, fdatasync a", "a", ["newx", "old", "old"]),
+        ("fsync b, rename b a, overwrite log x, fdatasync log", "a", ["old", "old", "old"]),
+        ("fsync b, rename b a, overwrite log x, fsync log", "a", ["new", "old", "old"]),
+        ("rename b a, fsync", "a", ["new", "", ""]),
+        ("rename b c, fsync", "c", ["", "", ""]),
+        ("empty a, append a new, fsync b", "a", ["", "old", "old"]),
+        ("empty a, append a new, close a, fsync b", "a", ["new", "old", "old"]),
+        ("mkdir d, make d/c, fsync d/c, fsync d", "d/c", ["", "-", ""]),
+        ("mkdir d, make d/c, append d/c x, fsync d/c, rename d/c a, fsync", "a", ["x", "x", "x"]),
+        ("punch a", "a", ["old"; 3]),
+        ("punch a, fdatasync a", "a", ["o\0d"; 3]),
+        ("wait 6", "b", ["", "-", "-"]),
+        ("wait 41", "b", ["new", "-", "-"]),
+    ] {
+        let steps = format!("make b, append b new, {steps}");
+        assert_eq!([Ext4, Posix, Ordered].map(|it| left(it, Loss::Whole, &steps, path)), expected, "{steps}");
+    }
+}
+
+fn outcomes(file_system: FileSystem, steps: &str, paths: &[&str]) -> BTreeSet<String> {
+    let outcome = |random| paths.iter().map(|path| left(file_system, Loss::Subset(random), steps, path)).collect();
+    (0..60).map(outcome).collect()
+}
+
+#[test]
+fn only_posix_stores_changes_out_of_order() {
+    for (steps, paths, odd) in [
+        ("make b, append b new, rename b a", &["a"][..], ""),
+        ("rename a b, rename log c", &["b", "c"], "-old"),
+        ("rename a b, append log x", &["b", "log"], "-oldx"),
+    ] {
+        assert_eq!([Ext4, Posix].map(|it| outcomes(it, steps, paths).contains(odd)), [false, true], "{steps}");
+    }
+}
+
+#[test]
+fn ext4_keeps_the_first_blocks_of_what_was_appended() {
+    let [ext4, posix] = [Ext4, Posix].map(|it| outcomes(it, &format!("append a {}", "x".repeat(9000)), &["a"]));
+    assert_eq!(ext4.iter().map(String::len).collect::<Vec<_>>(), [3, 4096, 8192, 9003]);
+    assert_eq!([ext4, posix].map(|texts| texts.iter().any(|text| text.contains('\0'))), [false, true]);
+}

@@ -1,0 +1,126 @@
+//! What the disks of a run mean for its verdict: which stops of nodes they excuse, when they are to blame themselves, and
+//! which file system a finding assumes.
+
+use super::{Clock, judging::Facts};
+use crate::{
+    checker::Results,
+    cluster::{Cluster, stop::Stop},
+    disk::refusal,
+    history::{Fault, Operation, Outcome},
+};
+use std::time::Duration;
+
+/// Adds what the disks know to the facts of a run.
+pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
+    for stop in cluster.stops() {
+        if has_worked_before(&stop, cluster, facts) {
+            facts.exits.push(stop.exit);
+        } else {
+            prolong_cause(&stop, &mut facts.faults, facts.clock);
+        }
+    }
+    facts.trouble = facts.trouble.take().or_else(|| harmful_refusal(cluster, facts));
+    if let Some(error) = cluster.nodes().iter().find_map(|node| cluster.disk(node)?.blindness()) {
+        facts.warnings.push(format!("calls of sync and syncfs stored nothing: this machine refuses seccomp ({error})"));
+    }
+}
+
+/// Returns for how long a node has to work after an error to have got over it. One that is stopping still completes some
+/// operations.
+fn proof_time(cluster: &Cluster) -> Duration {
+    let test = cluster.test();
+    Duration::from_millis(test.operation_timeout_ms).max(cluster.system().short_timeout(test))
+}
+
+/// Returns whether a node has worked normally between its last error and its stop.
+fn has_worked_before(Stop { exit, error, .. }: &Stop, cluster: &Cluster, facts: &Facts) -> bool {
+    let Some(error) = error else { return false };
+    let is_own = |write: &&Operation| cluster.nodes().len() == 1 || write.node.as_deref() == Some(&exit.node);
+    let served =
+        time_served(writes(facts, facts.clock.time(error.time), facts.clock.time(exit.noticed)).filter(is_own));
+    served.unwrap_or_default().max(error.worked) >= proof_time(cluster)
+}
+
+/// Returns the operations between two times that change data. A node can serve the others without its disk.
+fn writes(facts: &Facts, from: u64, to: u64) -> impl Iterator<Item = &Operation> {
+    facts.recorded.operations.iter().filter(move |operation| {
+        let only_reads = operation.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"));
+        operation.f != "read"
+            && !only_reads
+            && operation.call_time >= from
+            && operation.end_time.is_some_and(|end| end <= to)
+    })
+}
+
+/// Returns the time from the first to the last of these operations that has succeeded.
+fn time_served<'a>(operations: impl Iterator<Item = &'a Operation>) -> Option<Duration> {
+    let mut times = operations.filter(|it| it.outcome == Outcome::Ok).map(|it| it.call_time);
+    let first = times.next()?;
+    Some(Duration::from_nanos(times.last().unwrap_or(first) - first))
+}
+
+/// Lets the fault that has stopped a node last until the node was back, so that no service is demanded of it before.
+fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], clock: Clock) {
+    let (nemesis, felt) = error.map_or(("file-damage", exit.noticed), |error| ("disk", error.time));
+    let is_cause = |fault: &&mut Fault| {
+        fault.nemesis == nemesis
+            && fault.nodes.contains(&exit.node)
+            && fault.started.is_some_and(|started| started <= clock.time(felt))
+    };
+    let back = back.map(|back| clock.time(back));
+    if let Some(fault) = faults.iter_mut().filter(is_cause).max_by_key(|fault| fault.started)
+        && fault.healed.is_some_and(|healed| back.is_none_or(|back| healed < back))
+    {
+        fault.healed = back;
+        fault.evidence.note += &format!("; {} stopped later ({})", exit.node, exit.status);
+    }
+}
+
+/// Describes a call that only the served disk refuses, if a node failed after it. Many programs try such a call, and do
+/// without it: then the system goes on serving.
+fn harmful_refusal(cluster: &Cluster, facts: &Facts) -> Option<String> {
+    cluster.nodes().iter().find_map(|node| {
+        let is_harmful = |refused| {
+            let ends = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| exit.noticed);
+            let (from, end) = (facts.clock.time(refused), ends.min());
+            let later = || writes(facts, from, end.map_or(u64::MAX, |end| facts.clock.time(end)));
+            let has_failed = end.is_some() || facts.not_recovered.is_some();
+            let is_at_start = from == 0;
+            end.is_none_or(|end| end >= refused)
+                && match time_served(later()) {
+                    Some(served) => has_failed && !is_at_start && served < proof_time(cluster),
+                    None => {
+                        has_failed
+                            || later().any(|write| {
+                                Duration::from_nanos(write.call_time - from) > cluster.test().fail_over() || is_at_start
+                            })
+                    }
+                }
+        };
+        let (call, _) = cluster.disk(node)?.refusals().into_iter().find(|(_, refused)| is_harmful(*refused))?;
+        Some(format!("{node} failed after {}", refusal(call)))
+    })
+}
+
+/// Adds the file system to each finding of a run in which data was lost by its rules.
+pub(super) fn name_file_system(cluster: &Cluster, results: &mut Results) {
+    let is_served = cluster.nodes().iter().any(|node| cluster.disk(node).is_some());
+    let loses = |fault: &Fault| fault.nemesis == "power" || is_served && fault.kind == "fail-sync";
+    if !results.faults.iter().any(|fault| fault.started.is_some() && loses(fault)) {
+        return;
+    }
+    let file_system = cluster.test().file_system;
+    let (name, sentence) = match is_served {
+        true => (
+            file_system.name(),
+            format!("The disks lost {} (--file-system {}).", file_system.summary(), file_system.name()),
+        ),
+        false => ("posix", "The nodes simulate their own disks, which lose what POSIX allows.".to_owned()),
+    };
+    for violation in results.checkers.values_mut().flat_map(|result| &mut result.violations) {
+        violation.explanation.push(sentence.clone());
+    }
+    if [1, 3].contains(&results.exit_code) {
+        results.reason += &format!(" (file system: {name})");
+    }
+}
