@@ -8,6 +8,7 @@ use crate::{
 use harness::{
     nearest,
     nemesis::{self, Family, PlannedFault, Targets, UPGRADE, suitable, swarm},
+    shell::quote,
     system::System,
     test::{NetworkKind, STALE_READS, Test},
 };
@@ -49,7 +50,7 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
         return Err(refusal);
     }
     (test.nemesis, test.skip_faults, test.swarm) = (families(&faults), Vec::new(), false);
-    test.reproduce = reproduce(&test, &format!("--schedule {}", path.display()));
+    test.reproduce = reproduce(&test, &format!("--schedule {}", quote(path)));
     Ok((test, faults))
 }
 
@@ -324,7 +325,7 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
             command.push_str(&format!(" --{}", name.replace('_', "-")));
             // A flag has no value.
             if value != "true" {
-                command.push_str(&format!(" {value}"));
+                command.push_str(&format!(" {}", quote(value)));
             }
         }
     }

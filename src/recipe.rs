@@ -3,6 +3,7 @@
 use crate::{cli::TestOptions, plan, schedule};
 use harness::{
     nemesis::{PlannedFault, Targets},
+    shell::quote,
     test::{NetworkKind, Test},
 };
 use serde::Deserialize;
@@ -61,7 +62,7 @@ impl Recipe {
         let mut test = plan::test(&options)?;
         let faults = schedule::parse(self.schedule(), &test, Targets::Written)?;
         test.nemesis = plan::families(&faults);
-        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", self.file(out).display()));
+        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
         Ok((test, faults))
     }
 

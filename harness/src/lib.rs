@@ -18,6 +18,7 @@ pub mod parallel;
 pub mod program;
 pub mod runner;
 pub mod seed;
+pub mod shell;
 pub mod shrink;
 pub mod span;
 pub mod statistics;
@@ -26,6 +27,7 @@ pub mod synthetic;
 pub mod system;
 pub mod test;
 mod threads;
+mod view;
 pub mod workload;
 pub mod world;
 

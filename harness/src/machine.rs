@@ -9,7 +9,7 @@ use nix::{
     sys::resource::{Resource, getrlimit, rlim_t, setrlimit},
 };
 use std::{
-    fmt, io,
+    env, fmt, io,
     path::Path,
     sync::{
         OnceLock,
@@ -32,9 +32,10 @@ pub fn raise_open_files() -> Option<(rlim_t, rlim_t)> {
     })
 }
 
-/// Returns whether this process runs in a container of Docker or Podman.
+/// Returns whether this process runs in a container of Docker, Podman or Kubernetes.
 pub fn is_container() -> bool {
     ["/.dockerenv", "/run/.containerenv"].iter().any(|file| Path::new(file).exists())
+        || env::var_os("KUBERNETES_SERVICE_HOST").is_some()
 }
 
 /// Returns whether connecting, accepting or opening failed because this machine had no descriptor, port or memory left.
@@ -68,20 +69,23 @@ impl fmt::Display for Mend<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Mend(error) = self;
         write!(f, "{error}")?;
-        let mend = match Errno::from_raw(error.raw_os_error().unwrap_or_default()) {
-            Errno::EMFILE => "allow more open files (ulimit -n), or use fewer nodes and clients",
-            Errno::ENFILE => "allow the machine more open files (sysctl fs.file-max)",
-            Errno::EADDRINUSE | Errno::EADDRNOTAVAIL => {
-                "no port is free: end programs with many connections, or allow more ports (sysctl net.ipv4.ip_local_port_range)"
-            }
-            Errno::EAGAIN => "allow more processes (ulimit -u, or the pids limit of the container), or end some",
-            Errno::ENOMEM | Errno::ENOBUFS => "free some memory, or use fewer nodes and clients",
-            Errno::ENOSPC | Errno::EDQUOT => "make room on the disk, or choose another folder with --out DIR",
-            Errno::EROFS | Errno::EACCES | Errno::EPERM => "choose a folder that can be written, with --out DIR",
-            _ => return Ok(()),
-        };
-        write!(f, "; {mend}")
+        advice(error).map_or(Ok(()), |advice| write!(f, "; {advice}"))
     }
+}
+
+pub(crate) fn advice(error: &io::Error) -> Option<&'static str> {
+    Some(match Errno::from_raw(error.raw_os_error().unwrap_or_default()) {
+        Errno::EMFILE => "allow more open files (ulimit -n), or use fewer nodes and clients",
+        Errno::ENFILE => "allow the machine more open files (sysctl fs.file-max)",
+        Errno::EADDRINUSE | Errno::EADDRNOTAVAIL => {
+            "no port is free: end programs with many connections, or allow more ports (sysctl net.ipv4.ip_local_port_range)"
+        }
+        Errno::EAGAIN => "allow more processes (ulimit -u, or the pids limit of the container), or end some",
+        Errno::ENOMEM | Errno::ENOBUFS => "free some memory, or use fewer nodes and clients",
+        Errno::ENOSPC | Errno::EDQUOT => "make room on the disk, or choose another folder with --out DIR",
+        Errno::EROFS | Errno::EACCES | Errno::EPERM => "choose a folder that can be written, with --out DIR",
+        _ => return None,
+    })
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Wraps text for a terminal, and replaces control characters.
 
+use harness::shell;
+
 /// The width for which all console output is formatted.
 pub const COLUMNS: usize = 80;
 
@@ -56,8 +58,15 @@ pub fn command(text: &str) -> String {
 
 /// Splits a command into its options, each with its value.
 pub fn options(command: &str) -> Vec<String> {
-    let parts = command.split(" --").enumerate();
-    parts.map(|(position, part)| if position == 0 { part.to_owned() } else { format!("--{part}") }).collect()
+    let (mut options, mut start) = (Vec::new(), 0);
+    for (space, _) in command.match_indices(" --") {
+        if shell::is_complete(&command[start..space]) {
+            options.push(command[start..space].to_owned());
+            start = space + 1;
+        }
+    }
+    options.push(command[start..].to_owned());
+    options
 }
 
 /// Splits a text into the parts that should stay on one line: words, numbers with the following word, and words with

@@ -12,6 +12,7 @@ use harness::{
     machine::Mend,
     nemesis::PlannedFault,
     runner::{self, Observer, RunError},
+    shell::quote,
     store::RunDir,
     test::{NetworkKind, Test},
     world::sandbox,
@@ -150,7 +151,7 @@ pub fn render(run: &RunDir) {
     match draw(run) {
         Some(Ok(rendered)) => rendered.warnings.iter().for_each(|warning| eprintln!("warning: {warning}")),
         Some(Err(failure)) => eprintln!("warning: the report was not rendered: {failure}"),
-        None => eprintln!("the report is not finished; `whitewater report {}` renders it", run.path().display()),
+        None => eprintln!("the report is not finished; `whitewater report {}` renders it", quote(run.path())),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::print;
 use crate::{Failure, cli::InitOptions, exit::Exit};
+use harness::shell::quote;
 use std::{fs, io::Write};
 
 const FILES: [(&str, &str); 3] = [
@@ -25,8 +26,9 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     let [system, client, server] = paths.map(|path| path.display().to_string());
     print(&format!(
         "{system}  describes a system\n{client}  is its client\n{server}  is a small server with an error, to try it with\n\n\
-         to find the error, run\n{} test --system {system} --nodes 3 --nemesis partition",
-        crate::plan::start_command()
+         to find the error, run\n{} test --system {} --nodes 3 --nemesis partition",
+        crate::plan::start_command(),
+        quote(&system)
     ));
     Ok(Exit::Valid)
 }

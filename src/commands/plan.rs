@@ -8,6 +8,7 @@ use crate::{
     exit::Exit,
     plan::start_command,
 };
+use harness::shell::quote;
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -50,19 +51,10 @@ fn command(options: &TestAllOptions) -> Result<String, toml::ser::Error> {
         command += &format!(" --{}", name.replace('_', "-"));
         // A flag has no value.
         if value != "true" {
-            command += &format!(" {}", quoted(&value));
+            command += &format!(" {}", quote(value));
         }
     }
     Ok(command)
-}
-
-/// Returns a word as a shell needs it.
-fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,+:@%".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]
@@ -82,12 +74,5 @@ mod tests {
         let command = command(&parse(given)).expect("a command");
         let (_, again) = command.split_once(" test-all ").expect("a command of test-all");
         assert_eq!(format!("{:?}", parse(again)), format!("{:?}", parse(given)));
-    }
-
-    #[test]
-    fn a_shell_reads_each_word_as_it_was() {
-        assert_eq!(quoted("etcd=./etcd-3.5/etcd"), "etcd=./etcd-3.5/etcd");
-        assert_eq!(quoted("my runs; it's $HOME"), r"'my runs; it'\''s $HOME'");
-        assert_eq!(quoted(""), "''");
     }
 }

@@ -15,6 +15,7 @@ use crate::{
 use harness::{
     checker::{Results, Verdict},
     nemesis::{PlannedFault, Targets},
+    shell::quote,
     test::Test,
 };
 use std::collections::BTreeSet;
@@ -63,7 +64,7 @@ fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorde
     let plan = recorded.plan(targets)?;
     let mut test = recorded.test.clone();
     test.replay_of = Some(recorded.folder.clone());
-    test.reproduce = format!("{} replay {}", plan::start_command(), recorded.folder.display());
+    test.reproduce = format!("{} replay {}", plan::start_command(), quote(&recorded.folder));
     if targets == Targets::Anew {
         test.reproduce.push_str(" --targets anew");
     }

@@ -33,6 +33,8 @@ const THREADS: usize = 2;
 pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundSession> {
     let mut config = Config::default();
     config.mount_options = vec![MountOption::FSName("whitewater".to_owned()), MountOption::DefaultPermissions];
+    // A node that root has started may become another user.
+    config.acl = fuser::SessionACL::All;
     config.n_threads = Some(THREADS);
     fuser::spawn_mount(Server(Arc::clone(volume)), path, &config)
 }

@@ -27,8 +27,11 @@ pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at};
 use harness::{
-    checker::{Violation, Witness},
-    store::RunDir,
+    shell::quote,
+    {
+        checker::{Violation, Witness},
+        store::RunDir,
+    },
 };
 use moment::Moment;
 use serde::Serialize;
@@ -151,10 +154,9 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
 /// Returns the commands that show more about a violation at this time.
 fn commands(run: &Run, name: &str, time: Option<u64>) -> Vec<NextCommand> {
     // The run was started with the same program.
-    let program =
-        run.reproduce().and_then(|command| command.split_once(" test ")).map_or("whitewater", |(name, _)| name);
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._+-".contains(letter);
-    let name = if name.chars().all(is_plain) { name.to_owned() } else { format!("'{}'", name.replace('\'', r"'\''")) };
+    let started = run.reproduce().unwrap_or_default();
+    let end = [" test ", " replay "].into_iter().filter_map(|command| started.find(command)).min();
+    let (program, name) = (end.map_or("whitewater", |end| &started[..end]), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
     let state = time.map(|time| {
         let seconds = format!("{}.{:06}", time / 1_000_000_000, time % 1_000_000_000 / 1000);

@@ -162,7 +162,12 @@ fn next(next: &NextCommand) -> Vec<String> {
     if line.chars().count() <= COLUMNS {
         return vec![line];
     }
-    command(&next.command).lines().flat_map(split).collect()
+    // Between quotes, a backslash does not join lines.
+    let has_quotes = next.command.contains(['\'', '"']);
+    command(&next.command)
+        .split('\n')
+        .flat_map(|line| if has_quotes { vec![line.to_owned()] } else { split(line) })
+        .collect()
 }
 
 /// Splits a line with a long path. A shell joins the parts, because each except the last ends with a backslash.

@@ -16,6 +16,8 @@ fn save(report: &Report, path: &Path) -> Result<(), ReportError> {
     // The schema of Jenkins' xUnit plugin allows this attribute for each suite, but not for the root element, which
     // comes first.
     let text = text.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1);
+    // XML forbids these two besides the control characters, which `quick_junit` removes.
+    let text = text.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
     write::atomically(path, text.as_bytes()).map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }
 

@@ -23,10 +23,13 @@ pub fn run() -> Result<Exit, Failure> {
     raise_open_files();
     // The sandbox has a port range of its own, and a process that has started threads may fail to enter it.
     let mut checks = vec![OPEN_FILES.check(&test), PORTS.check(&test), disk_space(&test)];
-    let sandbox = sandbox::check().into_iter();
+    let sandbox = sandbox::check();
+    let [(_, namespaces), ..] = &sandbox;
+    // Clocks are changed only in a sandbox, so its obstacle is theirs, too.
+    let has_sandbox = namespaces.is_ok();
     checks.extend(sandbox.map(|(part, is_allowed)| (part.to_owned(), is_allowed.map_err(|error| error.to_string()))));
     checks.push(PROCESSES.check(&test));
-    if clock::IS_SUPPORTED {
+    if clock::IS_SUPPORTED && has_sandbox {
         let changed = NodeClock::create(Vec::new).map(drop);
         checks
             .push(("clocks of any program".to_owned(), changed.map_err(|error| WorldError::Clock(error).to_string())));

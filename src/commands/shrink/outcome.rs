@@ -4,6 +4,7 @@ use super::trials::{size, test};
 use crate::{config::Span, plan};
 use harness::{
     nemesis::{Schedule, ScheduledFault},
+    shell::quote,
     shrink::{Ending, Scenario, Shrunk, Symptom},
     statistics::Rate,
     store::{RunDir, save_json},
@@ -70,7 +71,7 @@ impl ShrinkResult {
     pub fn new(template: &Test, whole: &Scenario, shrunk: Shrunk, folder: &Path, run: Option<&RunDir>) -> ShrinkResult {
         let schedule_file = from_here(&folder.join("schedule.toml"));
         let mut test = test(template, &shrunk.scenario);
-        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", schedule_file.display()));
+        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
         let schedule = Schedule { epoch: None, ..Schedule::of(0, &shrunk.scenario.faults, &BTreeMap::new()) };
         ShrinkResult {
             version: 1,

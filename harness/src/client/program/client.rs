@@ -58,6 +58,7 @@ impl ProgramClient {
         let ProgramCommand { program, arguments, folder } = &self.command;
         let mut command = Command::new(program);
         command.args(arguments).current_dir(folder);
+        crate::view::enter(self.spec.nodes[self.spec.home()].address.ip(), command.as_std_mut());
         let mut running =
             Program::start(command).map_err(|error| format!("the client program {program} does not start: {error}"))?;
         let nodes: Vec<&str> = self.spec.nodes.iter().map(|node| node.name.as_str()).collect();

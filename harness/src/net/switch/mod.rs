@@ -63,6 +63,11 @@ impl Subnet {
         Ipv4Addr::new(10, self.0, 1, position as u8 + 1)
     }
 
+    /// Returns whether an address is that of a multicast or a broadcast.
+    fn is_group(self, address: Ipv4Addr) -> bool {
+        address.is_multicast() || address.is_broadcast() || address == Ipv4Addr::new(10, self.0, 255, 255)
+    }
+
     /// Returns the position of the device with this address, and whether the address is for control. The clients come
     /// after the nodes.
     fn find(self, address: Ipv4Addr, nodes: usize) -> Option<(usize, bool)> {
@@ -201,7 +206,10 @@ impl Carrier {
 
     fn carry(&mut self, mut packet: Packet<'_>, from: usize, devices: &[File]) {
         let clients = devices.len() - 1;
-        // Others are multicasts and the like, which no other device receives.
+        if self.subnet.is_group(packet.target()) {
+            // Each copy meets the faults of its own link. The receiver's kernel knows which groups it has joined.
+            return (0..devices.len()).for_each(|to| self.send(&packet, from, to, devices));
+        }
         let Some((to, is_control)) = self.subnet.find(packet.target(), clients) else { return };
         if is_control {
             // Each side sees the other one at its control address. The sum of the addresses stays the same.
@@ -212,8 +220,12 @@ impl Carrier {
             }
             return;
         }
+        self.send(&packet, from, to, devices);
+    }
+
+    fn send(&mut self, packet: &Packet<'_>, from: usize, to: usize, devices: &[File]) {
         let Some(wire) = &mut self.wires[from][to] else { return };
-        match wire.arrive(&packet) {
+        match wire.arrive(packet) {
             Decision::Forward => forward(wire, &devices[to], packet.bytes()),
             Decision::Keep => self.is_holding = true,
             Decision::Reset([back, on]) => {

@@ -17,6 +17,7 @@ use crate::{
     },
     span::Span,
     test::Test,
+    view,
 };
 use description::{Access, CommandLine, NodeDescription, Protocol};
 use log::Log;
@@ -186,6 +187,7 @@ async fn status(leader: &CommandLine, node: &Node, folder: PathBuf) -> io::Resul
     let (program, arguments) = leader.words(&values, &folder);
     let mut command = tokio::process::Command::new(program);
     command.args(arguments).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
+    view::enter(node.control.ip(), command.as_std_mut());
     let output = command.output().await?;
     let leader = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     if !output.status.success() {

@@ -7,6 +7,7 @@ use super::{
     description::{CommandLine, NodeDescription},
     template::Values,
 };
+use crate::shell::quote;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -34,14 +35,14 @@ impl Start<'_> {
         if !self.has_preparation() {
             return self.command(self.words(command));
         }
-        let prepared = quoted(&self.prepared().display().to_string());
+        let prepared = quote(self.prepared());
         let mut script = format!("set -e\nif [ -e {prepared} ]; then exec {}; fi\n", self.line(command));
         for (name, text) in files {
-            let (path, text) = (quoted(&self.data.join(name).display().to_string()), quoted(&text.fill(&self.values)));
+            let (path, text) = (quote(self.data.join(name)), quote(text.fill(&self.values)));
             script += &format!("mkdir -p \"$(dirname {path})\"\nprintf %s {text} > {path}\n");
         }
         if let Some(setup) = setup {
-            script += &format!("{}\n", self.line(setup));
+            script += &format!("(exec {})\n", self.line(setup));
         }
         let first = first_command.as_ref().filter(|_| self.is_first).unwrap_or(command);
         script += &format!(": > {prepared}\nexec {}\n", self.line(first));
@@ -53,7 +54,7 @@ impl Start<'_> {
         if !self.has_preparation() {
             return self.command(self.words(command));
         }
-        let prepared = quoted(&self.prepared().display().to_string());
+        let prepared = quote(self.prepared());
         self.shell(format!("until [ -e {prepared} ]; do sleep 0.01; done\nexec {}\n", self.line(command)))
     }
 
@@ -86,13 +87,8 @@ impl Start<'_> {
     /// Returns a command as a line of a shell script.
     fn line(&self, command: &CommandLine) -> String {
         let (program, arguments) = self.words(command);
-        [program].iter().chain(&arguments).map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+        [program].iter().chain(&arguments).map(quote).collect::<Vec<_>>().join(" ")
     }
-}
-
-/// Returns a text as one word of a shell script.
-fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

@@ -1,17 +1,22 @@
 //! Texts with placeholders for what differs between the nodes.
 
-use crate::{nearest, test::NodeSpec};
+use crate::{nearest, test::NodeSpec, view};
 use serde::{Deserialize, Deserializer, de::Error};
-use std::{net::IpAddr, path::Path};
+use std::{net::IpAddr, ops::Range, path::Path};
 
 /// The placeholders. A text that describes a peer can have only the first three.
 const PLACEHOLDERS: [&str; 6] = ["name", "number", "host", "hosts", "peers", "data"];
 const OF_PEER: usize = 3;
 
-/// A text in which `{host}`, for example, stands for the address of a node.
+/// A text in which `{host}`, for example, stands for the address of a node. `${x}` stays as it is, `{{x}}` gives `{x}`,
+/// and `{{{host}}}` the address in braces.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Template(String);
+pub struct Template {
+    text: String,
+    /// The ranges of the text that are replaced, in order: by the value of a placeholder, or by nothing.
+    gaps: Vec<(Range<usize>, Option<&'static str>)>,
+}
 
 impl TryFrom<String> for Template {
     type Error = String;
@@ -24,12 +29,12 @@ impl TryFrom<String> for Template {
 impl Template {
     /// The template of a peer that is only its address.
     pub fn host() -> Template {
-        Template("{host}".to_owned())
+        Template::with("{host}".to_owned(), &PLACEHOLDERS).expect("a placeholder")
     }
 
     /// Creates the template of a path, which is the same for all nodes.
     pub fn path(path: &Path) -> Template {
-        Template(path.display().to_string())
+        Template { text: path.display().to_string(), gaps: Vec::new() }
     }
 
     /// Deserializes the template of a peer.
@@ -37,24 +42,41 @@ impl Template {
         Template::with(String::deserialize(deserializer)?, &PLACEHOLDERS[..OF_PEER]).map_err(D::Error::custom)
     }
 
-    fn with(text: String, known: &[&str]) -> Result<Template, String> {
-        // Words in capitals and longer texts in braces belong to shells, JSON and other languages.
-        let is_word = |text: &&str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_lowercase());
-        let mut words = text.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0)).filter(is_word);
-        match words.find(|word| !known.contains(word)) {
-            Some(word) => Err(format!("no placeholder is named `{{{word}}}`{}", nearest(word, known.iter().copied()))),
-            None => Ok(Template(text)),
+    fn with(text: String, known: &[&'static str]) -> Result<Template, String> {
+        let mut gaps = Vec::new();
+        for (start, _) in text.match_indices('{') {
+            // Words in capitals and longer texts in braces belong to shells, JSON and other languages.
+            let length = text[start + 1..].bytes().take_while(u8::is_ascii_lowercase).count();
+            let (before, (word, rest)) = (&text[..start], text[start + 1..].split_at(length));
+            let Some(after) = rest.strip_prefix('}').filter(|_| length > 0) else { continue };
+            let end = text.len() - after.len();
+            let more_braces = before.chars().rev().zip(after.chars()).take_while(|pair| *pair == ('{', '}')).count();
+            match (more_braces, known.iter().copied().find(|name| *name == word)) {
+                (0, _) if before.ends_with('$') => {}
+                (0, None) => {
+                    let nearest = nearest(word, known.iter().copied());
+                    return Err(format!("no placeholder is named `{{{word}}}`{nearest}"));
+                }
+                (0, name) => gaps.push((start..end, name)),
+                (2, name @ Some(_)) => gaps.push((start - 1..end + 1, name)),
+                _ => gaps.extend([(start..start + 1, None), (end - 1..end, None)]),
+            }
         }
+        Ok(Template { text, gaps })
     }
 
     /// Returns the text with its placeholders.
     pub fn text(&self) -> &str {
-        &self.0
+        &self.text
     }
 
     pub fn fill(&self, values: &Values) -> String {
-        let fill = |text: String, (name, value): &(&str, String)| text.replace(&format!("{{{name}}}"), value);
-        values.0.iter().fold(self.0.clone(), fill)
+        let mut text = self.text.clone();
+        for (range, placeholder) in self.gaps.iter().rev() {
+            let value = values.0.iter().find(|(name, _)| Some(*name) == *placeholder);
+            text.replace_range(range.clone(), value.map_or("", |(_, value)| value));
+        }
+        text
     }
 }
 
@@ -72,9 +94,9 @@ impl Values {
         all.sort_by_key(|(name, _)| (name.len(), *name));
         let hosts: Vec<String> = all.iter().map(|(_, host)| host.to_string()).collect();
         let peers: Vec<String> = all.iter().map(|(name, host)| peer.fill(&Values::of_peer(name, *host))).collect();
-        let peers = peers.join(if peer.0.ends_with('\n') { "" } else { "," });
+        let peers = peers.join(if peer.text.ends_with('\n') { "" } else { "," });
         let Values(mut values) = Values::of_peer(&node.name, node.client.ip());
-        let data = node.data.display().to_string();
+        let data = view::data(node.client.ip()).as_ref().unwrap_or(&node.data).display().to_string();
         values.extend([("hosts", hosts.join(",")), ("peers", peers), ("data", data)]);
         Values(values)
     }
@@ -95,6 +117,7 @@ impl Values {
 mod tests {
     use super::*;
     use crate::test::PeerSpec;
+    use proptest::{collection::vec, prelude::*, sample::select};
 
     fn template(text: &str) -> Template {
         Template::try_from(text.to_owned()).expect("a template")
@@ -130,6 +153,31 @@ mod tests {
             "10.0.1.2 10.0.0.1,10.0.0.2,10.0.0.10"
         );
         assert_eq!(filled("${HOME} {\"a\": {}}"), "${HOME} {\"a\": {}}");
+    }
+
+    const MEANINGS: &[(&str, &str)] = &[
+        ("{name}{number}", "n11"),
+        ("${dir}${name}", "${dir}${name}"),
+        ("${dir:-{name}}", "${dir:-n1}"),
+        ("{{print}}{{name}}", "{print}{name}"),
+        ("{{{name}}}", "{n1}"),
+        ("{{{other}}}", "{{other}}"),
+        ("{\"a\":{\"é\":{number}}}", "{\"a\":{\"é\":1}}"),
+        ("{{name},1}", "{n1,1}"),
+        ("{{.Name}}{{ name }}{{}}", "{{.Name}}{{ name }}{{}}"),
+    ];
+
+    proptest! {
+        #[test]
+        fn braces_of_other_languages_keep_their_meaning(parts in vec(select(MEANINGS), 0..6)) {
+            let (text, filled): (String, String) = parts.into_iter().unzip();
+            prop_assert_eq!(template(&text).fill(&Values::of_peer("n1", [10, 0, 0, 1].into())), filled);
+        }
+
+        #[test]
+        fn any_text_is_refused_or_filled(text in "([{}$é]|name|x){0,20}") {
+            let _ = Template::try_from(text).map(|text| text.fill(&Values::of_peer("n1", [10, 0, 0, 1].into())));
+        }
     }
 
     #[test]

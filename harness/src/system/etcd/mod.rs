@@ -42,6 +42,10 @@ impl System for EtcdSystem {
 
     fn command(&self, test: &Test, node: &NodeSpec) -> Command {
         let mut command = PROGRAM.command(test);
+        if cfg!(target_arch = "aarch64") {
+            // Without this, etcd 3.4 refuses to start there.
+            command.env("ETCD_UNSUPPORTED_ARCH", "arm64");
+        }
         let url = |address: SocketAddr| format!("http://{address}");
         let peers = node.peers.iter().map(|peer| format!("{}={}", peer.name, url(peer.address)));
         let own = std::iter::once(format!("{}={}", node.name, url(node.listen)));

@@ -1,16 +1,19 @@
-//! Nodes that each have a network and an IP address of their own, so that all of them use the same ports, as on separate
-//! machines. They can be any programs: the harness applies faults to the packets that they send, in a [`Switch`].
+//! Nodes that each have a network, an IP address and a host name of their own, as on separate machines.
+//! They can be any programs: the harness applies faults to the packets that they send, in a [`Switch`].
 //!
 //! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
 
 mod bridge;
 mod cables;
+mod hosts;
+mod mounts;
 mod namespace;
 mod namespaces;
 mod netlink;
 mod obstacle;
 mod round_trip;
 mod tun;
+mod users;
 
 pub use obstacle::Obstacle;
 pub use round_trip::measure_round_trips;
@@ -26,8 +29,10 @@ use crate::{
     net::{Links, Subnet, Switch},
     store::RunDir,
     test::Test,
+    view::{self, Registration},
 };
 use bridge::Bridge;
+use mounts::Host;
 use namespace::Namespace;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
 use std::{
@@ -79,6 +84,7 @@ pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Resu
     if has_bridge {
         network.add_bridge()?;
     }
+    network.add_views(test, run)?;
     let mut devices = Devices::default();
     if served.disks {
         check_disks()?;
@@ -107,12 +113,18 @@ fn check_disks() -> Result<(), Obstacle> {
 /// Tries to enter a sandbox and to create a network in it. Returns the name of each part that the machine has to allow,
 /// and whether it does.
 pub fn check() -> [(&'static str, Result<(), Obstacle>); 3] {
+    // After a refusal, this process may have fewer rights than its user.
+    let (driver, disks) = (tun::check_driver(), check_disks());
     let namespaces = namespaces::enter();
-    let device = tun::check_driver().and_then(|()| match namespaces {
+    let disks = disks.and_then(|()| match namespaces {
+        Ok(()) => mounts::try_disk().map_err(|error| Obstacle::new(SERVE_DISK, error)),
+        Err(_) => Ok(()),
+    });
+    let device = driver.and_then(|()| match namespaces {
         Ok(()) => SwitchedNetwork::open(vec!["n1".to_owned()], 0).map(drop),
         Err(_) => Ok(()),
     });
-    [("namespaces", namespaces), (tun::DEVICE, device), (disk::DEVICE, check_disks())]
+    [("namespaces", namespaces), (tun::DEVICE, device), (disk::DEVICE, disks)]
 }
 
 struct SwitchedNetwork {
@@ -120,6 +132,7 @@ struct SwitchedNetwork {
     switch: Switch,
     bridge: Option<Bridge>,
     nodes: Vec<(String, Namespace)>,
+    views: Vec<Registration>,
     subnet: ReservedSubnet,
 }
 
@@ -133,7 +146,7 @@ impl SwitchedNetwork {
         let ReservedSubnet(subnet) = reserved;
         let (mut nodes, mut devices) = (Vec::new(), Vec::new());
         for (position, name) in names.iter().enumerate() {
-            let (namespace, device) = Namespace::create(subnet.node(position))?;
+            let (namespace, device) = Namespace::create(name, subnet.node(position))?;
             nodes.push((name.clone(), namespace));
             devices.push(device);
         }
@@ -142,7 +155,7 @@ impl SwitchedNetwork {
         // Without the driver for cables, the switch carries all packets.
         let _slower = cables::connect(subnet, &nodes, &switch);
 
-        Ok(SwitchedNetwork { switch, bridge: None, nodes, subnet: reserved })
+        Ok(SwitchedNetwork { switch, bridge: None, nodes, views: Vec::new(), subnet: reserved })
     }
 
     /// Gives each node an address at a kernel bridge, and no longer returns the other one.
@@ -150,6 +163,18 @@ impl SwitchedNetwork {
         let namespaces = self.nodes.iter().map(|(_, namespace)| namespace);
         let bridge = Bridge::open(self.subnet.0, namespaces).map_err(|error| Obstacle::new(CREATE_BRIDGE, error))?;
         self.bridge = Some(bridge);
+        Ok(())
+    }
+
+    fn add_views(&mut self, test: &Test, run: &RunDir) -> Result<(), Obstacle> {
+        let host = |(name, _): &(String, Namespace)| Host {
+            name: name.clone(),
+            address: self.client_address(name).ip(),
+            control: self.control_address(name).ip(),
+        };
+        let views = mounts::create(&self.nodes.iter().map(host).collect::<Vec<_>>(), test, run);
+        self.views =
+            views.map_err(|error| Obstacle::new("mount the files of a node in /run, /etc and /dev/shm", error))?;
         Ok(())
     }
 
@@ -203,6 +228,7 @@ impl NodeNetwork for SwitchedNetwork {
 
     fn place(&self, node: &str, command: &mut Command) {
         self.node(node).1.place(command);
+        view::enter(self.client_address(node).ip(), command);
     }
 }
 

@@ -1,7 +1,11 @@
-//! The network of one node: a namespace with a device that leads to the switch.
+//! The namespaces of one node: a network with a device that leads to the switch, a host name, and objects for IPC.
 
-use super::tun;
-use nix::sched::{CloneFlags, setns, unshare};
+use super::{netlink, tun};
+use nix::{
+    errno::Errno,
+    libc,
+    sched::{CloneFlags, setns, unshare},
+};
 use std::{
     fs::{self, File},
     io,
@@ -21,6 +25,8 @@ const STATISTICS_BYTES_MAX: usize = 16 << 10;
 pub(super) struct Namespace {
     /// Keeps the network alive while the node is down.
     network: Arc<File>,
+    /// The namespaces of the host name and of IPC.
+    others: Arc<[File; 2]>,
     /// The number by which the kernel distinguishes the network from others.
     number: u64,
     /// The counters of the kernel for this network.
@@ -29,15 +35,18 @@ pub(super) struct Namespace {
 
 impl Namespace {
     /// Creates a network in which the node has this address. Returns its device, too.
-    pub fn create(address: Ipv4Addr) -> io::Result<(Namespace, File)> {
+    pub fn create(name: &str, address: Ipv4Addr) -> io::Result<(Namespace, File)> {
         // The files keep the new namespace alive after the end of the thread.
         on_thread(move || {
-            unshare(CloneFlags::CLONE_NEWNET)?;
+            unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
+            set_host_name(name)?;
             tun::start_loopback()?;
             let device = tun::open("eth0", address)?;
+            netlink::Socket::open()?.route_groups(address, tun::index(c"eth0")?)?;
+            let others = Arc::new([File::open("/proc/thread-self/ns/uts")?, File::open("/proc/thread-self/ns/ipc")?]);
             let network = Arc::new(File::open("/proc/thread-self/ns/net")?);
             let (number, statistics) = (network.metadata()?.ino(), File::open("/proc/thread-self/net/snmp")?);
-            Ok((Namespace { network, number, statistics }, device))
+            Ok((Namespace { network, others, number, statistics }, device))
         })
     }
 
@@ -55,14 +64,16 @@ impl Namespace {
         &self.network
     }
 
-    /// Makes a command start its process in this network.
+    /// Makes a command start its process in these namespaces.
     #[allow(unsafe_code)]
     pub fn place(&self, command: &mut Command) {
-        let network = Arc::clone(&self.network);
+        let (network, others) = (Arc::clone(&self.network), Arc::clone(&self.others));
         // SAFETY: between fork and exec, only async-signal-safe functions may be called, and no memory may be allocated.
-        // The closure makes one system call, and creates its error from a number.
+        // The closure makes only system calls, and creates its error from a number.
         unsafe {
-            command.pre_exec(move || setns(&*network, CloneFlags::CLONE_NEWNET).map_err(io::Error::from));
+            command.pre_exec(move || {
+                Ok(others.iter().chain([&*network]).try_for_each(|file| setns(file, CloneFlags::empty()))?)
+            });
         }
     }
 
@@ -90,9 +101,17 @@ impl Namespace {
 }
 
 /// Runs a function that enters a namespace, which only its thread does.
-fn on_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    let thread = thread::Builder::new().name("namespace".to_owned()).spawn(work)?;
-    thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread panicked")))
+pub(super) fn on_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().name("namespace".to_owned()).spawn_scoped(scope, work)?;
+        thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread panicked")))
+    })
+}
+
+#[allow(unsafe_code)]
+fn set_host_name(name: &str) -> nix::Result<()> {
+    // SAFETY: the kernel reads only the bytes of the name.
+    Errno::result(unsafe { libc::sethostname(name.as_ptr().cast(), name.len()) }).map(drop)
 }
 
 /// Returns the sum over all protocols. Each has a line with the names of its counters, followed by one with the values.

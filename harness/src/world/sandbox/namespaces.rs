@@ -1,9 +1,7 @@
 //! The namespaces of a sandbox. An ordinary user may create them, and has all rights inside: to create networks, and to
 //! end all processes at once.
-//!
-//! The user keeps his ID, so that files belong to him, and nodes that refuse to run as root start.
 
-use super::{Obstacle, tun};
+use super::{Obstacle, mounts, tun, users};
 use nix::{
     errno::Errno,
     mount::{MsFlags, mount},
@@ -13,10 +11,10 @@ use nix::{
         signal::{SigSet, SigmaskHow, Signal, kill},
         wait::{WaitPidFlag, WaitStatus, waitpid},
     },
-    unistd::{ForkResult, Pid, fork, getgid, getuid, setpgid},
+    unistd::{ForkResult, Pid, fork, setpgid},
 };
 use std::{
-    fs, io,
+    io,
     process::exit,
     sync::atomic::{AtomicBool, Ordering::Relaxed},
 };
@@ -36,24 +34,17 @@ pub(super) fn enter() -> Result<(), Obstacle> {
         return Ok(());
     }
     let refuse = |what: &'static str| move |error: io::Error| Obstacle::new(what, error);
-    let (user, group) = (getuid(), getgid());
-    let new = CloneFlags::CLONE_NEWUSER | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
+    users::enter()?;
+    let new = CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
     unshare(new).map_err(io::Error::from).map_err(refuse("create namespaces"))?;
-    // Without permission to change its groups, a process may map its own one.
-    let maps = [
-        ("setgroups", "deny".to_owned()),
-        ("uid_map", format!("{user} {user} 1")),
-        ("gid_map", format!("{group} {group} 1")),
-    ];
-    for (file, map) in maps {
-        fs::write(format!("/proc/self/{file}"), map).map_err(refuse("keep its user in a namespace"))?;
-    }
     // The first process in the new PID namespace adopts and reaps what the nodes leave behind. When it ends, the kernel
     // kills all others. The harness is the second process, because the kernel keeps many signals from the first one.
     continue_in_child().map_err(refuse("start a process in a namespace"))?;
     let restricted = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     let mounted = mount(Some("proc"), "/proc", Some("proc"), restricted, None::<&str>);
     mounted.map_err(io::Error::from).map_err(refuse("show the processes of a namespace in /proc"))?;
+    // Nodes see the disks that the harness mounts. The machine does not, as its mounts belong to another user namespace.
+    mounts::set_propagation(MsFlags::MS_SHARED).map_err(refuse("share the mounts of a namespace"))?;
     continue_in_child().map_err(refuse("start a process in a namespace"))?;
     tun::start_loopback().map_err(refuse("start the loopback network of a namespace"))?;
     IS_INSIDE.store(true, Relaxed);

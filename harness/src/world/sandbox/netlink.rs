@@ -53,8 +53,8 @@ pub(super) fn remove(index: i32) -> io::Result<()> {
 
 /// Returns the description of an interface (`struct ifinfomsg`). With the index 0, the kernel chooses one.
 fn interface(index: i32, flags: libc::c_int) -> Vec<u8> {
-    let flags = flags.to_ne_bytes();
-    [[0; 4], index.to_ne_bytes(), flags, flags].concat()
+    // Multicast is switched off, so that a program that uses all interfaces sends none past the switch.
+    [0, index, flags, flags | libc::IFF_MULTICAST].map(i32::to_ne_bytes).concat()
 }
 
 fn named(name: &str) -> Vec<u8> {
@@ -102,15 +102,32 @@ impl Socket {
     /// Lets packets for an address leave through the interface with this index, or lets them no longer do so. `source` is
     /// the sender's address.
     pub fn set_route(&self, source: Ipv4Addr, target: Ipv4Addr, index: i32, exists: bool) -> io::Result<()> {
+        self.set_range_route(source, (target, 32), index, exists)
+    }
+
+    /// Lets multicasts and broadcasts leave through the interface with this index. With a default route, a program would
+    /// wait for hosts outside of the sandbox, such as name servers, and not fail at once.
+    pub fn route_groups(&self, source: Ipv4Addr, index: i32) -> io::Result<()> {
+        let ranges = [(Ipv4Addr::new(224, 0, 0, 0), 4), (Ipv4Addr::BROADCAST, 32)];
+        ranges.into_iter().try_for_each(|range| self.set_range_route(source, range, index, true))
+    }
+
+    fn set_range_route(
+        &self,
+        source: Ipv4Addr,
+        (target, bits): (Ipv4Addr, u8),
+        index: i32,
+        exists: bool,
+    ) -> io::Result<()> {
         let (kind, flags) = if exists {
             (libc::RTM_NEWROUTE, libc::NLM_F_CREATE | libc::NLM_F_REPLACE)
         } else {
             (libc::RTM_DELROUTE, 0)
         };
         let (table, protocol) = (libc::RT_TABLE_MAIN, libc::RTPROT_STATIC);
-        // `struct rtmsg`, for an address of 32 bits.
+        // `struct rtmsg`.
         let route =
-            [libc::AF_INET as u8, 32, 0, 0, table, protocol, libc::RT_SCOPE_LINK, libc::RTN_UNICAST, 0, 0, 0, 0];
+            [libc::AF_INET as u8, bits, 0, 0, table, protocol, libc::RT_SCOPE_LINK, libc::RTN_UNICAST, 0, 0, 0, 0];
         let addresses = [(libc::RTA_DST, target), (libc::RTA_PREFSRC, source)];
         let addresses = addresses.map(|(kind, address)| attribute(kind, &address.octets())).concat();
         self.request(kind, flags, &[&route[..], &addresses, &attribute(libc::RTA_OIF, &index.to_ne_bytes())].concat())

@@ -3,6 +3,7 @@
 use super::{Obstacle, obstacle::CREATE_DEVICE};
 use nix::libc;
 use std::{
+    ffi::CStr,
     fs::{self, File, OpenOptions},
     io, mem,
     net::Ipv4Addr,
@@ -41,7 +42,18 @@ pub(super) fn set_address(name: &str, address: Ipv4Addr, mask: Ipv4Addr) -> io::
     let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     configure(&socket, libc::SIOCSIFADDR, name, Setting::Address(address))?;
     configure(&socket, libc::SIOCSIFNETMASK, name, Setting::Address(mask))?;
-    configure(&socket, libc::SIOCSIFFLAGS, name, Setting::Flags(libc::IFF_UP | libc::IFF_RUNNING))
+    configure(&socket, libc::SIOCSIFBRDADDR, name, Setting::Address(address | !mask))?;
+    configure(&socket, libc::SIOCSIFFLAGS, name, Setting::Flags(libc::IFF_UP | libc::IFF_RUNNING | libc::IFF_MULTICAST))
+}
+
+/// Returns the index of an interface in the network namespace of this thread.
+#[allow(unsafe_code)]
+pub(super) fn index(name: &CStr) -> io::Result<i32> {
+    // SAFETY: the function only reads the name, which ends with a null byte.
+    match unsafe { libc::if_nametoindex(name.as_ptr()) } {
+        0 => Err(io::Error::last_os_error()),
+        index => Ok(index.cast_signed()),
+    }
 }
 
 /// Finds out whether this user may use the driver.

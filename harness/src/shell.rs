@@ -1,0 +1,34 @@
+//! Words of commands for a shell.
+
+use std::ffi::OsStr;
+
+/// Returns a text or a path as one argument of a command.
+pub fn quote(word: impl AsRef<OsStr>) -> String {
+    let word = word.as_ref().to_string_lossy();
+    // `shlex` also quotes lists and `NAME=VALUE`, which are common in options and mean nothing to a shell there.
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:,=".contains(letter);
+    if word.starts_with(|first| first != '=') && word.chars().all(is_plain) {
+        return word.into_owned();
+    }
+    shlex::Quoter::new().allow_nul(true).quote(&word).expect("only a null byte is refused").into_owned()
+}
+
+/// Returns whether the beginning of a command ends outside of all quotes.
+pub fn is_complete(command: &str) -> bool {
+    shlex::split(command).is_some()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use std::process::Command;
+
+    proptest! {
+        #[test]
+        fn a_shell_reads_the_word_that_was_quoted(word in "[ -~\né]{0,8}") {
+            let output = Command::new("sh").args(["-c", &format!("printf '<%s>' {}", quote(&word))]).output()?;
+            prop_assert_eq!(String::from_utf8(output.stdout)?, format!("<{word}>"));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! The files of this machine as a node in a sandbox sees them: a mount namespace.
+//!
+//! Programs that talk to a node need its view, too, because the clusters of one process have the same host names and the
+//! same paths. They find it by the address at which they reach the node, which no other cluster has.
+
+use nix::{
+    sched::{CloneFlags, setns},
+    unistd::chdir,
+};
+use std::{
+    collections::BTreeMap,
+    ffi::CString,
+    fs::File,
+    io,
+    net::IpAddr,
+    os::unix::{ffi::OsStrExt, process::CommandExt},
+    path::{self, Path, PathBuf},
+    process::Command,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+static VIEWS: Mutex<BTreeMap<IpAddr, Arc<View>>> = Mutex::new(BTreeMap::new());
+
+struct View {
+    namespace: File,
+    data: PathBuf,
+}
+
+/// An address that has a view until this is dropped.
+pub(crate) struct Registration(IpAddr);
+
+/// Gives an address the view of this thread, in which the node's data folder has this path.
+pub(crate) fn register(address: IpAddr, data: PathBuf) -> io::Result<Registration> {
+    let namespace = File::open("/proc/thread-self/ns/mnt")?;
+    views().insert(address, Arc::new(View { namespace, data }));
+    Ok(Registration(address))
+}
+
+impl Drop for Registration {
+    fn drop(&mut self) {
+        views().remove(&self.0);
+    }
+}
+
+/// Returns the short path of a node's data folder, which exists only in a view.
+pub(crate) fn data(address: IpAddr) -> Option<PathBuf> {
+    views().get(&address).map(|view| view.data.clone())
+}
+
+/// Makes a command start in the view of this address, if there is one. The folder of the command must not change afterwards.
+#[allow(unsafe_code)]
+pub(crate) fn enter(address: IpAddr, command: &mut Command) {
+    let Some(view) = views().get(&address).cloned() else { return };
+    let folder = path::absolute(command.get_current_dir().unwrap_or(Path::new("."))).ok();
+    let folder = folder.and_then(|folder| CString::new(folder.as_os_str().as_bytes()).ok());
+    let needs_folder = command.get_current_dir().is_some();
+    // SAFETY: between fork and exec, only async-signal-safe functions may be called, and no memory may be allocated.
+    // The closure makes two system calls, and creates its errors from numbers.
+    unsafe {
+        command.pre_exec(move || {
+            // This moves the process to the root folder.
+            setns(&view.namespace, CloneFlags::CLONE_NEWNS)?;
+            match folder.as_deref().map(chdir) {
+                Some(Err(error)) if needs_folder => Err(error.into()),
+                _ => Ok(()),
+            }
+        });
+    }
+}
+
+fn views() -> MutexGuard<'static, BTreeMap<IpAddr, Arc<View>>> {
+    VIEWS.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,133 @@
+//! Builds the [views](crate::view) of a cluster. No file of the machine is changed.
+
+use super::{hosts, namespace::on_thread};
+use crate::{
+    disk::NodeDisk,
+    store::RunDir,
+    test::Test,
+    view::{self, Registration},
+};
+use nix::{
+    mount::{MsFlags, mount},
+    sched::{CloneFlags, unshare},
+};
+use std::{
+    env,
+    fs::{self, File, Permissions},
+    io,
+    net::IpAddr,
+    os::{
+        fd::AsRawFd,
+        unix::fs::{PermissionsExt, symlink},
+    },
+    path::{Path, PathBuf},
+};
+
+/// The short path of the folders of all nodes. That of a Unix socket has at most 107 bytes.
+const NODES: &str = "/run/whitewater";
+const SHARED_MEMORY: &str = "/dev/shm";
+/// The socket in this folder would answer with the host names of the machine.
+const NAME_CACHE: &str = "/run/nscd";
+
+pub(super) struct Host {
+    pub name: String,
+    pub address: IpAddr,
+    pub control: IpAddr,
+}
+
+/// Creates a view for each address of each node. In that of a control address, names stand for control addresses.
+pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Vec<Registration>> {
+    let Some(first) = nodes.first() else { return Ok(Vec::new()) };
+    let folder = run.node(&first.name).with_file_name("");
+    fs::create_dir_all(&folder)?;
+    let needed = needed_paths(test, run);
+    let is_needed = |entry: &Path| needed.iter().any(|path| path.starts_with(entry) || entry.starts_with(path));
+    let name_all = |address: fn(&Host) -> IpAddr| {
+        let names: Vec<_> = nodes.iter().map(|node| (address(node), node.name.as_str())).collect();
+        replace("/etc/hosts", |old| hosts::with_nodes(old, &names))
+    };
+    let create_views = |node: &Host| {
+        let data = Path::new(NODES).join(run.node_data(&node.name).strip_prefix(&folder).map_err(io::Error::other)?);
+        if Path::new(SHARED_MEMORY).exists() {
+            cover(SHARED_MEMORY, "mode=1777", is_needed)?;
+        }
+        replace("/etc/hostname", |_| format!("{}\n", node.name))?;
+        let view = |address: fn(&Host) -> IpAddr| {
+            in_copy(|| name_all(address).and_then(|()| view::register(address(node), data.clone())))
+        };
+        Ok([view(|node| node.address)?, view(|node| node.control)?])
+    };
+    in_copy(|| {
+        // Disks that the harness mounts and unmounts still arrive here, but nothing goes back.
+        set_propagation(MsFlags::MS_SLAVE)?;
+        cover("/run", "mode=755", |entry| entry != Path::new(NAME_CACHE))?;
+        fs::create_dir_all(NODES)?;
+        bind(&folder, Path::new(NODES))?;
+        replace("/etc/nsswitch.conf", hosts::with_files_first)?;
+        let views: io::Result<Vec<_>> = nodes.iter().map(|node| in_copy(|| create_views(node))).collect();
+        Ok(views?.into_iter().flatten().collect())
+    })
+}
+
+/// Mounts a served disk where no other thread sees it.
+pub(super) fn try_disk() -> io::Result<()> {
+    in_copy(|| {
+        set_propagation(MsFlags::MS_SLAVE)?;
+        cover("/run", "mode=755", |_| false)?;
+        NodeDisk::create(Path::new(NODES), Vec::new)?.start()
+    })
+}
+
+/// Returns the paths in the machine's `/dev/shm` that a node has to see.
+fn needed_paths(test: &Test, run: &RunDir) -> Vec<PathBuf> {
+    let programs = test.binaries.values().chain(test.upgrade_to.values()).chain([&test.program]).cloned();
+    let system = test.system_file.as_ref().and_then(|file| file.path.parent()).map(Path::to_owned);
+    let paths = programs.chain(system).chain(env::current_dir()).chain([run.path().to_owned()]);
+    paths.filter_map(|path| path.canonicalize().ok()).filter(|path| path.starts_with(SHARED_MEMORY)).collect()
+}
+
+/// Decides how all mounts of this thread exchange changes with their copies, as mount_namespaces(7) describes.
+pub(super) fn set_propagation(kind: MsFlags) -> io::Result<()> {
+    Ok(mount(None::<&str>, "/", None::<&str>, kind | MsFlags::MS_REC, None::<&str>)?)
+}
+
+/// Runs a function in a copy of this thread's mount namespace.
+fn in_copy<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    on_thread(|| {
+        unshare(CloneFlags::CLONE_NEWNS)?;
+        work()
+    })
+}
+
+/// Covers a folder with one in memory that has some of its entries.
+fn cover(folder: &str, options: &str, is_kept: impl Fn(&Path) -> bool) -> io::Result<()> {
+    let covered = File::open(folder)?;
+    mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options))?;
+    for entry in fs::read_dir(format!("/proc/self/fd/{}", covered.as_raw_fd()))? {
+        let entry = entry?;
+        let (old, new) = (entry.path(), Path::new(folder).join(entry.file_name()));
+        if is_kept(&new) {
+            // The entry may be gone by now, or closed to this user.
+            let _ = entry.file_type().and_then(|kind| match kind {
+                _ if kind.is_symlink() => symlink(fs::read_link(&old)?, &new),
+                _ if kind.is_dir() => fs::create_dir(&new).and_then(|()| bind(&old, &new)),
+                _ => fs::write(&new, "").and_then(|()| bind(&old, &new)),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Covers a file, if it exists, with a changed copy. `/run` must be covered. Nothing can be mounted on the copy.
+fn replace(file: &str, change: impl FnOnce(&str) -> String) -> io::Result<()> {
+    let Ok(old) = fs::read(file) else { return Ok(()) };
+    let copy = Path::new(NODES).with_extension("copy");
+    fs::write(&copy, change(&String::from_utf8_lossy(&old)))?;
+    fs::set_permissions(&copy, Permissions::from_mode(0o644))?;
+    bind(&copy, Path::new(file))?;
+    fs::remove_file(copy)
+}
+
+fn bind(source: &Path, target: &Path) -> io::Result<()> {
+    Ok(mount(Some(source), target, None::<&str>, MsFlags::MS_BIND | MsFlags::MS_REC, None::<&str>)?)
+}
