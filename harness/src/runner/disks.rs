@@ -76,30 +76,33 @@ fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], cl
     }
 }
 
-/// Describes a call that only the served disk refuses, if a node failed after it. Many programs try such a call, and do
-/// without it: then the system goes on serving.
+/// Describes a call that only the served disk refuses, if a node failed after it.
 fn harmful_refusal(cluster: &Cluster, facts: &Facts) -> Option<String> {
     cluster.nodes().iter().find_map(|node| {
-        let is_harmful = |refused| {
-            let ends = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| exit.noticed);
-            let (from, end) = (facts.clock.time(refused), ends.min());
-            let later = || writes(facts, from, end.map_or(u64::MAX, |end| facts.clock.time(end)));
-            let has_failed = end.is_some() || facts.not_recovered.is_some();
-            let is_at_start = from == 0;
-            end.is_none_or(|end| end >= refused)
-                && match time_served(later()) {
-                    Some(served) => has_failed && !is_at_start && served < proof_time(cluster),
-                    None => {
-                        has_failed
-                            || later().any(|write| {
-                                Duration::from_nanos(write.call_time - from) > cluster.test().fail_over() || is_at_start
-                            })
-                    }
-                }
-        };
-        let (call, _) = cluster.disk(node)?.refusals().into_iter().find(|(_, refused)| is_harmful(*refused))?;
+        let mut refusals = cluster.disk(node)?.refusals().into_iter();
+        let (call, _) = refusals.find(|(_, time)| has_failed_from(facts.clock.time(*time), node, cluster, facts))?;
         Some(format!("{node} failed after {}", refusal(call)))
     })
+}
+
+/// Returns whether a node failed after a refusal at this time, without having shown that it does without the call, as many
+/// programs do. A refusal during the first start has the time 0.
+fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
+    let end = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
+    let (has_failed, end) = (end.is_some() || facts.not_recovered.is_some(), end.unwrap_or(u64::MAX));
+    if end < refused {
+        return false;
+    }
+    let Some(served) = time_served(writes(facts, refused, end)) else {
+        // A fault may have kept the last writes of the run from succeeding.
+        let is_due = |write: &Operation| {
+            refused == 0 || Duration::from_nanos(write.call_time - refused) > cluster.test().fail_over()
+        };
+        return has_failed || writes(facts, refused, end).any(is_due);
+    };
+    let downs = facts.faults.iter().filter(|fault| fault.nodes_down.contains(node));
+    let has_lived_until_fault = downs.filter_map(|fault| fault.started).any(|time| (refused..end).contains(&time));
+    has_failed && refused > 0 && !has_lived_until_fault && served < proof_time(cluster)
 }
 
 /// Adds the file system to each finding of a run in which data was lost by its rules.
