@@ -23,6 +23,11 @@ const SYNC: &str = "sync";
 /// The greatest number of copies of a stream.
 const REPLICAS_MAX: usize = 5;
 
+/// The header with the condition of a message.
+const EXPECTED: &str = "Nats-Expected-Last-Subject-Sequence";
+/// The first version in which the condition of a message can concern another subject than its own.
+const CONFIRMING_VERSION: &[u32] = &[2, 11];
+
 const NO_MESSAGE: u64 = 10037;
 const NO_STREAM: u64 = 10059;
 /// The errors of a write whose condition does not hold. The second one means that the leader was still writing another
@@ -67,6 +72,12 @@ impl Connection for StreamConnection {
 }
 
 impl StreamConnection {
+    /// Returns whether a majority confirms each value that was read. A message before the read is weaker: a leader that
+    /// was replaced may answer the read sooner than the one that has acknowledged the message.
+    fn confirms_reads(&self) -> bool {
+        !self.is_stale && self.servers > 1 && self.connection.version.as_slice() >= CONFIRMING_VERSION
+    }
+
     /// Creates the stream again if the servers have lost it, as applications do when they start. Its messages are lost.
     async fn create_lost_stream(&mut self) -> Result<(), CallError> {
         let answer = self.connection.request(&format!("$JS.API.STREAM.INFO.{STREAM}"), "", b"").await?;
@@ -80,7 +91,7 @@ impl StreamConnection {
     /// Writes a message. If `last` is given, it must still be the number of the last message with this subject. Returns
     /// whether the message was written.
     async fn publish(&mut self, subject: &str, content: &[u8], last: Option<u64>) -> Result<bool, CallError> {
-        let condition = last.map(|last| format!("Nats-Expected-Last-Subject-Sequence: {last}\r\n"));
+        let condition = last.map(|last| format!("{EXPECTED}: {last}\r\n"));
         let answer = self.connection.request(subject, &condition.unwrap_or_default(), content).await?;
         is_written(&answer)
     }
@@ -96,7 +107,7 @@ impl StreamConnection {
 impl VersionedStore for StreamConnection {
     async fn read(&mut self, keys: Vec<String>) -> Result<Found, CallError> {
         // A leader answers reads without asking the others, even if they have replaced it.
-        if !self.is_stale {
+        if !self.is_stale && !self.confirms_reads() {
             self.publish(SYNC, b"", None).await?;
         }
         let mut found = Found::new();
@@ -107,9 +118,14 @@ impl VersionedStore for StreamConnection {
         Ok(found)
     }
 
-    async fn confirm(&mut self, _: &Found) -> Result<bool, CallError> {
+    async fn confirm(&mut self, found: &Found) -> Result<bool, CallError> {
         // No operation reads more than one key.
-        Ok(true)
+        let Some((key, Versioned { version, .. })) = found.iter().next().filter(|_| self.confirms_reads()) else {
+            return Ok(true);
+        };
+        let condition = format!("{EXPECTED}: {version}\r\n{EXPECTED}-Subject: {KEYS}{key}\r\n");
+        // The leader refuses a message with a condition while it writes another one with the same subject.
+        is_written(&self.connection.request(&format!("{SYNC}.{key}"), &condition, b"").await?)
     }
 
     async fn write(&mut self, found: &Found, values: &BTreeMap<String, Vec<u8>>) -> Result<bool, CallError> {
@@ -133,7 +149,7 @@ pub(super) async fn create_first_stream(server: SocketAddr, servers: usize) -> i
 async fn create_stream(connection: &mut NatsConnection, servers: usize) -> Result<Value, CallError> {
     let stream = json!({
         "name": STREAM,
-        "subjects": [format!("{KEYS}>"), SYNC],
+        "subjects": [format!("{KEYS}>"), SYNC, format!("{SYNC}.>")],
         "num_replicas": servers.min(REPLICAS_MAX),
         "storage": "file",
         "retention": "limits",

@@ -23,6 +23,8 @@ pub(super) struct NatsConnection {
     inbox: String,
     /// The number of requests so far.
     requests: u64,
+    /// The numbers in the version of the server.
+    pub version: Vec<u32>,
 }
 
 /// The meaning of a line from the server.
@@ -43,11 +45,13 @@ enum Line<'a> {
 impl NatsConnection {
     pub async fn open(server: SocketAddr) -> io::Result<NatsConnection> {
         let stream = BufReader::new(connect(server).await?);
-        let mut connection = NatsConnection { stream, inbox: String::new(), requests: 0 };
+        let mut connection = NatsConnection { stream, inbox: String::new(), requests: 0, version: Vec::new() };
         let line = connection.line().await?;
         let info = line.strip_prefix("INFO ").and_then(|info| serde_json::from_str::<Value>(info).ok());
         let info = info.ok_or_else(|| io::Error::other(format!("a NATS server does not begin with {line:?}")))?;
         connection.inbox = format!("_INBOX.{}.{}", info["server_id"].as_str().unwrap_or_default(), info["client_id"]);
+        let version = info["version"].as_str().unwrap_or_default();
+        connection.version = version.split('.').map_while(|number| number.parse().ok()).collect();
         let options = r#"{"verbose":false,"pedantic":false,"headers":true,"no_responders":true}"#;
         let greeting = format!("CONNECT {options}\r\nSUB {}.* 1\r\n", connection.inbox);
         send(connection.stream.get_mut(), greeting.as_bytes()).await.map_err(io::Error::other)?;
