@@ -202,8 +202,9 @@ impl Cluster {
         self.prepare_data(spec)?;
         let test = if self.is_upgraded(&spec.name) { self.test.upgraded() } else { self.test.clone() };
         let main = self.system.command(&test, spec);
-        let commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
+        let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
         self.begin_setup(spec);
+        self.follow_clock(&spec.name, &mut commands);
         let pid = self.world.start(&spec.name, commands, may_end)?;
         if let Some(clock) = self.clock(&spec.name) {
             clock.adopt(&self.pids(&spec.name));

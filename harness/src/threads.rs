@@ -76,7 +76,12 @@ fn threads(pid: u32) -> impl Iterator<Item = PathBuf> {
 /// Returns the state in a line of `/proc/<pid>/stat`. It is the field after the name of the command, which is in
 /// parentheses and may contain any character.
 fn state_letter(stat: &str) -> Option<char> {
-    stat.rsplit_once(')')?.1.trim_start().chars().next()
+    let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
+    let letter = fields.next()?.chars().next()?;
+    // A traced thread has the state t in every kind of stop. The field `exit_code`, which is the 52nd, tells the kind.
+    let is_paused = letter == 't'
+        && fields.nth(48).and_then(|code| code.parse().ok()) == Some(libc::PTRACE_EVENT_STOP << 8 | libc::SIGSTOP);
+    Some(if is_paused { 'T' } else { letter })
 }
 
 /// Returns the address in a line of `/proc/<pid>/syscall`. It is the last field.

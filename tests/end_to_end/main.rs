@@ -18,6 +18,8 @@ mod help;
 mod hosts;
 mod identity;
 mod inside_faults;
+#[cfg(target_arch = "x86_64")]
+mod leases;
 mod log;
 mod machine;
 mod many_machines;

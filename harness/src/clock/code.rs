@@ -1,19 +1,15 @@
 //! The code that replaces the functions of the vDSO. It asks the kernel for the true time, and returns the time that the
 //! clock of the node shows then.
 //!
-//! The code begins with the positions of its functions. Then follow its parameters: a counter, and two slots with the
-//! [`Relation`]s of the wall clock and of the monotonic clock. The counter is increased with each change, and its lowest bit
-//! selects the slot in force. A change is written into the other slot before. If the counter has changed while a function
-//! read a slot, the function starts again.
+//! The code begins with the positions of its functions. Then follow its parameters: a counter, and the
+//! [`Times`](super::times::Times). The counter is odd during a change, and functions wait for its end. If the counter has
+//! changed while a function read the times, the function starts again.
 
 #![allow(unsafe_code)]
 
-use super::relation::Relation;
-
 /// The positions of the parameters.
 pub(super) const COUNTER: u64 = 24;
-pub(super) const SLOTS: u64 = COUNTER + 8;
-pub(super) const SLOT_BYTES: usize = 2 * Relation::BYTES;
+pub(super) const TIMES: u64 = COUNTER + 8;
 
 #[cfg(target_arch = "x86_64")]
 std::arch::global_asm!(include_str!("x86_64.s"), options(raw));

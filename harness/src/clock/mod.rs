@@ -3,14 +3,21 @@
 //! Programs read the time through the vDSO: code that the kernel maps into every process, so that they need no system call.
 //! The harness replaces this code in all processes of a node (`vdso.rs`), also in those that start later.
 //!
-//! System calls and the kernel's timers keep the true time. A program that tells the kernel how long to wait can still have
-//! a slow monotonic clock. But one that tells it until when would not wait at all, so its monotonic clock has to stay right.
+//! The kernel keeps the true time. A program that tells it until when to wait would wait too long or not at all, so a
+//! tracer (`tracer.rs`) translates such deadlines (`deadline.rs`). Waits for a length of time keep their true length.
 
 mod code;
+mod deadline;
+mod forked;
 mod halted;
 mod node_clock;
 mod probe;
+mod readers;
 mod relation;
+mod timed_call;
+mod times;
+mod tracee;
+mod tracer;
 mod vdso;
 
 pub use node_clock::NodeClock;

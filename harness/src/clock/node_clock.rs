@@ -1,14 +1,20 @@
 //! The clock of a node, which all its processes read.
 
 use super::{
-    probe, read_ns,
+    halted, probe, read_ns,
     relation::{RIGHT_RATE, Relation},
+    tracer::Tracer,
     vdso::Vdso,
 };
+use crate::threads::has_ended;
 use nix::time::ClockId;
 use std::{
     io,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    process::Command,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     thread,
     time::{Duration, Instant},
 };
@@ -18,25 +24,30 @@ const STEP: Duration = Duration::from_millis(20);
 /// How often to look whether the kernel has loaded a program.
 const LOADING_STEP: Duration = Duration::from_micros(50);
 
-/// The clock of a node. It stays as it is when the node is started again. After it was dropped, processes keep the clock that
-/// they have.
+/// The clock of a node. It stays as it is when the node is started again. When it is dropped, the processes that it follows
+/// are killed, and others keep the clock that they have.
 pub struct NodeClock {
     vdso: Vdso,
+    /// Used only while the state is locked.
+    tracer: Tracer,
     /// Returns the processes of the node.
     processes: Box<dyn Fn() -> Vec<u32> + Send + Sync>,
+    /// Whether the tracer follows the processes, so that they need not be looked for.
+    is_following: AtomicBool,
     state: Mutex<State>,
 }
 
 #[derive(Clone, Copy)]
 struct State {
     wall: Relation,
-    /// The speed of the monotonic clocks. Each process has its own, which shows the true time when the process starts.
     monotonic_rate: i64,
     /// The greatest measured deviation of the wall clock since it was last right.
     strayed_ns: i64,
+    /// The first and the last measured deviation of the monotonic clock since its speed was last right.
+    monotonic_ns: Option<[i64; 2]>,
 }
 
-const RIGHT: State = State { wall: Relation::RIGHT, monotonic_rate: RIGHT_RATE, strayed_ns: 0 };
+const RIGHT: State = State { wall: Relation::RIGHT, monotonic_rate: RIGHT_RATE, strayed_ns: 0, monotonic_ns: None };
 
 impl NodeClock {
     /// Creates a clock that is right. `processes` returns the processes of the node.
@@ -45,14 +56,15 @@ impl NodeClock {
     /// Returns an error if clocks cannot be changed on this machine, or if a thread cannot be started.
     pub fn create(processes: impl Fn() -> Vec<u32> + Send + Sync + 'static) -> io::Result<Arc<NodeClock>> {
         let (vdso, processes, state) = (Vdso::read()?, Box::new(processes), Mutex::new(RIGHT));
-        let clock = Arc::new(NodeClock { vdso, processes, state });
+        let clock =
+            Arc::new(NodeClock { tracer: Tracer::start(&vdso)?, vdso, processes, is_following: false.into(), state });
         // This changes the clock of a process.
         clock.strayed()?;
         let kept = Arc::downgrade(&clock);
         thread::Builder::new().name("clock".to_owned()).spawn(move || {
-            while let Some(clock) = kept.upgrade() {
+            while let Some(clock) = kept.upgrade().filter(|clock| !clock.is_following.load(Relaxed)) {
                 // A process that has just started may not have its final memory yet. It is tried again.
-                let _ = clock.set(&clock.lock());
+                let _ = clock.adopt_all(&clock.lock());
                 drop(clock);
                 thread::sleep(STEP);
             }
@@ -60,11 +72,18 @@ impl NodeClock {
         Ok(clock)
     }
 
+    /// Makes all programs that a command starts read this clock from their first instruction on, and wait by it. If one
+    /// command of a node is followed, all must be.
+    pub(crate) fn follow(&self, command: &mut Command) {
+        self.is_following.store(true, Relaxed);
+        self.tracer.follow(command);
+    }
+
     /// Makes processes that the harness has just started read this clock, if possible before they read any other.
     pub fn adopt(&self, pids: &[u32]) {
         let (state, start) = (self.lock(), Instant::now());
         for pid in pids {
-            while self.vdso.set(*pid, state.wall, state.monotonic_rate).is_err() && start.elapsed() < STEP {
+            while self.adopt_one(*pid, &state).is_err() && start.elapsed() < STEP {
                 thread::sleep(LOADING_STEP);
             }
         }
@@ -79,8 +98,7 @@ impl NodeClock {
         self.change(|state| state.wall.shown_ns += if is_back { -by_ns } else { by_ns })
     }
 
-    /// Lets the wall clock run at this speed; 1 is right. If `slows_monotonic`, the monotonic clock is slowed down as well. It
-    /// never runs fast: it could not be right again without going back.
+    /// Lets the wall clock run at this speed; 1 is right. If `slows_monotonic`, the monotonic clock is slowed down as well.
     pub fn drift(&self, rate: f64, slows_monotonic: bool) -> io::Result<()> {
         let rate = (rate * RIGHT_RATE as f64) as i64;
         self.change(|state| {
@@ -91,19 +109,26 @@ impl NodeClock {
         })
     }
 
+    /// Lets the wall clock and the monotonic clock run at this speed.
+    pub(crate) fn drift_both(&self, rate: f64) -> io::Result<()> {
+        let rate = (rate * RIGHT_RATE as f64) as i64;
+        self.change(|state| (state.wall.rate, state.monotonic_rate) = (rate, rate))
+    }
+
     /// Lets the wall clock jump ahead and back again, each time that the period has passed.
     pub fn strobe(&self, by: Duration, period: Duration) -> io::Result<()> {
         self.change(|state| {
-            (state.wall.ahead_ns, state.wall.period_ns) = (by.as_nanos() as i64, period.as_nanos().max(1) as i64);
+            // The code divides by the period, so it must not be 0 even while only a part of it is written.
+            (state.wall.ahead_ns, state.wall.period_ns) = (by.as_nanos() as i64, period.as_nanos() as i64 | 1);
         })
     }
 
-    /// Sets the clock right.
+    /// Sets the wall clock right, and the speed of the monotonic clock.
     pub fn mend(&self) {
         let mut state = self.lock();
         *state = RIGHT;
-        // If this fails, the thread of this clock repeats it.
-        let _ = self.set(&state);
+        // This fails only if the tracer was killed.
+        let _ = self.tracer.change(state.wall, state.monotonic_rate);
     }
 
     /// Returns the greatest deviation of the wall clock from the true time since it was last right, as far as it was measured.
@@ -116,11 +141,34 @@ impl NodeClock {
         Ok(Duration::from_nanos(state.strayed_ns.unsigned_abs()))
     }
 
+    /// Returns how much the monotonic clock had gained or lost since it was last mended, at the last measurement.
+    pub(crate) fn monotonic_strayed(&self) -> Duration {
+        Duration::from_nanos(self.lock().monotonic_ns.map_or(0, |[first, last]| first.abs_diff(last)))
+    }
+
+    /// Returns how far the wall clock would be set back if it were mended now.
+    pub(crate) fn ahead(&self) -> Duration {
+        let wall = self.lock().wall.counted_from(read_ns(ClockId::CLOCK_REALTIME));
+        Duration::from_nanos((wall.shown_ns - wall.since_ns).max(0).unsigned_abs())
+    }
+
+    /// Returns how many processes are not known to read this clock, such as programs for 32 bits.
+    pub(crate) fn unreached(&self) -> usize {
+        let is_unreached = |pid: &u32| self.vdso.is_replaced(*pid).is_err() && !has_ended(*pid);
+        let suspects: Vec<u32> = (self.processes)().into_iter().filter(is_unreached).collect();
+        if !suspects.is_empty() {
+            // They may just be starting or ending.
+            thread::sleep(STEP);
+        }
+        suspects.into_iter().filter(is_unreached).count()
+    }
+
     fn change(&self, change: impl FnOnce(&mut State)) -> io::Result<()> {
         let mut state = self.lock();
         let mut changed = State { wall: state.wall.counted_from(read_ns(ClockId::CLOCK_REALTIME)), ..*state };
         change(&mut changed);
-        self.set(&changed)?;
+        self.adopt_all(&state)?;
+        self.tracer.change(changed.wall, changed.monotonic_rate)?;
         *state = changed;
         // A strobe begins ahead of the true time, and may be back at it when the fault ends.
         let _ = self.measure(&mut state);
@@ -129,16 +177,29 @@ impl NodeClock {
 
     /// Measures the deviation in a process that reads this clock, as those of the node do.
     fn measure(&self, state: &mut State) -> io::Result<()> {
-        let measured = probe::measure(|pid| self.vdso.set(pid, state.wall, state.monotonic_rate))?;
-        state.strayed_ns = state.strayed_ns.max(measured);
+        let [wall_ns, monotonic_ns] = probe::measure(|pid| self.tracer.adopt(pid))?;
+        state.strayed_ns = state.strayed_ns.max(wall_ns.abs());
+        if state.monotonic_rate != RIGHT_RATE {
+            state.monotonic_ns.get_or_insert([monotonic_ns; 2])[1] = monotonic_ns;
+        }
         Ok(())
     }
 
-    /// Makes the processes of the node read the clock in this state. Returns an error if none of them can be changed: a
-    /// single one may just be ending.
-    fn set(&self, state: &State) -> io::Result<()> {
+    /// A process that is new to the harness is stopped for a moment.
+    fn adopt_one(&self, pid: u32, _locked: &State) -> io::Result<()> {
+        if self.is_following.load(Relaxed) {
+            Ok(())
+        } else if self.vdso.is_replaced(pid)? {
+            self.tracer.adopt(pid)
+        } else {
+            halted::change(pid, &self.vdso.replaced(pid)?, || self.tracer.adopt(pid))
+        }
+    }
+
+    /// Returns an error if no process of the node can be changed: a single one may just be ending.
+    fn adopt_all(&self, locked: &State) -> io::Result<()> {
         let pids = (self.processes)();
-        let set = pids.iter().map(|pid| self.vdso.set(*pid, state.wall, state.monotonic_rate));
+        let set = pids.iter().map(|pid| self.adopt_one(*pid, locked));
         let mut errors: Vec<io::Error> = set.filter_map(Result::err).collect();
         match errors.pop() {
             Some(error) if errors.len() + 1 == pids.len() => Err(error),
@@ -163,6 +224,7 @@ mod tests {
     const PROGRAM: &str = "
 import ctypes, sys, time
 libc, now = ctypes.CDLL(None), (ctypes.c_long * 2)()
+libc.prctl(0x59616d61, ctypes.c_long(-1))  # PR_SET_PTRACER: any process.
 libc.time.restype = ctypes.c_long
 for _ in sys.stdin:
     libc.gettimeofday(now, None)

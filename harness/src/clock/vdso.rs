@@ -1,18 +1,19 @@
 //! The vDSO: code that the kernel maps into every process, which reads the time without a system call. All processes have
 //! the same code, at different addresses. When the harness writes to it, only that process gets a copy of its own, which
 //! its children inherit until they execute another program.
+//!
+//! What concerns other processes allocates no memory, so that the tracer can call it.
 
 use super::{
-    code::{COUNTER, SLOT_BYTES, SLOTS, code},
-    halted, read_ns,
-    relation::Relation,
+    code::{COUNTER, TIMES, code},
+    times::Times,
 };
-use nix::time::ClockId;
 use std::{
+    ffi::OsStr,
     fs::{self, File},
-    io,
+    io::{self, Cursor, Read, Write},
     ops::Range,
-    os::unix::fs::FileExt,
+    os::unix::{ffi::OsStrExt, fs::FileExt},
 };
 
 /// The functions that read the time, in the order in which our code lists its own.
@@ -94,56 +95,66 @@ impl Vdso {
         Some(Vdso { code, room: room as u64, functions: functions.try_into().ok()? })
     }
 
-    /// Makes a process read a wall clock with this relation, and a monotonic clock with this speed.
-    ///
-    /// A process that is new to the harness is stopped for a moment.
+    /// Returns whether a process has our code.
+    pub fn is_replaced(&self, pid: u32) -> io::Result<bool> {
+        self.has_jumps(&open(pid, "mem", false)?, address(pid)?)
+    }
+
+    fn has_jumps(&self, memory: &File, start: u64) -> io::Result<bool> {
+        let ([first, ..], mut begin) = (&self.functions, [0; 8]);
+        memory.read_exact_at(&mut begin, start + first.position)?;
+        match begin {
+            _ if begin == first.jump => Ok(true),
+            _ if begin == first.original => Ok(false),
+            _ => Err(io::ErrorKind::InvalidData.into()),
+        }
+    }
+
+    /// Returns the addresses at which no thread may be when the code is replaced. It would continue in the middle of a
+    /// new instruction.
+    pub fn replaced(&self, pid: u32) -> io::Result<[Range<u64>; 3]> {
+        let start = address(pid)?;
+        Ok(self.functions.each_ref().map(|function| {
+            let begin = start + function.position;
+            begin + 1..begin + function.jump.len() as u64
+        }))
+    }
+
+    /// Makes a process read these times.
     ///
     /// # Errors
     /// Returns an error if the process has ended, or if its memory cannot be written.
-    pub fn set(&self, pid: u32, wall: Relation, monotonic_rate: i64) -> io::Result<()> {
-        let memory = File::options().read(true).write(true).open(format!("/proc/{pid}/mem"))?;
-        let start = address(pid)?;
-        let [first, ..] = &self.functions;
-        let mut begin = [0; 8];
-        memory.read_exact_at(&mut begin, start + first.position)?;
-        let is_new = begin == first.original;
-        if is_new {
-            memory.write_all_at(self.code, start + self.room)?;
-        } else if begin != first.jump {
-            return Err(unknown());
+    pub fn replace(&self, pid: u32, times: &Times) -> io::Result<Parameters> {
+        let (memory, start) = (open(pid, "mem", true)?, address(pid)?);
+        let parameters = Parameters { memory, code: start + self.room };
+        if !self.has_jumps(&parameters.memory, start)? {
+            parameters.memory.write_all_at(self.code, parameters.code)?;
+            // The first function comes last, because it tells whether the process has our code.
+            for function in self.functions.iter().rev() {
+                parameters.memory.write_all_at(&function.jump, start + function.position)?;
+            }
         }
-        change(&memory, start + self.room, wall, monotonic_rate)?;
-        if !is_new {
-            return Ok(());
-        }
-        // A thread that is between the first instructions of a function would continue in the middle of a new one.
-        let replaced = self.functions.each_ref().map(|function| {
-            let begin = start + function.position;
-            begin + 1..begin + function.jump.len() as u64
-        });
-        halted::change(pid, &replaced, || {
-            // The first function comes last, because it tells whether the process is new.
-            let mut functions = self.functions.iter().rev();
-            functions.try_for_each(|function| memory.write_all_at(&function.jump, start + function.position))
-        })
+        parameters.write(times)?;
+        Ok(parameters)
     }
 }
 
-/// Changes the parameters of our code at this address, as `code.rs` describes.
-fn change(memory: &File, code: u64, wall: Relation, monotonic_rate: i64) -> io::Result<()> {
-    let mut counter = [0; 8];
-    memory.read_exact_at(&mut counter, code + COUNTER)?;
-    let counter = u64::from_le_bytes(counter);
-    let slot = |counter: u64| code + SLOTS + counter % 2 * SLOT_BYTES as u64;
-    let mut current = [[0; Relation::BYTES]; 2];
-    memory.read_exact_at(current.as_flattened_mut(), slot(counter))?;
-    let monotonic = Relation::decode(&current[1]).monotonic_at(monotonic_rate, read_ns(ClockId::CLOCK_MONOTONIC));
-    let wanted = [wall.encode(), monotonic.encode()];
-    if wanted != current {
-        memory.write_all_at(wanted.as_flattened(), slot(counter + 1))?;
-        memory.write_all_at(&(counter + 1).to_le_bytes(), code + COUNTER)?;
+/// The parameters of our code in one program, which `code.rs` describes.
+pub(super) struct Parameters {
+    memory: File,
+    code: u64,
+}
+
+impl Parameters {
+    /// Makes the program, which has these times, wait for new ones.
+    pub fn lock(&self, times: &Times) -> io::Result<()> {
+        self.memory.write_all_at(&(times.counter + 1).to_ne_bytes(), self.code + COUNTER)
     }
-    Ok(())
+
+    pub fn write(&self, times: &Times) -> io::Result<()> {
+        self.memory.write_all_at(times.encode().as_flattened(), self.code + TIMES)?;
+        self.memory.write_all_at(&times.counter.to_ne_bytes(), self.code + COUNTER)
+    }
 }
 
 /// Returns the addresses of the vDSO in this process.
@@ -156,9 +167,19 @@ pub(super) fn own_range() -> Option<Range<usize>> {
 
 /// Returns the address of the vDSO in a process.
 fn address(pid: u32) -> io::Result<u64> {
-    let vector = fs::read(format!("/proc/{pid}/auxv"))?;
-    let entry = (0..vector.len()).step_by(16).find(|entry| number(&vector, 8, *entry) == Some(AT_SYSINFO_EHDR));
-    entry.and_then(|entry| number(&vector, 8, entry + 8)).map(|address| address as u64).ok_or_else(unknown)
+    let mut vector = [0; 1024];
+    let length = open(pid, "auxv", false)?.read(&mut vector)?;
+    let entry = (0..length).step_by(16).find(|entry| number(&vector, 8, *entry) == Some(AT_SYSINFO_EHDR));
+    entry
+        .and_then(|entry| number(&vector, 8, entry + 8))
+        .map(|address| address as u64)
+        .ok_or(io::ErrorKind::InvalidData.into())
+}
+
+fn open(pid: u32, file: &str, is_written: bool) -> io::Result<File> {
+    let mut path = Cursor::new([0; 32]);
+    write!(path, "/proc/{pid}/{file}")?;
+    File::options().read(true).write(is_written).open(OsStr::from_bytes(&path.get_ref()[..path.position() as usize]))
 }
 
 /// Reads a number with this many bytes at a position.

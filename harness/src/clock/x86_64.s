@@ -16,34 +16,45 @@ WHITEWATER_CLOCK:
 
 .Lclock_counter:
     .quad 0
-    # In both slots, both clocks are right.
-    .rept 4
-    .quad 0, 0, 0x100000000, 0, 1
-    .endr
+    # Two relations, and the offsets of twelve clocks.
+    .zero 2 * 40 + 12 * 8
 
+.Lclock_wait:
+    mov eax, 24                         # the system call sched_yield
+    syscall
 # clock_gettime(edi: the clock, rsi: the address for its time)
 .Lclock_gettime:
     lea r8, [rip + .Lclock_counter]
-.Lclock_again:
     mov r9, qword ptr [r8]
+    test r9b, 1
+    jnz .Lclock_wait
     mov eax, 228                        # the system call clock_gettime
+    cmp edi, 11
+    ja .Lclock_true
+    lea r10, [r8 + 8]                   # the relation
+    xor edx, edx                        # the clock to which it applies
+    mov ecx, 0x921                      # the wall clocks, as in `times.rs`
+    bt ecx, edi
+    jc .Lclock_found
+    add r10, 40
+    inc edx
+    mov ecx, 0x2d2                      # the monotonic clocks
+    bt ecx, edi
+    jnc .Lclock_true
+.Lclock_found:
+    cmp qword ptr [r10], 0              # `since_ns` is 0 only if the clock is right
+    jne .Lclock_wrong
+.Lclock_true:
     syscall
+    cmp r9, qword ptr [r8]
+    jne .Lclock_gettime
+    ret
+.Lclock_wrong:
+    xchg edx, edi
+    syscall
+    mov edi, edx
     test eax, eax
     jnz .Lclock_return
-    cmp edi, 6
-    ja .Lclock_return
-    mov ecx, r9d
-    and ecx, 1
-    imul ecx, ecx, 80
-    lea r10, [r8 + rcx + 8]             # the wall clock's relation in the slot in force
-    mov ecx, 0x21                       # CLOCK_REALTIME and CLOCK_REALTIME_COARSE
-    bt ecx, edi
-    jc .Lclock_show
-    mov ecx, 0x42                       # CLOCK_MONOTONIC and CLOCK_MONOTONIC_COARSE
-    bt ecx, edi
-    jnc .Lclock_return
-    add r10, 40
-.Lclock_show:
     imul rax, qword ptr [rsi], 1000000000
     add rax, qword ptr [rsi + 8]
     sub rax, qword ptr [r10]
@@ -59,8 +70,9 @@ WHITEWATER_CLOCK:
     jnz .Lclock_steady
     add rax, qword ptr [r10 + 24]
 .Lclock_steady:
+    add rax, qword ptr [r8 + 8 * rdi + 88]
     cmp r9, qword ptr [r8]
-    jne .Lclock_again
+    jne .Lclock_gettime
     cqo
     mov ecx, 1000000000
     idiv rcx

@@ -5,6 +5,7 @@ use crate::{
     clock::{self, NodeClock},
     system::{InnerFault, InnerRequest, NodePart, System},
     test::Test,
+    world::NodeCommands,
 };
 use std::{collections::BTreeMap, io, sync::Arc};
 use tokio::{task::spawn_blocking, time::timeout};
@@ -18,6 +19,14 @@ pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
 }
 
 impl Cluster {
+    /// Makes the programs of a node wait by its clock, without which their monotonic clock could not be wrong.
+    pub(super) fn follow_clock(&self, node: &str, commands: &mut NodeCommands) {
+        if let Some(clock) = self.clock(node).filter(|_| self.system.allows_tracing()) {
+            clock.follow(&mut commands.main);
+            commands.others.iter_mut().for_each(|(_, command)| clock.follow(command));
+        }
+    }
+
     /// Carries out a request to a node that concerns its clock, which may also be done while the node is down.
     pub(super) async fn request_to_clock(
         &self,
@@ -25,10 +34,9 @@ impl Cluster {
         clock: &Arc<NodeClock>,
         request: &InnerRequest,
     ) -> io::Result<BTreeMap<String, i64>> {
-        let (clock, carried_out, slows_monotonic) =
-            (Arc::clone(clock), request.clone(), self.system.waits_relatively());
+        let (clock, carried_out, is_traced) = (Arc::clone(clock), request.clone(), self.system.allows_tracing());
         // Measuring a clock takes a few milliseconds.
-        let done = spawn_blocking(move || carry_out(&clock, &carried_out, slows_monotonic)).await;
+        let done = spawn_blocking(move || carry_out(&clock, &carried_out, is_traced)).await;
         let mut numbers = done.map_err(io::Error::other)??;
         if *request == InnerRequest::ReadClock {
             numbers.extend(self.reported_us(node).await.map(|deviation| ("reported_us".to_owned(), deviation)));
@@ -45,15 +53,22 @@ impl Cluster {
     }
 }
 
-fn carry_out(clock: &NodeClock, request: &InnerRequest, slows_monotonic: bool) -> io::Result<BTreeMap<String, i64>> {
+fn carry_out(clock: &NodeClock, request: &InnerRequest, is_traced: bool) -> io::Result<BTreeMap<String, i64>> {
+    let drift = |rate| if is_traced { clock.drift_both(rate) } else { clock.drift(rate, false) };
     match request {
         InnerRequest::Inject(InnerFault::ClockJump { by, is_back }) => clock.jump(*by, *is_back)?,
-        InnerRequest::Inject(InnerFault::ClockRate(rate)) => clock.drift(*rate, slows_monotonic)?,
+        InnerRequest::Inject(InnerFault::ClockRate(rate)) => drift(*rate)?,
         InnerRequest::Inject(InnerFault::ClockStrobe { by, period }) => clock.strobe(*by, *period)?,
-        InnerRequest::Inject(InnerFault::ClockFreeze) => clock.drift(0.0, slows_monotonic)?,
+        InnerRequest::Inject(InnerFault::ClockFreeze) => drift(0.0)?,
         InnerRequest::End(NodePart::Clock) => clock.mend(),
         InnerRequest::ReadClock => {
-            return Ok(BTreeMap::from([("strayed_us".to_owned(), clock.strayed()?.as_micros() as i64)]));
+            let numbers = [
+                ("strayed_us", clock.strayed()?.as_micros() as i64),
+                ("monotonic_us", clock.monotonic_strayed().as_micros() as i64),
+                ("ahead_us", clock.ahead().as_micros() as i64),
+                ("unreached", clock.unreached() as i64),
+            ];
+            return Ok(numbers.map(|(name, number)| (name.to_owned(), number)).into());
         }
         _ => return Err(io::ErrorKind::Unsupported.into()),
     }

@@ -49,6 +49,7 @@ mod wait;
 const NOTICEABLE: std::time::Duration = std::time::Duration::from_millis(1);
 
 use crate::cluster::reservation;
+pub(crate) use clock::clock_warning;
 pub(crate) use corrupt::UNEXPLAINED;
 pub use family::{FAMILIES, Family, are_all, usual_families};
 pub use kind::{Aim, Aims, FaultKind};

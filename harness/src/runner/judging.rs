@@ -122,6 +122,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let (stats, coverage) = (checker::stats(&record), checker::coverage(&record));
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     facts.warnings.extend(slow(facts.sources.test.rate, &stats));
+    facts.warnings.extend(nemesis::clock_warning(&record.faults));
     facts.warnings.extend(forgetful(&coverage));
     Results {
         version: 1,

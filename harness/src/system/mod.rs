@@ -115,8 +115,12 @@ pub trait System: Send + Sync {
     fn data_files(&self) -> Option<&dyn DataFiles> {
         None
     }
-    /// Returns whether the programs of the nodes tell the kernel how long to wait, and not until when. Only then can their
-    /// monotonic clock be slowed down (see [`crate::clock`]).
+    /// Returns whether the harness may trace the nodes in a test with clock faults. If not, their monotonic clock stays
+    /// right, and their waits keep the true time (see [`crate::clock`]).
+    fn allows_tracing(&self) -> bool {
+        true
+    }
+    /// Has no effect: clock faults do not depend on how the programs of the nodes wait.
     fn waits_relatively(&self) -> bool {
         false
     }

@@ -40,6 +40,9 @@ pub struct NodeDescription {
     /// The form of each node in `{peers}`.
     #[serde(default = "Template::host", deserialize_with = "Template::of_peer")]
     pub peers: Template,
+    /// Whether clock faults leave the monotonic clock right, so that the node need not be traced.
+    #[serde(default)]
+    pub(super) wall_clock_only: bool,
     pub ready: Ready,
     /// Prints the name of the node that leads, as the node that is asked knows it.
     pub leader: Option<CommandLine>,

@@ -175,6 +175,10 @@ impl System for DescribedSystem {
         self.description.node.leader.is_some()
     }
 
+    fn allows_tracing(&self) -> bool {
+        !self.description.node.wall_clock_only
+    }
+
     fn has_trace(&self) -> bool {
         false
     }

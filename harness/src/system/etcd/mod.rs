@@ -96,10 +96,6 @@ impl System for EtcdSystem {
         true
     }
 
-    fn waits_relatively(&self) -> bool {
-        true
-    }
-
     fn has_trace(&self) -> bool {
         false
     }

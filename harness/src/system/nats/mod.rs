@@ -84,10 +84,6 @@ impl System for NatsSystem {
         FAIL_OVER
     }
 
-    fn waits_relatively(&self) -> bool {
-        true
-    }
-
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
         Some(Box::pin(status::time((client.ip(), MONITORING_PORT).into())))
     }

@@ -79,10 +79,6 @@ impl System for RedisSentinelSystem {
         FAIL_OVER
     }
 
-    fn waits_relatively(&self) -> bool {
-        true
-    }
-
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
         Some(Box::pin(status::time(client)))
     }
