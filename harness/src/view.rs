@@ -4,7 +4,7 @@
 //! same paths. They find it by the address at which they reach the node, which no other cluster has.
 
 use nix::{
-    sched::{CloneFlags, setns},
+    sched::{CloneFlags, setns, unshare},
     unistd::chdir,
 };
 use std::{
@@ -45,6 +45,13 @@ impl Drop for Registration {
 /// Returns the short path of a node's data folder, which exists only in a view.
 pub(crate) fn data(address: IpAddr) -> Option<PathBuf> {
     views().get(&address).map(|view| view.data.clone())
+}
+
+/// Moves this thread into the view of an address.
+pub(crate) fn join(address: IpAddr) -> io::Result<()> {
+    let view = views().get(&address).cloned().ok_or(io::ErrorKind::NotFound)?;
+    unshare(CloneFlags::CLONE_FS)?;
+    Ok(setns(&view.namespace, CloneFlags::CLONE_NEWNS)?)
 }
 
 /// Makes a command start in the view of this address, if there is one. The folder of the command must not change afterwards.

@@ -35,6 +35,9 @@ serve(answer)"#;
 #[test]
 fn a_socket_in_a_served_data_folder_is_found_by_all_commands_wherever_the_run_is() {
     let server = r#"
+import ctypes
+open("/dev/shm/small-store", "x")  # The power failure removes both.
+assert ctypes.CDLL(None).shmget(7000, 1, 0o3600) >= 0
 path = os.path.realpath(DATA + "/socket")
 if os.path.exists(path):
     os.remove(path)

@@ -132,7 +132,7 @@ async fn die(cluster: &Cluster, victim: &Victim, loss: Loss) -> Option<Ended> {
 /// Records how much data was not synced.
 async fn enter_losses(cluster: &Cluster, node: &str, loss: Loss, fault: &mut Fault, notes: &mut Vec<String>) {
     let numbers = match cluster.disk(node) {
-        Some(disk) => match complete(cluster, disk, loss).await {
+        Some(disk) => match complete(cluster, node, disk, loss).await {
             Ok(unsynced) => {
                 notes.push(match unsynced == Unsynced::default() {
                     true => format!("{node} had synced everything"),
@@ -156,11 +156,12 @@ async fn enter_losses(cluster: &Cluster, node: &str, loss: Loss, fault: &mut Fau
 }
 
 /// Waits until the power failure of a disk is complete.
-async fn complete(cluster: &Cluster, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
+async fn complete(cluster: &Cluster, node: &str, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
     // If another fault has ended the node before, its power fails now.
     disk.fail_power(loss, None);
     loop {
         if let Some(unsynced) = disk.unsynced() {
+            cluster.clear_memory(node);
             return unsynced;
         }
         cluster.sleep(STEP).await;

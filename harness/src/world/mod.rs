@@ -131,6 +131,9 @@ pub trait World: Send + Sync {
     /// Returns the last lines that a node's main process has written to standard error since it was started.
     fn last_output(&self, node: &str) -> String;
 
+    /// Removes the shared memory of a node that is down, as a power failure does.
+    fn clear_memory(&self, _node: &str) {}
+
     /// Returns the current time.
     fn now(&self) -> Instant {
         Instant::now()

@@ -67,6 +67,9 @@ pub(super) trait NodeNetwork: Send + Sync {
     /// share one network.
     fn processes(&self, node: &str) -> Vec<u32>;
 
+    /// See [`World::clear_memory`].
+    fn clear_memory(&self, _node: &str) {}
+
     /// Makes a command start its process in the node's part of the network.
     fn place(&self, node: &str, command: &mut Command);
 }
@@ -212,6 +215,10 @@ impl World for ProcessWorld {
 
     fn checksum_errors(&self, node: &str) -> Option<u64> {
         self.network.checksum_errors(node)
+    }
+
+    fn clear_memory(&self, node: &str) {
+        self.network.clear_memory(node);
     }
 
     fn clock(&self, node: &str) -> Option<&Arc<NodeClock>> {

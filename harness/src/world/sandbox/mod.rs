@@ -226,6 +226,14 @@ impl NodeNetwork for SwitchedNetwork {
         (self.node(node).1.processes())()
     }
 
+    fn clear_memory(&self, node: &str) {
+        let cleared =
+            self.node(node).1.clear_ipc().and_then(|()| mounts::clear_shared_memory(self.client_address(node).ip()));
+        if let Err(error) = cleared {
+            tracing::warn!("{node}: its shared memory cannot be cleared: {error}");
+        }
+    }
+
     fn place(&self, node: &str, command: &mut Command) {
         self.node(node).1.place(command);
         view::enter(self.client_address(node).ip(), command);

@@ -18,7 +18,7 @@ use std::{
     net::IpAddr,
     os::{
         fd::AsRawFd,
-        unix::fs::{PermissionsExt, symlink},
+        unix::fs::{MetadataExt, PermissionsExt, symlink},
     },
     path::{Path, PathBuf},
 };
@@ -66,6 +66,24 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
         replace("/etc/nsswitch.conf", hosts::with_files_first)?;
         let views: io::Result<Vec<_>> = nodes.iter().map(|node| in_copy(|| create_views(node))).collect();
         Ok(views?.into_iter().flatten().collect())
+    })
+}
+
+/// Removes what the node with this address has put into its `/dev/shm`.
+pub(super) fn clear_shared_memory(address: IpAddr) -> io::Result<()> {
+    on_thread(|| {
+        view::join(address)?;
+        let own_device = fs::metadata(SHARED_MEMORY)?.dev();
+        for entry in fs::read_dir(SHARED_MEMORY)? {
+            let path = entry?.path();
+            match fs::symlink_metadata(&path)? {
+                // It belongs to the machine.
+                entry if entry.dev() != own_device => {}
+                entry if entry.is_dir() => fs::remove_dir_all(path)?,
+                _ => fs::remove_file(path)?,
+            }
+        }
+        Ok(())
     })
 }
 

@@ -15,7 +15,7 @@ use std::{
         process::CommandExt,
     },
     process::Command,
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
     thread,
 };
 
@@ -25,8 +25,8 @@ const STATISTICS_BYTES_MAX: usize = 16 << 10;
 pub(super) struct Namespace {
     /// Keeps the network alive while the node is down.
     network: Arc<File>,
-    /// The namespaces of the host name and of IPC.
-    others: Arc<[File; 2]>,
+    host_name: Arc<File>,
+    ipc: Mutex<Arc<File>>,
     /// The number by which the kernel distinguishes the network from others.
     number: u64,
     /// The counters of the kernel for this network.
@@ -38,15 +38,15 @@ impl Namespace {
     pub fn create(name: &str, address: Ipv4Addr) -> io::Result<(Namespace, File)> {
         // The files keep the new namespace alive after the end of the thread.
         on_thread(move || {
-            unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS | CloneFlags::CLONE_NEWIPC)?;
+            unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWUTS)?;
             set_host_name(name)?;
             tun::start_loopback()?;
             let device = tun::open("eth0", address)?;
             netlink::Socket::open()?.route_groups(address, tun::index(c"eth0")?)?;
-            let others = Arc::new([File::open("/proc/thread-self/ns/uts")?, File::open("/proc/thread-self/ns/ipc")?]);
+            let (host_name, ipc) = (Arc::new(File::open("/proc/thread-self/ns/uts")?), Mutex::new(enter_new_ipc()?));
             let network = Arc::new(File::open("/proc/thread-self/ns/net")?);
             let (number, statistics) = (network.metadata()?.ino(), File::open("/proc/thread-self/net/snmp")?);
-            Ok((Namespace { network, others, number, statistics }, device))
+            Ok((Namespace { network, host_name, ipc, number, statistics }, device))
         })
     }
 
@@ -59,6 +59,12 @@ impl Namespace {
         })
     }
 
+    /// Lets processes that start from now on find no IPC objects of earlier ones.
+    pub fn clear_ipc(&self) -> io::Result<()> {
+        *self.ipc.lock().unwrap_or_else(PoisonError::into_inner) = on_thread(enter_new_ipc)?;
+        Ok(())
+    }
+
     /// Returns the file that stands for this network.
     pub fn file(&self) -> &File {
         &self.network
@@ -67,13 +73,12 @@ impl Namespace {
     /// Makes a command start its process in these namespaces.
     #[allow(unsafe_code)]
     pub fn place(&self, command: &mut Command) {
-        let (network, others) = (Arc::clone(&self.network), Arc::clone(&self.others));
+        let files =
+            [&self.network, &self.host_name, &*self.ipc.lock().unwrap_or_else(PoisonError::into_inner)].map(Arc::clone);
         // SAFETY: between fork and exec, only async-signal-safe functions may be called, and no memory may be allocated.
         // The closure makes only system calls, and creates its error from a number.
         unsafe {
-            command.pre_exec(move || {
-                Ok(others.iter().chain([&*network]).try_for_each(|file| setns(file, CloneFlags::empty()))?)
-            });
+            command.pre_exec(move || Ok(files.iter().try_for_each(|file| setns(file, CloneFlags::empty()))?));
         }
     }
 
@@ -106,6 +111,11 @@ pub(super) fn on_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) ->
         let thread = thread::Builder::new().name("namespace".to_owned()).spawn_scoped(scope, work)?;
         thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread panicked")))
     })
+}
+
+fn enter_new_ipc() -> io::Result<Arc<File>> {
+    unshare(CloneFlags::CLONE_NEWIPC)?;
+    File::open("/proc/thread-self/ns/ipc").map(Arc::new)
 }
 
 #[allow(unsafe_code)]
