@@ -30,9 +30,10 @@ const CONFIRMING_VERSION: &[u32] = &[2, 11];
 
 const NO_MESSAGE: u64 = 10037;
 const NO_STREAM: u64 = 10059;
-/// The errors of a write whose condition does not hold. The second one means that the leader was still writing another
-/// message with the same subject.
-const WRONG_LAST_SEQUENCE: [u64; 2] = [10071, 10164];
+/// The leader cannot decide a condition, because it is still writing another message with the same subject.
+const STILL_WRITING: u64 = 10164;
+/// The errors of a write whose condition does not hold.
+const WRONG_LAST_SEQUENCE: [u64; 2] = [10071, STILL_WRITING];
 
 /// A connection to a server that stores keys in the stream.
 pub(super) struct StreamConnection {
@@ -124,8 +125,13 @@ impl VersionedStore for StreamConnection {
             return Ok(true);
         };
         let condition = format!("{EXPECTED}: {version}\r\n{EXPECTED}-Subject: {KEYS}{key}\r\n");
-        // The leader refuses a message with a condition while it writes another one with the same subject.
-        is_written(&self.connection.request(&format!("{SYNC}.{key}"), &condition, b"").await?)
+        // The leader refuses the message while it writes another one with the same subject, or the same condition.
+        loop {
+            let answer = self.connection.request(&format!("{SYNC}.{key}"), &condition, b"").await?;
+            if parse(&answer)?.0["error"]["err_code"] != STILL_WRITING {
+                return is_written(&answer);
+            }
+        }
     }
 
     async fn write(&mut self, found: &Found, values: &BTreeMap<String, Vec<u8>>) -> Result<bool, CallError> {
