@@ -22,6 +22,9 @@ spec:
           image: IMAGE
           workingDir: /results
           command: [sh, -c, 'sed -n "$((JOB_COMPLETION_INDEX + 1))p" plan.txt | sh']
+          # Other systems than Whitewater's own need namespaces, /dev/net/tun and /dev/fuse. For them, put the system into
+          # the image and its file into the volume, and add:
+          # securityContext: { privileged: true }
           resources:
             requests: { cpu: "2", memory: 2Gi }
           volumeMounts:
