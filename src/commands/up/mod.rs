@@ -106,7 +106,7 @@ async fn keep_up(
             "Type a fault, such as `kill leader 5s` or `partition halves`. `heal` ends all faults, and `status` shows the nodes.\n\
              In another terminal, write `{} inject --cluster {} kill leader 5s`. Ctrl-C removes everything.",
             plan::start_command(),
-            quote(&folder)
+            quote(folder)
         );
         let (faults, requested) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
