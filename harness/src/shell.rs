@@ -6,7 +6,7 @@ use std::ffi::OsStr;
 pub fn quote(word: impl AsRef<OsStr>) -> String {
     let word = word.as_ref().to_string_lossy();
     // `shlex` also quotes lists and `NAME=VALUE`, which are common in options and mean nothing to a shell there.
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:,=".contains(letter);
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:,=+@%".contains(letter);
     if word.starts_with(|first| first != '=') && word.chars().all(is_plain) {
         return word.into_owned();
     }
