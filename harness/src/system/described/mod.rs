@@ -3,6 +3,7 @@
 mod description;
 mod log;
 mod ready;
+mod redis;
 mod start;
 mod template;
 
@@ -11,9 +12,9 @@ pub use description::Description;
 use super::{BoxFuture, NodeSpec, NodeStatus, System};
 use crate::{
     client::{
-        Client, ClientSpec, DataType, Endpoint,
+        Client, ClientSpec, DataType,
         program::{ProgramClient, ProgramCommand, request_type},
-        resp::{OperationClient, RespMapping},
+        resp::RespMapping,
     },
     span::Span,
     test::Test,
@@ -142,14 +143,7 @@ impl System for DescribedSystem {
                 let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
                 Box::new(ProgramClient::new(command, spec))
             }
-            Access::Protocol(Protocol::Redis, port) => {
-                let at_port = |node: &Endpoint| Endpoint {
-                    name: node.name.clone(),
-                    address: SocketAddr::new(node.address.ip(), *port),
-                };
-                let nodes = spec.nodes.iter().map(at_port).collect();
-                Box::new(OperationClient::new(ClientSpec { nodes, ..spec }, mapping))
-            }
+            Access::Protocol(Protocol::Redis, port) => redis::client(*port, spec, mapping),
         }
     }
 
