@@ -171,13 +171,13 @@ pub struct TestOptions {
     /// The total number of operations per second of all clients; 0: no limit
     #[arg(long, value_name = "N")]
     pub rate: Option<f64>,
-    /// How long clients work while faults are injected
+    /// How long clients work while faults are injected [default: 20s, and longer if another system needs it for its fail-overs]
     #[arg(long, value_name = "DURATION")]
     pub time_limit: Option<Span>,
     /// How long a client waits for an answer; after that, the outcome counts as unknown
     #[arg(long, value_name = "DURATION")]
     pub operation_timeout: Option<Span>,
-    /// The average time between the starts of two faults of the same nemesis
+    /// The average time between the starts of two faults of the same nemesis [default: 1500ms; for other systems, faults wait for fail-overs and for recovery]
     #[arg(long, value_name = "DURATION")]
     pub nemesis_interval: Option<Span>,
     /// The average duration of a fault [default: half of --nemesis-interval]
@@ -199,7 +199,7 @@ pub struct TestOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub fail_fast: bool,
-    /// How long the cluster may take to answer clients again after the last fault
+    /// How long the cluster may take to answer clients again after the last fault [default: 10s, or twice the time that a fail-over of another system may take]
     #[arg(long, value_name = "DURATION")]
     pub recovery: Option<Span>,
     /// The range of the nodes' election timeouts
@@ -575,10 +575,10 @@ pub struct ShrinkOptions {
     /// What a power failure may take, as for `test` [default: as in RUN]
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
-    /// How long to search
-    #[arg(long, value_name = "DURATION", default_value = "2m")]
-    pub budget: Span,
-    /// The number of trials that run at the same time [default: two per processor, or one in total if the run had --rate 0]
+    /// How long to search [default: 2m, and longer for a system with a slower fail-over]
+    #[arg(long, value_name = "DURATION")]
+    pub budget: Option<Span>,
+    /// The number of trials that run at the same time [default: as many as fit on this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,
     /// Where to make the folder with the result [default: beside RUN]

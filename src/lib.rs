@@ -31,6 +31,7 @@ mod registry;
 mod rust_test;
 mod schedule;
 mod system_file;
+mod times;
 mod toml_text;
 
 use failure::Failure;

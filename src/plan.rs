@@ -4,13 +4,14 @@ use crate::{
     cli::TestOptions,
     config::{self, Span, SpanRange},
     registry, schedule, system_file,
+    times::{self, Times},
 };
 use harness::{
     nearest,
     nemesis::{self, Family, PlannedFault, Targets, UPGRADE, suitable, swarm},
     shell::quote,
     system::System,
-    test::{NetworkKind, STALE_READS, Test},
+    test::{NetworkKind, Pacing, STALE_READS, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
@@ -49,7 +50,7 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
     if let Some(refusal) = nemesis::refusal_of_schedule(&faults, &*system_file::system(&test)?) {
         return Err(refusal);
     }
-    (test.nemesis, test.skip_faults, test.swarm) = (families(&faults), Vec::new(), false);
+    (test.nemesis, test.skip_faults, test.swarm, test.pacing) = (families(&faults), Vec::new(), false, None);
     test.reproduce = reproduce(&test, &format!("--schedule {}", quote(path)));
     Ok((test, faults))
 }
@@ -78,7 +79,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
             humantime::format_duration(election_min)
         ));
     }
-    let Span(time_limit) = settings.time_limit.expect(BUILT_IN);
+    let Span(time_limit) = settings.time_limit.unwrap_or(Span(times::TIME_LIMIT));
     if election_min > time_limit.max(Duration::from_secs(1)) {
         return Err(format!(
             "--election-timeout {election_timeout} is longer than the run, {}; a number without a unit means seconds: write 150ms..300ms",
@@ -86,14 +87,19 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         ));
     }
     let ByteSize(snapshot_bytes) = settings.snapshot_bytes.expect(BUILT_IN);
-    let reads = settings.reads.expect(BUILT_IN);
+    let reads = settings.reads.clone().expect(BUILT_IN);
     if reads != STALE_READS {
         read_mode(&reads).map_err(|error| format!("--reads {error}"))?;
     }
-    let (system, system_file) = system_file::chosen(&settings.system.expect(BUILT_IN))?;
+    let (system, system_file) = system_file::chosen(settings.system.as_ref().expect(BUILT_IN))?;
+    let is_own = system.name() == registry::RAFT && system_file.is_none();
+    // The time of a system may depend on the election timeout.
+    let election_timeout_ms_max = election_max.as_millis() as u64;
+    let fail_over = (!is_own).then(|| system.fail_over(&Test { election_timeout_ms_max, ..Test::example() }));
+    let times = Times::of(&settings, fail_over);
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
     if let Some(bug) = bugs.first()
-        && (system.name() != registry::RAFT || system_file.is_some())
+        && !is_own
     {
         return Err(format!("--bug {bug}: only the system {} has bugs that can be switched on", registry::RAFT));
     }
@@ -132,18 +138,19 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX)?,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
-        time_limit_ms: ms("--time-limit", settings.time_limit)?,
+        time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
         operation_timeout_ms: ms("--operation-timeout", settings.operation_timeout)?,
-        nemesis_interval_ms: ms("--nemesis-interval", settings.nemesis_interval)?,
+        nemesis_interval_ms: ms("--nemesis-interval", Some(times.nemesis_interval))?,
         nemesis_duration_ms: duration,
+        pacing: times.pacing,
         nemesis_intensity: Some(intensity),
         beyond_contract: settings.beyond_contract,
         leave_broken: settings.leave_broken,
         fail_fast: settings.fail_fast,
-        recovery_ms: ms("--recovery", settings.recovery)?,
+        recovery_ms: ms("--recovery", Some(times.recovery))?,
         election_timeout_ms_min: election_min.as_millis() as u64,
-        election_timeout_ms_max: election_max.as_millis() as u64,
-        fail_over_ms: None,
+        election_timeout_ms_max,
+        fail_over_ms: fail_over.map(|time| time.as_millis() as u64),
         heartbeat_ms: ms("--heartbeat", Some(Span(heartbeat)))?,
         snapshot_bytes: Some(snapshot_bytes),
         reads: Some(reads),
@@ -158,6 +165,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         reproduce: String::new(),
         replay_of: None,
         host: host(),
+        clients: None,
     };
     let nemesis = match test.nemesis.join(",") {
         _ if test.swarm => registry::SWARM.to_owned(),
@@ -276,8 +284,13 @@ fn random_seed() -> u64 {
     (time.as_nanos() as u64 ^ u64::from(std::process::id()).rotate_left(20)) % 1_000_000_000
 }
 
+/// Returns whether a test is one of the own store.
+pub fn is_own(test: &Test) -> bool {
+    test.system == registry::RAFT && test.system_file.is_none()
+}
+
 /// The settings that the command for repeating a test always contains, even at their defaults.
-const ALWAYS: [&str; 5] = ["nodes", "concurrency", "rate", "time_limit", "nemesis_interval"];
+const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];
 
 /// Returns the command that repeats a test. It contains every setting that matters, including those from a
 /// configuration file.
@@ -290,6 +303,9 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
         named.join(",")
     };
     let system = test.system_file.as_ref().map_or(test.system.clone(), |file| file.path.display().to_string());
+    // Faults that are given a time do not follow the system.
+    let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
+    let usual_recovery = times::recovery((!is_own(test)).then(|| test.fail_over()));
     let settings = [
         ("system", system),
         ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
@@ -300,12 +316,12 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
         ("nodes", test.nodes.to_string()),
         ("concurrency", test.concurrency.to_string()),
         ("rate", test.rate.unwrap_or(0.0).to_string()),
-        ("time_limit", time(test.time_limit_ms)),
-        ("nemesis_interval", time(test.nemesis_interval_ms)),
+        ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
+        ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
         ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
         ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
         ("operation_timeout", time(test.operation_timeout_ms)),
-        ("recovery", time(test.recovery_ms)),
+        ("recovery", unless(u128::from(test.recovery_ms) == usual_recovery.as_millis(), test.recovery_ms)),
         ("election_timeout", SpanRange(election_min, election_max).to_string()),
         ("heartbeat", time(test.heartbeat_ms)),
         ("snapshot_bytes", test.snapshot_bytes.map(|bytes| ByteSize(bytes).to_string()).unwrap_or_default()),

@@ -67,6 +67,8 @@ impl Recorded {
         test.program = plan::program()?;
         test.program_version = plan::PROGRAM_VERSION.to_owned();
         test.host = plan::host();
+        // The schedule has the times that the faults had in the end.
+        (test.pacing, test.clients) = (None, None);
         Ok(Recorded { folder, test, results })
     }
 

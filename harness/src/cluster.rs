@@ -2,6 +2,7 @@
 
 mod clock;
 mod disk;
+mod leaders;
 pub(crate) mod reservation;
 pub(crate) mod stop;
 
@@ -24,16 +25,18 @@ use std::{
     io,
     net::SocketAddr,
     ops::Deref,
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
 };
 use tokio::time::timeout;
 
-/// How long the nodes may take to answer for the first time.
-const START_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a node may take to report its status. Requests go over the loopback network, so a node that takes longer is
-/// stopped or overloaded.
-const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
+/// The least time that nodes get for their first start, and for a later one, however quick their system is.
+const START_LIMIT_MIN: Duration = Duration::from_secs(20);
+const RESTART_LIMIT_MIN: Duration = Duration::from_secs(15);
+/// The least time that a node gets to report its status.
+const STATUS_TIMEOUT_MIN: Duration = Duration::from_millis(300);
+/// How long after its start a command may end because its program goes on in the background.
+const DETACHING: Duration = Duration::from_secs(2);
 /// How long a node may take to accept a fault inside of it. The fault itself may delay the answer.
 const INNER_FAULT_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often to check whether a node answers.
@@ -48,6 +51,8 @@ pub struct Cluster {
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
+    leaders: Mutex<leaders::Leaders>,
+    start_time: Duration,
     pub(crate) reservations: reservation::Reservations,
 }
 
@@ -113,23 +118,26 @@ impl Cluster {
     }
 
     async fn start_in(world: ProcessWorld, system: Arc<dyn System>, test: &Test) -> Result<Cluster, WorldError> {
-        let cluster = Cluster {
+        let mut cluster = Cluster {
             world: Box::new(world),
             system,
             test: test.clone(),
             upgraded: Mutex::default(),
             ends: Mutex::default(),
+            leaders: Mutex::default(),
+            start_time: Duration::ZERO,
             reservations: Default::default(),
         };
         for node in cluster.nodes() {
             cluster.restart(node)?;
             cluster.sleep(cluster.system.first_start_interval()).await;
         }
-        let start = cluster.now();
+        let (start, limit) = (cluster.now(), cluster.start_limit());
         for node in cluster.nodes() {
-            cluster.wait_answering(node, START_TIMEOUT.saturating_sub(cluster.now() - start)).await?;
+            cluster.wait_answering_since(node, start, limit).await?;
         }
-        cluster.prepare(START_TIMEOUT).await?;
+        cluster.start_time = cluster.now() - start;
+        cluster.prepare(limit).await?;
         // Nodes are set up long before their power fails.
         cluster.nodes().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::settle);
         Ok(cluster)
@@ -146,6 +154,44 @@ impl Cluster {
                 Err(_) => self.sleep(POLL).await,
             }
         }
+    }
+
+    /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
+    pub fn start_limit(&self) -> Duration {
+        START_LIMIT_MIN.max(3 * self.system.fail_over(&self.test)).max(Duration::from_millis(self.test.recovery_ms))
+    }
+
+    /// Returns how long the nodes took to answer for the first time.
+    pub fn start_time(&self) -> Duration {
+        self.start_time
+    }
+
+    /// Returns how long a node may take to answer after a restart. It has to read its data first.
+    pub fn restart_limit(&self) -> Duration {
+        RESTART_LIMIT_MIN.max(3 * self.start_time).max(Duration::from_millis(self.test.recovery_ms))
+    }
+
+    /// Returns how long a node may take to report its status. Nodes with traces are Raft nodes that answer at once.
+    pub fn status_timeout(&self) -> Duration {
+        let share = if self.system.has_trace() { Duration::ZERO } else { self.system.fail_over(&self.test) / 5 };
+        share.max(STATUS_TIMEOUT_MIN)
+    }
+
+    /// Waits until the command of a node has ended just after the start, while the node still answers. Its program has gone
+    /// into the background then, where its end would not be noticed. Waits forever if none does.
+    pub(crate) async fn detached(&self) -> WorldError {
+        let start = self.now();
+        while self.now() - start < DETACHING {
+            for exit in self.unexpected_exits().iter().filter(|exit| exit.status.success()) {
+                let node = &exit.node;
+                let is_left = self.state(node) == ProcessState::Dead && !self.pids(node).is_empty();
+                if is_left && self.status(self.control_address(node)).await.is_ok() {
+                    return self.ended(node);
+                }
+            }
+            self.sleep(POLL).await;
+        }
+        std::future::pending().await
     }
 
     pub fn test(&self) -> &Test {
@@ -217,7 +263,17 @@ impl Cluster {
     /// # Errors
     /// Returns an error if the node has ended, or does not answer within `limit`.
     pub async fn wait_answering(&self, node: &str, limit: Duration) -> Result<NodeStatus, WorldError> {
-        let (address, start) = (self.control_address(node), self.now());
+        self.wait_answering_since(node, self.now(), limit).await
+    }
+
+    /// Waits as [`Cluster::wait_answering`] does, with a limit that counts from `start`.
+    async fn wait_answering_since(
+        &self,
+        node: &str,
+        start: Instant,
+        limit: Duration,
+    ) -> Result<NodeStatus, WorldError> {
+        let address = self.control_address(node);
         loop {
             if matches!(self.state(node), ProcessState::Dead | ProcessState::NotStarted) && !self.is_due(node) {
                 return Err(self.ended(node));
@@ -232,7 +288,10 @@ impl Cluster {
             };
             if self.now() - start >= limit {
                 let (node, stderr) = (node.to_owned(), self.last_output(node));
-                return Err(WorldError::NotAnswering { node, address, limit, error, stderr });
+                return Err(match self.system.is_described() {
+                    true => WorldError::NotReady { node, limit, error, stderr },
+                    false => WorldError::NotAnswering { node, address, limit, error, stderr },
+                });
             }
             self.sleep(POLL).await;
         }
@@ -256,14 +315,25 @@ impl Cluster {
             };
             statuses.push((node.clone(), status));
         }
+        self.known_leaders().note(self.now(), &statuses);
         statuses
     }
 
+    /// Returns each leader that the statuses have shown, with the time at which it was first seen.
+    pub(crate) fn leaders(&self) -> Vec<(Instant, String)> {
+        self.known_leaders().seen.clone()
+    }
+
+    fn known_leaders(&self) -> MutexGuard<'_, leaders::Leaders> {
+        self.leaders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Returns the node that reports that it leads, and its status. If there are several, this is the one with the
-    /// highest term, which the others do not know of yet.
+    /// highest term or the newest claim, which the others do not know of yet.
     pub async fn leader_status(&self) -> Option<(String, NodeStatus)> {
         let answers = self.statuses().await.into_iter().filter_map(|(node, status)| Some((node, status.ok()?)));
-        answers.filter(|(_, status)| status.role == "leader").max_by_key(|(_, status)| status.term)
+        let claims = answers.filter(|(_, status)| status.role == "leader");
+        claims.max_by_key(|(node, status)| (status.term, self.known_leaders().recency(node)))
     }
 
     /// Returns the leader, as [`Cluster::leader_status`] does, and its term.
@@ -296,10 +366,11 @@ impl Cluster {
     }
 
     fn status(&self, client: SocketAddr) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
-        let answer = self.system.status(client, STATUS_TIMEOUT);
-        async {
-            // This enforces the limit for systems that do not observe it.
-            let answer = timeout(STATUS_TIMEOUT, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let limit = self.status_timeout();
+        let answer = self.system.status(client, limit);
+        async move {
+            // This enforces the limit for systems that do not observe it. The others have a better error.
+            let answer = timeout(limit + POLL, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
             answer.inspect_err(machine::note)
         }
     }

@@ -48,6 +48,9 @@ pub struct Test {
     /// The mean duration of a fault, in ms; `None` for half of the interval.
     #[serde(default)]
     pub nemesis_duration_ms: Option<u64>,
+    /// How the faults wait for the system; `None` if they keep the times of their plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pacing: Option<Pacing>,
     /// The upper limit for the severity of the randomly drawn parameters, from 0 (mildest value) to 1 (most severe
     /// value); `None` for 1.
     #[serde(default)]
@@ -107,6 +110,28 @@ pub struct Test {
     pub replay_of: Option<PathBuf>,
     /// The machine's kernel and processors.
     pub host: String,
+    /// What the run has observed of its clients; `None` before their end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clients: Option<ObservedClients>,
+}
+
+/// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Pacing {
+    /// The workload ends at the time limit.
+    Limited,
+    /// The workload goes on after the time limit, until each nemesis has had its first faults.
+    Open,
+}
+
+/// The properties of the clients of a run that matter when it is judged or explained.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ObservedClients {
+    /// The longest time that a client program needed to start, in ms.
+    pub start_ms: u64,
+    /// Whether the history names nodes that a client was to use, and that may not have answered.
+    pub are_nodes_assumed: bool,
 }
 
 /// The kind of network between the nodes of a test.
@@ -164,10 +189,16 @@ impl Test {
         Duration::from_millis(self.fail_over_ms.unwrap_or(self.election_timeout_ms_max * FAIL_OVER_TIMEOUTS))
     }
 
-    /// Returns the time after which a client gives up an operation. Returns 0 if the clients are programs: they may have to
-    /// start first, at any time in the run, and that can take seconds.
+    /// Returns the time after which a client gives up an operation, or 0 if it is not known. In older runs, an operation
+    /// includes the start of a client program.
     pub fn give_up_after(&self) -> Duration {
-        if self.system_file.is_some() { Duration::ZERO } else { Duration::from_millis(self.operation_timeout_ms) }
+        let is_known = self.system_file.is_none() || self.clients.is_some();
+        if is_known { Duration::from_millis(self.operation_timeout_ms) } else { Duration::ZERO }
+    }
+
+    /// Returns the longest time that a client needed to start.
+    pub fn client_start(&self) -> Duration {
+        Duration::from_millis(self.clients.unwrap_or_default().start_ms)
     }
 
     /// Returns whether the nemeses leave out the kind of faults with this name.
@@ -206,6 +237,7 @@ impl Test {
             swarm: false,
             nemesis_interval_ms: 1_000,
             nemesis_duration_ms: None,
+            pacing: None,
             nemesis_intensity: None,
             beyond_contract: false,
             leave_broken: false,
@@ -228,6 +260,7 @@ impl Test {
             reproduce: "whitewater test --seed 7".to_string(),
             replay_of: None,
             host: String::new(),
+            clients: None,
         }
     }
 

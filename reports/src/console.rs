@@ -10,7 +10,7 @@ use crate::{
 };
 use harness::{
     history::{Effect, Fault},
-    runner::{Observer, Phase, Progress, RunEvent},
+    runner::{OR_MORE, Observer, Phase, Progress, RunEvent},
 };
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
@@ -37,6 +37,8 @@ pub struct Console {
 
 struct State {
     time_limit: Duration,
+    /// Whether the workload may go on after its time limit.
+    is_open: bool,
     /// The phases so far, and when each began.
     phases: Vec<(Phase, Instant)>,
     last_line: Option<Instant>,
@@ -64,7 +66,7 @@ impl Console {
     }
 
     fn with(bar: Option<ProgressBar>, painter: Painter, out: Box<dyn Write + Send>) -> Console {
-        let state = State { time_limit: Duration::ZERO, phases: Vec::new(), last_line: None };
+        let state = State { time_limit: Duration::ZERO, is_open: false, phases: Vec::new(), last_line: None };
         Console { painter, bar, out: Mutex::new(out), state: Mutex::new(state) }
     }
 
@@ -108,11 +110,14 @@ impl Console {
     }
 
     fn phase(&self, phase: Phase) {
-        let limit = self.state(|state| {
+        let (limit, is_open) = self.state(|state| {
             state.phases.push((phase, Instant::now()));
-            state.time_limit
+            (state.time_limit, state.is_open)
         });
-        let (word, text) = phase_words(phase, limit);
+        let (word, mut text) = phase_words(phase, limit);
+        if is_open && phase == Phase::Workload {
+            text += OR_MORE;
+        }
         self.entry(self.now(), word, Ink::Strong, &text);
         if let Some(bar) = &self.bar {
             bar.set_prefix(format!("{word:<BAR_TEXT$}"));
@@ -129,7 +134,7 @@ impl Console {
         bar.set_position(millis(progress.elapsed.min(limit)));
         let elapsed = progress.elapsed.as_secs_f64();
         let clock = match phase {
-            Some(Phase::Workload) => format!("{elapsed:.1} of {} s", limit.as_secs_f64()),
+            Some(Phase::Workload) if progress.elapsed <= limit => format!("{elapsed:.1} of {} s", limit.as_secs_f64()),
             _ => format!("{elapsed:.1} s"),
         };
         let (ink, faults) = match progress.faults.as_slice() {
@@ -191,7 +196,7 @@ impl Observer for Console {
     fn observe(&self, event: &RunEvent) {
         match event {
             RunEvent::Started { summary, seed, directory, time_limit } => {
-                self.state(|state| state.time_limit = *time_limit);
+                self.state(|state| (state.time_limit, state.is_open) = (*time_limit, summary.ends_with(OR_MORE)));
                 // The seed is printed first, so that it is known even if the run fails at once.
                 let seed = format!("seed {seed}");
                 let column = seed.chars().count() + 3;

@@ -129,12 +129,12 @@ impl Row {
                     run,
                     property: None,
                     file_system: None,
-                    budget: options.budget,
+                    budget: Some(options.budget),
                     jobs: None,
                     out: None,
                     format: options.format,
                 };
-                shrink::search(&shrink)?.map(|(result, run)| {
+                shrink::search(&shrink)?.ok().map(|(result, run)| {
                     run.iter().for_each(render);
                     result.faults()
                 })

@@ -29,6 +29,8 @@ pub struct Record {
     pub fail_over: Duration,
     /// The time after which a client gives up an operation; 0 if this is not known.
     pub operation_timeout: Duration,
+    /// The longest time that a client needed to start again. It tries nothing meanwhile.
+    pub client_start: Duration,
     /// The time of the machine's monotonic clock at run time 0, in ns. The `t` of a trace line minus this is the run
     /// time.
     pub epoch: u64,

@@ -25,6 +25,19 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 pub trait Client: Send {
     /// Performs an operation at most once. If the timeout expires after the request was sent, the outcome is unknown.
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer>;
+    /// Does what has to precede the next operation without being a part of it, such as the start of a program. If that
+    /// fails, the operation reports it.
+    fn prepare(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+    /// Returns whether the client turns to another node by itself when its node is unavailable.
+    fn moves_on(&self) -> bool {
+        true
+    }
+    /// Returns whether the node in the last [`Answer`] is known to have answered. If not, it is the client's home.
+    fn knows_node(&self) -> bool {
+        true
+    }
 }
 
 /// The result of an operation.
@@ -60,8 +73,8 @@ impl ClientSpec {
 
 /// Returns the position of a process's home among the first `homes` nodes. The successor of a process has the next node
 /// as its home, so that new clients regularly connect to a node that is cut off.
-fn home(process: ProcessId, concurrency: u64, homes: usize) -> usize {
-    ((process + process / concurrency) % homes as u64) as usize
+pub(crate) fn home(process: ProcessId, concurrency: u64, homes: usize) -> usize {
+    ((process % concurrency + process / concurrency) % homes as u64) as usize
 }
 
 /// The name and the client address of a node.

@@ -1,6 +1,6 @@
 //! Faults in clocks that the harness changes, for systems that cannot inject them by themselves.
 
-use super::{Cluster, STATUS_TIMEOUT};
+use super::Cluster;
 use crate::{
     clock::{self, NodeClock},
     system::{InnerFault, InnerRequest, NodePart, System},
@@ -48,7 +48,7 @@ impl Cluster {
     async fn reported_us(&self, node: &str) -> Option<i64> {
         let time = self.system.time(self.control_address(node))?;
         let before_ns = clock::wall_ns();
-        let shown = timeout(STATUS_TIMEOUT, time).await.ok()?.ok()?;
+        let shown = timeout(self.status_timeout(), time).await.ok()?.ok()?;
         Some(clock::deviation_ns(before_ns, shown.as_nanos() as i64, clock::wall_ns()) / 1000)
     }
 }

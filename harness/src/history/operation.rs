@@ -36,6 +36,13 @@ pub struct Operation {
     pub end_time: Option<u64>,
 }
 
+impl Operation {
+    /// Returns whether the operation is a read, or a transaction of reads.
+    pub fn only_reads(&self) -> bool {
+        self.f == "read" || self.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"))
+    }
+}
+
 /// The error of a compare-and-set whose comparison failed.
 pub const MISMATCH: &str = "mismatch";
 

@@ -8,10 +8,8 @@
 //! continues with the data that is left.
 
 use super::{
-    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, file_damage,
-    kill::{ANSWER_TIMEOUT, bring_all_back},
-    reservation::Reservation,
-    run::NemesisContext,
+    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, file_damage, kill::bring_all_back,
+    reservation::Reservation, run::NemesisContext,
 };
 use crate::{
     cluster::Cluster,
@@ -266,7 +264,7 @@ async fn go_on(
     };
     // Wait for an answer however short the fault is. A process that still exists may not have read its data yet, but a
     // node that answers has.
-    let answers = cluster.wait_answering(node, ANSWER_TIMEOUT).await.is_ok();
+    let answers = cluster.wait_answering(node, cluster.restart_limit()).await.is_ok();
     let left = if answers { limit.saturating_sub(cluster.now() - begun) } else { Duration::ZERO };
     start.end = cluster.await_own_end(node, pid, left).await.map(|end| end.status);
     start.is_accepted = answers && start.end.is_none();

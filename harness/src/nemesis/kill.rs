@@ -21,8 +21,6 @@ pub(super) static KILL: FaultKind = FaultKind {
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 };
 
-/// How long a restarted node may take to answer. It has to read its log first.
-pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long to wait for an answer before checking whether another fault has hit the node.
 pub(super) const ANSWER_STEP: Duration = Duration::from_millis(100);
 
@@ -146,7 +144,12 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         }
         match answer {
             Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error),
-            Err(error) if cluster.now() - start >= ANSWER_TIMEOUT => return Return::Failed(error),
+            Err(mut error) if cluster.now() - start >= cluster.restart_limit() => {
+                if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {
+                    *limit = cluster.restart_limit();
+                }
+                return Return::Failed(error);
+            }
             _ => {}
         }
     }

@@ -2,7 +2,8 @@
 //!
 //! The faults of a run are known before it starts, as data: drawn from the seed ([`plan`]) or read from a file
 //! ([`Schedule`]). Targets that depend on the current leader are determined when the fault begins ([`run`]), from a
-//! random number that is part of the plan. Each [`FaultKind`] has its own file, which defines what the fault does, how it is
+//! random number that is part of the plan. Unless the user has chosen them, the times of the faults of other systems follow
+//! what the cluster does (`paced.rs`). Each [`FaultKind`] has its own file, which defines what the fault does, how it is
 //! undone, and what counts as evidence that it took effect. The table [`FAMILIES`] is the only place that lists the
 //! kinds.
 
@@ -27,6 +28,7 @@ mod links;
 mod loss;
 mod membership;
 mod need;
+mod paced;
 mod parameter;
 mod partition;
 mod pause;
@@ -40,6 +42,7 @@ mod rule;
 mod run;
 mod schedule;
 mod starve;
+mod step;
 mod swarm;
 mod target;
 mod upgrade;
@@ -54,10 +57,13 @@ pub(crate) use corrupt::UNEXPLAINED;
 pub use family::{FAMILIES, Family, are_all, usual_families};
 pub use kind::{Aim, Aims, FaultKind};
 pub use need::{Need, refusal, refusal_of_schedule, suitable};
+pub(crate) use paced::{PacedRun, run_paced};
 pub use parameter::{Domain, Parameter, Parameters, Value};
 pub use plan::{PlannedFault, plan, plan_for};
+pub(crate) use power::STORED_NOTHING;
 pub use run::{Sink, run, run_requested};
 pub use schedule::{Number, Schedule, ScheduledFault, Targets};
+pub(crate) use step::FAIL_OVER_NEMESES;
 pub use swarm::swarm;
 pub use target::Target;
 pub use upgrade::UPGRADE;

@@ -4,7 +4,12 @@
 use super::{
     Aim, FAMILIES, Family, FaultKind, Parameters, UPGRADE, Wait, contract, need::is_suitable, swarm::FamilySettings,
 };
-use crate::{history::Link, seed, system::System, test::Test};
+use crate::{
+    history::Link,
+    seed,
+    system::System,
+    test::{Pacing, Test},
+};
 use rand::{RngExt, seq::SliceRandom};
 
 /// The shortest nemesis interval, in ms. With a shorter one, faults would end before nodes notice them.
@@ -42,7 +47,7 @@ pub struct PlannedFault {
 /// do not overlap. If the test sets `nemesis_duration_ms`, each lasts 60 to 140 % of that instead, and faults may
 /// overlap. Faults of different families may always overlap. All faults end before the workload does, and each family
 /// has at least one, and that of upgrades only one. With `leave_broken`, the last fault of each other family lasts
-/// beyond the end of the workload instead.
+/// beyond the end of the workload instead. In a test with [`Pacing`], the times are only the basis for those of the run.
 ///
 /// # Panics
 /// Panics if the test names an unknown nemesis. Callers have to check the names before.
@@ -78,10 +83,14 @@ fn stream(test: &Test, family: &'static Family, is_possible: &dyn Fn(&FaultKind)
     let mut rng = seed::rng(test.seed, &format!("nemesis/{}", family.name));
     let intensity = test.nemesis_intensity.unwrap_or(1.0);
     let habit = test.swarm.then(|| FamilySettings::new(test.seed, family, intensity));
-    let limit = test.time_limit_ms.max(1) * 1_000_000;
+    let mut limit = test.time_limit_ms.max(1) * 1_000_000;
     let mut interval = test.nemesis_interval_ms.max(INTERVAL_MS_MIN) * 1_000_000;
     if let Some(habit) = &habit {
         interval = (interval as f64 * habit.pace) as u64;
+    }
+    if test.pacing == Some(Pacing::Open) {
+        // The run may go on until it has had a fault for each node, and a few more.
+        limit = limit.max((test.nodes as u64 + 4) * interval * 3 / 2);
     }
     let duration = test.nemesis_duration_ms.map_or(interval / 2, |duration| duration * 1_000_000);
     let shortest = duration * 3 / 5;
@@ -133,6 +142,7 @@ fn stream(test: &Test, family: &'static Family, is_possible: &dyn Fn(&FaultKind)
         start += rng.random_range(interval * 3 / 4..=interval * 5 / 4);
         if start + shortest.min(interval * 3 / 10) > end_max {
             if test.leave_broken
+                && test.pacing.is_none()
                 && let Some(last) = faults.last_mut()
             {
                 // Clients may wait this long for their last answers.

@@ -17,6 +17,9 @@ use crate::{
 };
 use std::{os::unix::process::ExitStatusExt, time::Duration};
 
+/// The name of the evidence, after that of a node, that its power failure had nothing to lose.
+pub(crate) const STORED_NOTHING: &str = "stored nothing";
+
 const PARAMETERS: &[Parameter] = &[Parameter {
     name: "sync",
     summary: "the number of the sync in which the power fails; 1 is the first after the fault began",
@@ -97,6 +100,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.evidence.note =
         format!("the power of {failures} of {} nodes failed, with {bytes} bytes not synced", nodes.len());
     if !unused.is_empty() {
+        fault.evidence.numbers.extend(unused.iter().map(|node| (format!("{node} {STORED_NOTHING}"), 1)));
         let said = format!(
             "{} stored nothing in the data folder, {{data}}, so the power failure had nothing to lose",
             unused.join(" ")

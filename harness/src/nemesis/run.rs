@@ -109,7 +109,7 @@ pub(super) struct NemesisContext<'a> {
 
 impl<'a> NemesisContext<'a> {
     /// Creates the state for this number of faults that can wait for each other.
-    fn new(
+    pub(super) fn new(
         faults: usize,
         cluster: &'a Cluster,
         epoch: Instant,
@@ -137,7 +137,7 @@ impl NemesisContext<'_> {
         self.live(&planned).await
     }
 
-    async fn live(&self, planned: &PlannedFault) -> Fault {
+    pub(super) async fn live(&self, planned: &PlannedFault) -> Fault {
         let mut fault = Fault {
             id: planned.id,
             nemesis: planned.kind.family().name.to_owned(),
@@ -154,7 +154,7 @@ impl NemesisContext<'_> {
             }
             Err(why) => fault.evidence.note = why,
         }
-        self.reach(&fault, Stage::Over);
+        self.reach(fault.id, Stage::Over);
         if fault.started.is_some() {
             self.sink.healed(&fault)
         } else {
@@ -209,12 +209,17 @@ impl NemesisContext<'_> {
     }
 
     /// Records the stage that a fault has reached.
-    fn reach(&self, fault: &Fault, stage: Stage) {
+    fn reach(&self, id: u64, stage: Stage) {
         self.stages.send_modify(|stages| {
-            if let Some(reached) = stages.get_mut(fault.id as usize) {
-                *reached = stage;
+            if let Some(reached) = stages.get_mut(id as usize) {
+                *reached = stage.max(*reached);
             }
         });
+    }
+
+    /// Ends a fault that is [kept in force](NemesisContext::keep_in_force) before its planned end.
+    pub(super) fn end_now(&self, id: u64) {
+        self.reach(id, Stage::Due);
     }
 
     /// Returns the nodes to hit, and records them in the fault. If the plan does not name them, they are chosen now.
@@ -286,13 +291,17 @@ impl NemesisContext<'_> {
     /// Reports that a fault is in force, and waits until its planned end, or until the run is stopped.
     pub async fn keep_in_force(&self, planned: &PlannedFault, fault: &Fault) {
         self.tell(fault);
-        self.wait_until(planned.end_ns).await;
+        let mut stages = self.stages.subscribe();
+        tokio::select! {
+            _ = self.wait_until(planned.end_ns) => {}
+            _ = stages.wait_for(|stages| stages.get(fault.id as usize) == Some(&Stage::Due)) => {}
+        }
     }
 
     /// Reports that a fault is in force.
     pub fn tell(&self, fault: &Fault) {
         self.sink.started(fault);
-        self.reach(fault, Stage::Begun);
+        self.reach(fault.id, Stage::Begun);
     }
 
     /// Waits until there is a node that a fault can affect. If other faults have killed all nodes, this fault begins

@@ -34,6 +34,8 @@ pub(super) enum Stage {
     #[default]
     Waiting,
     Begun,
+    /// The fault is to be undone before its planned end.
+    Due,
     Over,
 }
 

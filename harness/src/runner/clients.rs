@@ -1,28 +1,36 @@
 //! The client processes of a run.
+//!
+//! A client leaves a node after an unknown outcome, and when the node is unavailable. So that no node is left without
+//! clients, one client stays at each node, if there are enough of them and the system does not redirect them anyway.
 
 use super::Clock;
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency},
     generator::{Generator, Invocation, Next},
-    history::{Outcome, Process, ProcessId},
+    history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
     store::HistoryWriter,
     system::System,
+    test::ObservedClients,
     workload::Workload,
 };
 use std::{
-    future::pending,
+    collections::BTreeMap,
+    future::{pending, poll_fn},
     io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
-    time::Duration,
+    task::Poll,
+    time::{Duration, Instant},
 };
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 /// The pause of a client after a node has refused a request. A refusal takes almost no time, so without a pause the
 /// history would fill with refusals while the cluster is down.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(20);
+/// The same for a client that stays at a node which has been refusing for long. It must not use up the rate.
+const PAUSE_AFTER_REFUSALS: Duration = Duration::from_millis(200);
 
 /// The data that all client processes of a group share.
 pub struct Clients {
@@ -49,12 +57,17 @@ pub struct Clients {
     pub timeouts: [Duration; 2],
 }
 
-/// The number of completed operations, by outcome.
+/// The number of completed operations by outcome, and what else is known of all clients.
 #[derive(Debug, Default)]
 pub struct Counts {
     ok: AtomicU64,
     fail: AtomicU64,
     info: AtomicU64,
+    /// The longest time that a client needed to prepare for an operation, in ms.
+    start_ms: AtomicU64,
+    are_nodes_assumed: AtomicBool,
+    /// The time of the first success at each node, in ns.
+    first_successes: Mutex<BTreeMap<String, u64>>,
 }
 
 impl Counts {
@@ -72,6 +85,21 @@ impl Counts {
         let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
         (read(&self.ok), read(&self.fail), read(&self.info))
     }
+
+    pub(super) fn longest_start(&self) -> Duration {
+        Duration::from_millis(self.start_ms.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn observed(&self) -> ObservedClients {
+        ObservedClients {
+            start_ms: self.start_ms.load(Ordering::Relaxed),
+            are_nodes_assumed: self.are_nodes_assumed.load(Ordering::Relaxed),
+        }
+    }
+
+    pub(super) fn first_successes(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+        self.first_successes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Clients {
@@ -86,14 +114,26 @@ impl Clients {
         first: ProcessId,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
+        let clients = (first..first + self.concurrency).map(|process| self.client(process)).collect();
+        self.run_with(clients, generator, first, stop).await
+    }
+
+    /// Runs processes as [`Clients::run`] does, given the clients of the first ones.
+    pub(super) async fn run_with(
+        self: &Arc<Self>,
+        clients: Vec<Box<dyn Client>>,
+        generator: Box<dyn Generator>,
+        first: ProcessId,
+        stop: &watch::Receiver<bool>,
+    ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let shift = Arc::new(PhaseContext {
             generator: Mutex::new(generator),
             turn: tokio::sync::Mutex::new(()),
             stop: stop.clone(),
         });
         let mut slots = JoinSet::new();
-        for slot in 0..self.concurrency {
-            slots.spawn(Arc::clone(self).work(Arc::clone(&shift), first + slot));
+        for (process, client) in (first..).zip(clients) {
+            slots.spawn(Arc::clone(self).work(Arc::clone(&shift), process, client));
         }
         let mut last = first;
         while let Some(ended) = slots.join_next().await {
@@ -107,29 +147,86 @@ impl Clients {
     }
 
     /// Runs one slot: a process and, after each unknown outcome, its successor. Returns the number of the last one.
-    async fn work(self: Arc<Self>, shift: Arc<PhaseContext>, mut process: ProcessId) -> io::Result<ProcessId> {
-        let mut client = self.client(process);
-        while let Some(invocation) = self.begin(&shift, process).await? {
+    async fn work(
+        self: Arc<Self>,
+        shift: Arc<PhaseContext>,
+        mut process: ProcessId,
+        mut client: Box<dyn Client>,
+    ) -> io::Result<ProcessId> {
+        let homes = self.homes as u64;
+        let stays = !self.system.redirects_clients() && homes <= self.concurrency && process % self.concurrency < homes;
+        // The home moves on by one node with each successor, so it is the same again after as many as there are homes.
+        let step = self.concurrency * if stays { homes } else { 1 };
+        // The function of the first refusal since the last success of that function. A follower may serve only reads.
+        let mut refused: Option<(String, Instant)> = None;
+        loop {
+            tokio::select! {
+                biased;
+                () = self.prepare(&mut *client) => {}
+                () = told(&shift.stop) => break,
+            }
+            let Some(invocation) = self.begin(&shift, process).await? else { break };
             let timeout = self.timeouts[usize::from(!process.is_multiple_of(2))];
-            let Answer { node, completion, is_unavailable } = client.call(&invocation, timeout).await;
-            let outcome = completion.outcome;
-            let event = self.history.complete(Process::Client(process), &invocation.f, completion, Some(node))?;
-            self.counts.add(outcome);
+            let (event, is_unavailable) = self.call(&mut *client, process, &invocation, timeout).await?;
             shift.generator().complete(&event);
-            if outcome == Outcome::Info {
-                // The operation may still be running, and a process runs only one operation at a time. So this process
-                // is retired, and its successor takes over the slot.
-                process += self.concurrency;
+            if is_unavailable {
+                refused.get_or_insert_with(|| (invocation.f.clone(), Instant::now()));
+            } else if event.error.as_deref().is_none_or(|error| error == MISMATCH) {
+                refused.take_if(|(function, _)| *function == invocation.f);
+            }
+            let is_stuck =
+                is_unavailable && refused.as_ref().is_some_and(|(_, since)| since.elapsed() > self.timeouts[1]);
+            // After an unknown outcome, the operation may still be running, and a process runs only one at a time. A
+            // program cannot turn to another node, and takes long to start, so it is replaced only after many refusals.
+            if event.kind == EventType::Info || is_stuck && !stays && !client.moves_on() {
+                process += step;
+                (client, refused) = (self.client(process), None);
+            } else if is_unavailable && stays && client.moves_on() {
                 client = self.client(process);
             }
             if is_unavailable {
-                sleep(PAUSE_AFTER_REFUSAL).await;
+                sleep(if is_stuck && stays { PAUSE_AFTER_REFUSALS } else { PAUSE_AFTER_REFUSAL }).await;
             }
         }
         Ok(process)
     }
 
-    fn client(&self, process: ProcessId) -> Box<dyn Client> {
+    pub(super) async fn prepare(&self, client: &mut dyn Client) {
+        let start = Instant::now();
+        let mut preparing = client.prepare();
+        // A client that is ready at once has not started anything, even if the machine was slow just then.
+        if poll_fn(|context| Poll::Ready(preparing.as_mut().poll(context).is_pending())).await {
+            preparing.await;
+            self.counts.start_ms.fetch_max(start.elapsed().as_millis() as u64, Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn invoke(&self, process: ProcessId, invocation: &Invocation) -> io::Result<()> {
+        self.history.invoke(Process::Client(process), &invocation.f, invocation.value.clone()).map(drop)
+    }
+
+    /// Performs an operation that was invoked. Returns its completion, and whether the node was unavailable.
+    pub(super) async fn call(
+        &self,
+        client: &mut dyn Client,
+        process: ProcessId,
+        invocation: &Invocation,
+        timeout: Duration,
+    ) -> io::Result<(Event, bool)> {
+        let Answer { node, completion, is_unavailable } = client.call(invocation, timeout).await;
+        self.counts.add(completion.outcome);
+        if completion.outcome == Outcome::Ok {
+            self.counts.are_nodes_assumed.fetch_or(!client.knows_node(), Ordering::Relaxed);
+            let mut successes = self.counts.first_successes();
+            if !successes.contains_key(&node) {
+                successes.insert(node.clone(), self.clock.now());
+            }
+        }
+        let event = self.history.complete(Process::Client(process), &invocation.f, completion, Some(node))?;
+        Ok((event, is_unavailable))
+    }
+
+    pub(super) fn client(&self, process: ProcessId) -> Box<dyn Client> {
         let spec = ClientSpec {
             nodes: Arc::clone(&self.nodes),
             homes: self.homes,
@@ -154,7 +251,7 @@ impl Clients {
             let next = shift.generator().next(self.clock.now(), process);
             match next {
                 Next::Invoke(invocation) => {
-                    self.history.invoke(Process::Client(process), &invocation.f, invocation.value.clone())?;
+                    self.invoke(process, &invocation)?;
                     return Ok(Some(invocation));
                 }
                 Next::Wait(until) => tokio::select! {

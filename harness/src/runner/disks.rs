@@ -44,11 +44,7 @@ fn has_worked_before(Stop { exit, error, .. }: &Stop, cluster: &Cluster, facts: 
 /// Returns the operations between two times that change data. A node can serve the others without its disk.
 fn writes(facts: &Facts, from: u64, to: u64) -> impl Iterator<Item = &Operation> {
     facts.recorded.operations.iter().filter(move |operation| {
-        let only_reads = operation.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"));
-        operation.f != "read"
-            && !only_reads
-            && operation.call_time >= from
-            && operation.end_time.is_some_and(|end| end <= to)
+        !operation.only_reads() && operation.call_time >= from && operation.end_time.is_some_and(|end| end <= to)
     })
 }
 

@@ -3,7 +3,8 @@
 use super::{
     Clock,
     exit::{Findings, NETWORK, PROCESSES, RECORD, exit_code},
-    shown::{Service, untested},
+    fail_over::{self, Leaders},
+    shown::{Service, never_succeeded, untested, unused_disks},
     traces::Traces,
     warnings::{forgetful, slow, stopped},
     watch::Scans,
@@ -11,7 +12,7 @@ use super::{
 use crate::{
     checker::{
         self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Results,
-        Verdict, Violation, Witness, raft_safety,
+        Situation, Verdict, Violation, Witness, raft_safety,
     },
     history::{Fault, Link, Outcome},
     nemesis::{self, UNEXPLAINED},
@@ -25,6 +26,9 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// The width of the time windows in which availability is computed.
 const AVAILABILITY_WINDOW: Duration = Duration::from_millis(500);
+
+const VALID: i32 = 0;
+const PROVED_NOTHING: i32 = 4;
 
 /// The comment on violations in runs whose faults exceeded what the system promises to tolerate.
 const BEYOND: &str = "beyond the contract: losses are expected";
@@ -49,11 +53,15 @@ pub(super) struct Facts {
     pub(super) faults: Vec<Fault>,
     /// Whether the faults come from a schedule, and not from the test's nemeses.
     pub(super) are_scheduled: bool,
+    /// `None` if the system does not report its leader.
+    pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
     pub(super) workload_end: u64,
     pub(super) not_recovered: Option<String>,
+    /// What the verdict has to mention, although it is no failure.
+    pub(super) remarks: Vec<String>,
     pub(super) aftermath: Option<Aftermath>,
     pub(super) proxies: Option<ProxyCost>,
     pub(super) interrupted: bool,
@@ -111,6 +119,11 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         interrupted: facts.interrupted,
         trouble: facts.trouble.as_deref(),
     });
+    let mut coverage = checker::coverage(&record);
+    if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
+        coverage.splice(0..0, leaders.situations(&record.faults));
+    }
+    let (exit_code, reason) = qualify((exit_code, reason), &record, &coverage, &mut facts);
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }
@@ -119,7 +132,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if !are_named {
         facts.warnings.extend(untested);
     }
-    let (stats, coverage) = (checker::stats(&record), checker::coverage(&record));
+    let stats = checker::stats(&record);
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     facts.warnings.extend(slow(facts.sources.test.rate, &stats));
     facts.warnings.extend(nemesis::clock_warning(&record.faults));
@@ -140,6 +153,30 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         warnings: facts.warnings,
         reproduce: facts.sources.test.reproduce,
         epoch: facts.sources.epoch,
+    }
+}
+
+/// Adds what a run has not tested to its exit code and the reason for it. If something else went wrong, these are warnings.
+fn qualify((code, reason): (i32, String), record: &Record, coverage: &[Situation], facts: &mut Facts) -> (i32, String) {
+    if !record.operations.iter().any(|operation| operation.outcome == Outcome::Ok) {
+        return (code, reason);
+    }
+    let mut gaps = never_succeeded(record);
+    gaps.extend(unused_disks(record).into_iter().chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
+    if ![VALID, PROVED_NOTHING].contains(&code) {
+        facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
+        return (code, reason);
+    }
+    let missing =
+        fail_over::missing(&facts.sources.test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
+    gaps.extend(missing.filter(|_| facts.has_links).map(|missing| (missing.sentence, missing.is_decisive)));
+    gaps.sort_by_key(|(_, is_decisive)| !is_decisive);
+    let Some(&(_, is_decisive)) = gaps.first() else { return (code, reason) };
+    let gaps = gaps.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>().join("; ");
+    match code {
+        VALID if is_decisive => (PROVED_NOTHING, gaps),
+        VALID => (VALID, format!("{reason}; but {gaps}")),
+        _ => (code, format!("{reason}; {gaps}")),
     }
 }
 
@@ -171,6 +208,7 @@ fn gather(facts: &mut Facts, traces: Vec<NodeTrace>) -> Record {
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),
+        client_start: test.client_start(),
         epoch: facts.sources.epoch,
     }
 }
@@ -230,6 +268,9 @@ pub const PROCESS_LIVENESS: &str = "Process Liveness";
 fn died(exit: &UnexpectedExit, clock: Clock) -> Violation {
     let mut explanation =
         vec![format!("{} ended, and no fault or request to stop explains how: {}", exit.node, exit.status)];
+    if exit.status.success() {
+        explanation.push("each command of a node has to stay in the foreground, and must not end".to_string());
+    }
     if exit.last_output.trim().is_empty() {
         explanation.push("it printed nothing".to_string());
     } else {

@@ -6,10 +6,13 @@
 
 mod clients;
 mod clock;
+mod comeback;
 mod disks;
 mod early;
 mod event;
 mod exit;
+mod fail_over;
+mod final_reads;
 mod folder;
 mod judging;
 mod messages;
@@ -17,6 +20,7 @@ mod offered;
 mod record;
 mod recovery;
 mod roles;
+mod setup;
 mod shown;
 mod test_run;
 mod traces;
@@ -32,4 +36,4 @@ pub use messages::MessageLine;
 pub use offered::offered;
 pub use record::record_of;
 pub use recovery::wait_for_service;
-pub use test_run::{RunError, run, summary};
+pub use test_run::{OR_MORE, RunError, run, summary};

@@ -31,6 +31,7 @@ pub fn record_of(run: &RunDir, test: &Test, recorded: Recorded) -> Result<Record
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),
+        client_start: test.client_start(),
         epoch: schedule.epoch.unwrap_or_default(),
         ..Record::default()
     })

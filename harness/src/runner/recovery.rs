@@ -2,6 +2,7 @@
 
 use crate::{
     client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    future::join_all,
     history::{Invocation, Outcome},
     system::System,
 };
@@ -10,7 +11,7 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::time::sleep;
+use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
 const KEY: &str = "whitewater:probe";
@@ -18,8 +19,8 @@ const KEY: &str = "whitewater:probe";
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Waits until the cluster serves a write and then a read of a register, and returns how long that took. If the system
-/// does not offer these, an operation on the workload's type of `data` has to succeed. Each attempt starts at the next
-/// one of the first `homes` nodes. These operations are not part of the history.
+/// does not offer these, an operation on the workload's type of `data` has to succeed. A client tries at each of the first
+/// `homes` nodes. Its operations are not part of the history, and the time of its start does not count.
 ///
 /// # Errors
 /// If no attempt succeeded within `limit`. The error is that of the last attempt.
@@ -33,34 +34,56 @@ pub async fn wait_for_service(
 ) -> Result<Duration, String> {
     let has_register = ["write", "read"].iter().all(|function| system.offers(DataType::Register, function));
     let data = if has_register { DataType::Register } else { data };
-    let reads = ReadConsistency::Leader;
-    let start = Instant::now();
-    let mut last = String::from("there was no time to ask");
-    for attempt in 0.. {
-        let left = limit.saturating_sub(start.elapsed());
-        if left.is_zero() {
-            break;
+    let (reads, concurrency, start) = (ReadConsistency::Leader, homes as u64, Instant::now());
+    let (success, mut served) = mpsc::unbounded_channel();
+    let attempts = (0..concurrency).map(|process| {
+        let success = success.clone();
+        async move {
+            let spec = ClientSpec { nodes: Arc::clone(nodes), homes, process, concurrency, data, reads };
+            let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
+            let (mut client, mut starting) = (new_client(), Duration::ZERO);
+            let mut last = String::from("there was no time to ask");
+            for attempt in 0.. {
+                let begun = Instant::now();
+                client.prepare().await;
+                starting = starting.max(begun.elapsed());
+                let left = (limit + starting).saturating_sub(start.elapsed());
+                if left.is_zero() {
+                    break;
+                }
+                match serves(&mut *client, &operations(data, attempt * concurrency + process), timeout).await {
+                    Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
+                    Err((error, outcome)) => {
+                        last = error;
+                        if outcome == Outcome::Info || client.moves_on() {
+                            client = new_client();
+                        }
+                    }
+                }
+                sleep(PAUSE.min(left)).await;
+            }
+            last
         }
-        let (process, concurrency) = (attempt, u64::MAX);
-        let spec = ClientSpec { nodes: Arc::clone(nodes), homes, process, concurrency, data, reads };
-        let mut client = system.client(spec, Arc::new(StandardMapping { data, reads }));
-        match serves(&mut *client, &operations(data, attempt), timeout.min(left)).await {
-            Ok(()) => return Ok(start.elapsed()),
-            Err(error) => last = error,
-        }
-        sleep(PAUSE.min(left)).await;
+    });
+    tokio::select! {
+        biased;
+        Some(time) = served.recv() => Ok(time),
+        errors = join_all(attempts) => served.try_recv().map_err(|_| errors.into_iter().next().unwrap_or_default()),
     }
-    Err(last)
 }
 
-async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Duration) -> Result<(), String> {
+async fn serves(
+    client: &mut dyn Client,
+    operations: &[Invocation],
+    timeout: Duration,
+) -> Result<(), (String, Outcome)> {
     for operation in operations {
         let Answer { node, completion, .. } = client.call(operation, timeout).await;
         if completion.outcome != Outcome::Ok {
-            return Err(format!("{node}: {}", completion.error.unwrap_or_default()));
+            return Err((format!("{node}: {}", completion.error.unwrap_or_default()), completion.outcome));
         }
         if operation.f == "read" && completion.value == operation.value {
-            return Err(format!("{node}: a read does not return what was written"));
+            return Err((format!("{node}: a read does not return what was written"), completion.outcome));
         }
     }
     Ok(())

@@ -3,8 +3,13 @@
 
 use crate::{
     checker::{Record, outlived},
-    history::{Effect, Fault, Outcome},
+    history::{Effect, Fault, Operation, Outcome},
+    nemesis::STORED_NOTHING,
 };
+use std::collections::BTreeMap;
+
+/// A kind of operation that was tried less often may have failed by chance.
+const TRIES_MIN: usize = 10;
 
 /// When at least one operation must have begun and succeeded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,6 +44,45 @@ pub(super) fn untested(nemeses: &[String], needed: Service, record: &Record) -> 
         (!is_tested).then(|| format!("no operation succeeded during a fault of nemesis {nemesis}"))
     };
     nemeses.iter().filter_map(of).collect()
+}
+
+/// Returns a sentence for each kind of operation that never succeeded, and whether it was tried often enough to say that the
+/// run has proved nothing.
+pub(super) fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
+    let mut kinds: BTreeMap<(&str, bool), Vec<&Operation>> = BTreeMap::new();
+    for operation in &record.operations {
+        let is_reading_transaction = operation.f == "txn" && operation.only_reads();
+        kinds.entry((&operation.f, is_reading_transaction)).or_default().push(operation);
+    }
+    kinds.retain(|_, tries| tries.iter().all(|operation| operation.outcome != Outcome::Ok));
+    let sentence = |((function, only_reads), tries): ((&str, bool), Vec<&Operation>)| {
+        let which = match (function, only_reads) {
+            ("txn", true) => " that only reads",
+            ("txn", false) => " that writes",
+            _ => "",
+        };
+        let (count, error) = (tries.len(), tries.last().and_then(|last| last.error.as_deref()).unwrap_or_default());
+        let sentence = format!("no `{function}`{which} succeeded ({count} tried), so none was tested: {error}");
+        (sentence, count >= TRIES_MIN)
+    };
+    kinds.into_iter().map(sentence).collect()
+}
+
+/// Returns a sentence that names the nodes whose power failures never had anything to lose.
+pub(super) fn unused_disks(record: &Record) -> Option<String> {
+    let is_unused = |node: &&String| {
+        let failures = record.faults.iter().filter(|fault| fault.nemesis == "power" && fault.nodes_down.contains(node));
+        let mut are_idle =
+            failures.map(|fault| fault.evidence.numbers.contains_key(&format!("{node} {STORED_NOTHING}")));
+        are_idle.next() == Some(true) && are_idle.all(|is_idle| is_idle)
+    };
+    let nodes: Vec<&str> = record.nodes.iter().filter(is_unused).map(String::as_str).collect();
+    (!nodes.is_empty()).then(|| {
+        format!(
+            "{} stored nothing in the data folder, {{data}}, so power failures had nothing to lose",
+            nodes.join(" ")
+        )
+    })
 }
 
 /// Returns whether the fault was planned to last less than two election timeouts.

@@ -3,31 +3,35 @@
 use super::{
     Clients, Clock, Counts, Observer, Phase, RunEvent,
     clients::told,
+    comeback::{self, Shortfalls},
     disks,
     early::Early,
     exit::PROCESSES,
+    fail_over::Leaders,
     folder::{Folders, deleted},
     judging::{self, Facts, Sources},
     messages,
     offered::offered,
     recovery::wait_for_service,
+    setup::{NotUp, await_cluster},
     watch::{FaultLog, Watchers, watch},
 };
 use crate::{
-    checker::{Aftermath, Results, judge::message},
-    client::{Endpoint, ReadConsistency},
+    checker::{Aftermath, Results, Verdict, judge::message},
+    client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
     future::join_all,
-    generator::{Generator, Sequence, Stagger, TimeLimit},
+    generator::{Generator, Stagger, TimeLimit},
     history::{Fault, ProcessId},
     machine::{self, Mend},
-    nemesis::{self, PlannedFault, Schedule},
+    nemesis::{self, PacedRun, PlannedFault, Schedule},
     net::{ProxyCost, measure_cost},
-    store::{HistoryWriter, RunDir, reserve, save_json},
+    span::Span,
+    store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
     system::{self, System},
-    test::{NetworkKind, Test},
+    test::{NetworkKind, Pacing, Test},
     workload::Workload,
-    world::{ProcessState, UnexpectedExit, WorldError},
+    world::{UnexpectedExit, WorldError},
 };
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
@@ -47,20 +51,21 @@ use std::{
 use tokio::{
     sync::watch as flag,
     task::{JoinError, spawn_blocking},
-    time::{sleep, timeout},
+    time::sleep,
 };
 
-/// The minimum time limit for a cluster to elect its first leader.
-const SETUP_MIN: Duration = Duration::from_secs(10);
-/// The maximum time that an interrupted run waits for the cluster to serve again.
+/// The time limit of a workload that ends when its faults do, in ns.
+const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
+/// The maximum time that an interrupted run waits for its faults to be healed, and then for the cluster to serve again.
 const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 
 /// The disk space that is reserved for the verdict at the start, in bytes.
 const RESULTS_BYTES: usize = 256 << 10;
 /// A disk with less free space than this, in bytes, counts as full.
 const DISK_FREE_MIN: u64 = 1 << 20;
-/// The exit codes of a run with a violation, and of a run in which the harness or the machine failed.
+/// The exit codes of a run with a violation, of an interrupted one, and of one in which the harness or the machine failed.
 const VIOLATION: i32 = 1;
+const INTERRUPTED: i32 = 130;
 const TROUBLE: i32 = 255;
 
 /// The reason why a run has no results, or results for only a part of it. Except for [`RunError::Refused`], it is a
@@ -82,7 +87,7 @@ pub enum RunError {
         /// The original path of the directory.
         path: PathBuf,
     },
-    /// The system under test lacks something that the test needs. Nothing was started.
+    /// The system under test lacks something that the test needs, or its description is wrong.
     #[error("{0}")]
     Refused(String),
     /// The nodes cannot be started.
@@ -126,7 +131,9 @@ pub async fn run(
     if let Some(missing) = system::missing(system.programs(), &test) {
         return Err(RunError::Refused(missing));
     }
-    test.fail_over_ms = Some(system.fail_over(&test).as_millis() as u64);
+    // A replay keeps what its run has observed, if the system's own time is only assumed.
+    let observed = test.fail_over_ms.filter(|_| !system.states_fail_over());
+    test.fail_over_ms = observed.max(Some(system.fail_over(&test).as_millis() as u64));
     machine::raise_open_files();
     let watchers = Watchers::new(observers);
     let run =
@@ -139,7 +146,9 @@ pub async fn run(
         fs::write(&path, &file.text).map_err(|error| RunError::Io { path, error })?;
     }
     // Save the plan at the start, so that the run can be replayed however it ends.
-    save(run.schedule(), &Schedule { epoch: None, ..Schedule::of(0, &plan, &BTreeMap::new()) })?;
+    let is_in_time = |fault: &&PlannedFault| test.pacing.is_none() || fault.start_ns < test.time_limit_ms * 1_000_000;
+    let in_time: Vec<_> = plan.iter().filter(is_in_time).cloned().collect();
+    save(run.schedule(), &Schedule { epoch: None, ..Schedule::of(0, &in_time, &BTreeMap::new()) })?;
     reserve(&run.results(), RESULTS_BYTES).map_err(|error| RunError::Io { path: run.results(), error })?;
     if test.replay_of.is_none()
         && let Err(error) = run.link_latest()
@@ -179,7 +188,10 @@ async fn begin(
         watchers.warn(format!("what the proxies cost could not be measured: {error}"));
         None
     });
-    let cluster = Cluster::start(Arc::clone(&system), test, run).await?;
+    let cluster = tokio::select! {
+        cluster = Cluster::start(Arc::clone(&system), test, run) => cluster?,
+        () = told(&interrupt) => return never_begun(test, run),
+    };
     let folders = Folders::hold(run, cluster.nodes())?;
     let nodes = cluster.endpoints().into();
     let life = TestRun {
@@ -198,15 +210,33 @@ async fn begin(
     let results = tokio::select! {
         results = Box::pin(life.live(plan)) => results,
         never = cluster.restart_stopped() => match never {},
+        error = cluster.detached(), if system.is_described() => Err(error.into()),
     };
     watchers.phase(Phase::Teardown);
     cluster.stop().await;
     results
 }
 
+/// Saves and returns the results of a run that was interrupted while its nodes started.
+fn never_begun(test: &Test, run: &RunDir) -> Result<Results, RunError> {
+    let results = Results {
+        version: 1,
+        verdict: Verdict::Unknown,
+        exit_code: INTERRUPTED,
+        reason: "interrupted while the nodes started; nothing was tested".to_owned(),
+        reproduce: test.reproduce.clone(),
+        ..Results::default()
+    };
+    fs::write(run.history(), "").map_err(|error| RunError::Io { path: run.history(), error })?;
+    save(run.results(), &results).map(|()| results)
+}
+
 fn save(path: PathBuf, value: &impl Serialize) -> Result<(), RunError> {
     save_json(&path, value).map_err(|error| RunError::Io { path, error })
 }
+
+/// The end of the [`summary`] of a test whose workload may go on after its time limit.
+pub const OR_MORE: &str = " or more";
 
 /// Returns a summary of the test: `raft · register · partition · 5 nodes · 10 clients · 20s`.
 pub fn summary(test: &Test) -> String {
@@ -218,7 +248,8 @@ pub fn summary(test: &Test) -> String {
     };
     let limit = humantime::format_duration(Duration::from_millis(test.time_limit_ms));
     let (system, workload, nodes, clients) = (&test.system, &test.workload, test.nodes, test.concurrency);
-    format!("{system} · {workload} · {nemesis} · {nodes} nodes · {clients} clients · {limit}")
+    let more = if test.pacing == Some(Pacing::Open) { OR_MORE } else { "" };
+    format!("{system} · {workload} · {nemesis} · {nodes} nodes · {clients} clients · {limit}{more}")
 }
 
 /// The minimum time between two searches for a violation, and the factor by which that time must exceed the duration of
@@ -249,6 +280,7 @@ struct Progress {
     /// The end of the workload phase, in ns since its start.
     workload_end: Option<u64>,
     not_recovered: Option<String>,
+    remarks: Vec<String>,
     aftermath: Option<Aftermath>,
 }
 
@@ -257,6 +289,36 @@ struct Worked {
     generator: Box<dyn Generator>,
     next_process: ProcessId,
     core: Core,
+    /// The time at which the faults began to be healed.
+    healing: Instant,
+}
+
+/// The parts of a run that its paced faults need.
+struct Pace<'a> {
+    life: &'a TestRun<'a>,
+    log: &'a FaultLog<'a>,
+    counts: &'a Counts,
+    is_finished: flag::Sender<bool>,
+}
+
+impl PacedRun for Pace<'_> {
+    fn served(&self) -> u64 {
+        self.counts.read().0
+    }
+
+    fn timed(&self, fault: &PlannedFault) {
+        self.log.plan(fault);
+        // If the harness is killed, the test must still be long enough to replay its schedule.
+        let start_ms = fault.start_ns / 1_000_000;
+        if start_ms >= self.life.test.time_limit_ms {
+            let time_limit_ms = (self.log.last_start() / 1_000_000) + self.life.test.fail_over().as_millis() as u64;
+            self.life.revise(&Test { time_limit_ms, ..self.life.test.clone() });
+        }
+    }
+
+    fn finish(&self) {
+        self.is_finished.send_replace(true);
+    }
 }
 
 /// The nodes that must serve after the faults have been healed.
@@ -269,7 +331,15 @@ struct Core {
 impl TestRun<'_> {
     /// Runs all phases between the start of the nodes and their stop.
     async fn live(&self, plan: Vec<PlannedFault>) -> Result<Results, RunError> {
-        let not_recovered = self.wait_for_leader().await.err();
+        let (mut not_recovered, mut first_clients) = (None, Vec::new());
+        tokio::select! {
+            up = self.come_up() => match up {
+                Ok(clients) => first_clients = clients,
+                Err(NotUp::System(sentence)) => not_recovered = Some(sentence),
+                Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
+            },
+            () = told(&self.interrupt) => return never_begun(self.test, self.run),
+        }
         let clock = Clock::start().map_err(RunError::Clock)?;
         let history = HistoryWriter::create(&self.run.history(), move || clock.now());
         let history = Arc::new(history.map_err(|error| self.history_error(error))?);
@@ -279,18 +349,19 @@ impl TestRun<'_> {
             nodes: Arc::clone(&self.nodes),
             homes: self.nodes.len(),
             workload: Arc::clone(&self.workload),
-            reads: if self.test.has_stale_reads() { ReadConsistency::Stale } else { self.workload.reads() },
+            reads: self.reads(),
             history: Arc::clone(&history),
             counts: Arc::new(Counts::default()),
             clock,
             concurrency: self.test.concurrency as u64,
             timeouts: [timeout, timeout.min(self.system.short_timeout(self.test))],
         });
-        let log = FaultLog::new(self.watchers, &history, self.run, clock.epoch(), &plan);
+        let timed = if self.test.pacing.is_some() { &[] } else { plan.as_slice() };
+        let log = FaultLog::new(self.watchers, &history, self.run, clock.epoch(), timed);
         let mut progress = Progress { not_recovered, ..Progress::default() };
         let mut lived = Ok(());
         if progress.not_recovered.is_none() {
-            lived = Box::pin(unless_panic(self.act(&clients, &plan, &log, &mut progress))).await;
+            lived = Box::pin(unless_panic(self.act((&clients, first_clients), &plan, &log, &mut progress))).await;
         }
         let lived = lived.and(history.sync().map_err(|error| self.history_error(error)));
         if lived.is_err() {
@@ -303,13 +374,11 @@ impl TestRun<'_> {
         let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
 
         self.watchers.phase(Phase::Check);
-        self.ask_everybody(progress.aftermath.as_ref()).await;
-        let sources = Sources {
-            test: self.test.clone(),
-            run: self.run.clone(),
-            epoch: clock.epoch(),
-            trace_end: clock.epoch() + clock.now(),
-        };
+        let leaders = self.leaders(clock);
+        let test = self.as_observed(&clients.counts, &leaders, &progress);
+        self.revise(&test);
+        let sources =
+            Sources { test, run: self.run.clone(), epoch: clock.epoch(), trace_end: clock.epoch() + clock.now() };
         let mut facts = Facts {
             sources,
             recorded: history.recorded(),
@@ -318,11 +387,13 @@ impl TestRun<'_> {
             has_links: self.system.has_links(),
             faults: progress.faults,
             are_scheduled: plan != nemesis::plan_for(&**self.system, self.test),
+            leaders: self.system.names_leader().then_some(leaders),
             exits,
             clock,
             scans: self.watchers.scans(),
             workload_end: progress.workload_end.unwrap_or_else(|| clock.now()),
             not_recovered: progress.not_recovered,
+            remarks: progress.remarks,
             aftermath: progress.aftermath,
             proxies: self.proxies,
             interrupted: self.is_interrupted(),
@@ -356,19 +427,64 @@ impl TestRun<'_> {
     /// phase fails.
     async fn act(
         &self,
-        clients: &Arc<Clients>,
+        (clients, first_clients): (&Arc<Clients>, Vec<Box<dyn Client>>),
         plan: &[PlannedFault],
         log: &FaultLog<'_>,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
-        let mut worked = self.work(clients, plan, log, progress).await?;
+        let mut worked = self.work((clients, first_clients), plan, log, progress).await?;
         let served = self.recover(&worked.core).await;
+        let mut failures = Vec::from_iter(served.clone().err());
+        tokio::select! {
+            biased;
+            () = told(&self.interrupt) => {}
+            missing = comeback::await_nodes(self.cluster, &worked.core.names, worked.healing) => failures.extend(missing),
+        }
         if served.is_ok() && !self.is_interrupted() {
-            self.read_finally(clients, &mut worked).await?;
+            let shortfalls = self.read_finally(clients, &mut worked).await?;
+            if !self.is_interrupted() {
+                failures.extend(shortfalls.failures);
+                progress.remarks = shortfalls.remarks;
+            }
         }
         progress.aftermath = Some(self.aftermath(&worked.core, served.as_ref().ok()));
-        progress.not_recovered = served.err();
+        progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
         Ok(())
+    }
+
+    fn reads(&self) -> ReadConsistency {
+        if self.test.has_stale_reads() { ReadConsistency::Stale } else { self.workload.reads() }
+    }
+
+    fn leaders(&self, clock: Clock) -> Leaders {
+        Leaders(self.cluster.leaders().into_iter().map(|(since, node)| (clock.time(since), node)).collect())
+    }
+
+    /// Returns the test with what the run has observed, so that it can be replayed and judged again.
+    fn as_observed(&self, counts: &Counts, leaders: &Leaders, progress: &Progress) -> Test {
+        let mut test = Test { clients: Some(counts.observed()), ..self.test.clone() };
+        if test.pacing.is_none() {
+            return test;
+        }
+        test.time_limit_ms = test.time_limit_ms.max(progress.workload_end.unwrap_or(0) / 1_000_000);
+        let slowest = leaders.slowest(&progress.faults, self.cluster.nodes()).unwrap_or_default();
+        // Clients need some time to find the new leader.
+        let needed = Duration::from_secs((slowest * 3 / 2).as_secs());
+        if !self.system.states_fail_over() && needed > test.fail_over() {
+            test.fail_over_ms = Some(needed.as_millis() as u64);
+            self.watchers.warn(format!(
+                "a fail-over took {:.1} s, so outages of up to {} were allowed; set `fail_over` in the system's file",
+                slowest.as_secs_f64(),
+                Span(needed)
+            ));
+        }
+        test
+    }
+
+    fn revise(&self, test: &Test) {
+        if let Err(error) = replace_json(&self.run.test(), test) {
+            self.watchers.warn(format!("test.json cannot be written: {error}"));
+        }
     }
 
     /// Returns an error message if the disk is full. A node that cannot write may end, and that is not the node's
@@ -387,42 +503,31 @@ impl TestRun<'_> {
         is_new.then(|| format!("this machine refused the harness a connection: {}", Mend(&error)))
     }
 
-    /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves. Faults and
-    /// clients must not start before that.
-    async fn wait_for_leader(&self) -> Result<(), String> {
-        let limit = SETUP_MIN.max(Duration::from_millis(self.test.recovery_ms));
-        if !self.system.names_leader() {
-            let timeout = Duration::from_millis(self.test.operation_timeout_ms);
-            let (data, homes) = (self.workload.data(), self.cluster.nodes().len());
-            let served = wait_for_service(&**self.system, data, &self.nodes, homes, timeout, limit).await;
-            let limit = humantime::format_duration(limit);
-            return served
-                .map(drop)
-                .map_err(|error| format!("the cluster, unharmed, did not serve within {limit}: {error}"));
-        }
-        let leader = async {
-            while self.cluster.leader().await.is_none() {
-                sleep(Duration::from_millis(50)).await;
-            }
-        };
-        tokio::select! {
-            elected = timeout(limit, leader) => elected.map_err(|_elapsed| {
-                format!("the cluster, unharmed, elected no leader within {}", humantime::format_duration(limit))
-            }),
-            () = told(&self.interrupt) => Ok(()),
-        }
+    /// Waits until the cluster can serve, and returns the clients of the first processes, ready for their operations.
+    async fn come_up(&self) -> Result<Vec<Box<dyn Client>>, NotUp> {
+        let (data, concurrency) = (self.workload.data(), self.test.concurrency as u64);
+        await_cluster(self.cluster, data).await?;
+        let prepared = (0..concurrency).map(|process| async move {
+            let (nodes, homes, reads) = (Arc::clone(&self.nodes), self.nodes.len(), self.reads());
+            let spec = ClientSpec { nodes, homes, process, concurrency, data, reads };
+            let mut client = self.system.client(spec, Arc::new(Arc::clone(&self.workload)));
+            client.prepare().await;
+            client
+        });
+        Ok(join_all(prepared).await)
     }
 
     /// Runs clients under faults until the time limit, and then heals the faults.
     async fn work(
         &self,
-        clients: &Arc<Clients>,
+        (clients, first_clients): (&Arc<Clients>, Vec<Box<dyn Client>>),
         plan: &[PlannedFault],
         log: &FaultLog<'_>,
         progress: &mut Progress,
     ) -> Result<Worked, RunError> {
         self.watchers.phase(Phase::Workload);
-        let (clock, limit) = (clients.clock, self.test.time_limit_ms * 1_000_000);
+        let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
+        let limit = if self.test.pacing == Some(Pacing::Open) { UNLIMITED_NS } else { planned };
         let mut generator = self.workload.generator(self.test);
         if let Some(rate) = self.test.rate {
             generator = Box::new(Stagger::new(generator, rate, self.test.seed));
@@ -432,11 +537,11 @@ impl TestRun<'_> {
         let (stop, stopped) = flag::channel(false);
         let (end_early, ended_early) = flag::channel(false);
         let work = async {
-            let worked = clients.run(generator, 0, &ended_early).await;
+            let worked = clients.run_with(first_clients, generator, 0, &ended_early).await;
             // Stop the clients before the faults, so that all their operations take place under faults.
             self.watchers.phase(Phase::Heal);
             stop.send_replace(true);
-            worked
+            (worked, Instant::now())
         };
         let over = stopped.clone();
         let end = async {
@@ -446,8 +551,12 @@ impl TestRun<'_> {
                 () = told(&over) => clock.now().min(limit),
             }
         };
+        let (is_finished, finished) = flag::channel(false);
+        let pace = Pace { life: self, log, counts: &clients.counts, is_finished };
         let early = async {
+            let time_over = tokio::time::sleep_until(clock.instant(planned).into());
             tokio::select! {
+                _ = async { tokio::join!(time_over, told(&finished)) }, if limit > planned => {}
                 () = told(&self.interrupt) => {}
                 found = self.find_violation(clients) => {
                     let now = clock.now() as f64 / 1e9;
@@ -457,8 +566,21 @@ impl TestRun<'_> {
             end_early.send_replace(true);
             pending::<Infallible>().await
         };
-        let hurt = nemesis::run(plan.to_vec(), self.cluster, clock.instant(0), stopped, log);
-        let (worked, faults, end) = tokio::select! {
+        let (cluster, epoch) = (self.cluster, clock.instant(0));
+        let injected = async {
+            match self.test.pacing {
+                Some(_) => nemesis::run_paced(plan, cluster, epoch, stopped, log, &pace).await,
+                None => nemesis::run(plan.to_vec(), cluster, epoch, stopped, log).await,
+            }
+        };
+        let hurt = async {
+            tokio::select! {
+                faults = injected => faults,
+                // A node may take long to start again.
+                () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
+            }
+        };
+        let ((worked, healing), faults, end) = tokio::select! {
             all = async { tokio::join!(work, hurt, end) } => all,
             never = watch(self.cluster, &clients.counts, clock, log) => match never {},
             never = early => match never {},
@@ -467,7 +589,7 @@ impl TestRun<'_> {
         (progress.faults, progress.workload_end) = (faults, Some(end));
         let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
         let core = self.core(log.core());
-        Ok(Worked { generator, next_process, core })
+        Ok(Worked { generator, next_process, core, healing })
     }
 
     /// Waits until the events so far show a violation, and describes it. Without `--fail-fast`, waits forever.
@@ -551,69 +673,21 @@ impl TestRun<'_> {
     }
 
     /// Runs the final reads with new processes. They show whether operations with an unknown outcome took effect.
-    async fn read_finally(&self, clients: &Arc<Clients>, worked: &mut Worked) -> Result<(), RunError> {
+    async fn read_finally(&self, clients: &Clients, worked: &mut Worked) -> Result<Shortfalls, RunError> {
         self.watchers.phase(Phase::FinalReads);
-        let readers = self.final_readers(&worked.core).await;
-        let now = clients.clock.now();
-        let limit = now + self.test.recovery_ms * 1_000_000;
-        let reads = worked.generator.final_operations(now);
-        for (nodes, homes) in readers {
-            let generator = Box::new(TimeLimit::new(Sequence::new(reads.clone()), limit));
-            let clients = Arc::new(Clients {
-                system: Arc::clone(&clients.system),
-                nodes,
-                homes,
-                workload: Arc::clone(&clients.workload),
-                history: Arc::clone(&clients.history),
-                counts: Arc::clone(&clients.counts),
-                timeouts: [clients.timeouts[0]; 2],
-                ..**clients
-            });
-            let run = clients.run(generator, worked.next_process, &self.interrupt).await;
-            (_, worked.next_process) = run.map_err(|error| self.history_error(error))?;
-        }
-        if clients.clock.now() >= limit {
-            let warning = "the final reads took longer than --recovery allows, so some keys may not have been read";
-            self.watchers.warn(warning.to_owned());
-        }
-        Ok(())
-    }
-
-    /// Returns the groups of nodes that the final reads ask one after the other, each with its number of homes. If every
-    /// node answers reads, each is a group of its own.
-    async fn final_readers(&self, core: &Core) -> Vec<(Arc<[Endpoint]>, usize)> {
-        if !self.system.reads_at_every_node() {
-            return vec![(Arc::clone(&core.nodes), core.names.len())];
-        }
-        let (data, limit) = (self.workload.data(), Duration::from_millis(self.test.recovery_ms));
-        let timeout = Duration::from_millis(self.test.operation_timeout_ms);
-        let alive = core.nodes[..core.names.len()].iter();
-        let alive = alive.filter(|node| self.cluster.state(&node.name) == ProcessState::Running);
-        // The cluster serves again, but some of its nodes may still be joining it.
-        let waits = alive.map(|node| async move {
-            let alone: Arc<[Endpoint]> = [node.clone()].into();
-            match wait_for_service(&**self.system, data, &alone, 1, timeout, limit).await {
-                Ok(_) => Some((alone, 1)),
-                Err(error) => {
-                    self.watchers.warn(format!("the final reads did not ask {}: {error}", node.name));
-                    None
-                }
-            }
-        });
-        tokio::select! {
-            readers = join_all(waits) => readers.into_iter().flatten().collect(),
-            () = told(&self.interrupt) => Vec::new(),
-        }
-    }
-
-    /// Warns of each healed node that does not answer, whether or not clients were served.
-    async fn ask_everybody(&self, aftermath: Option<&Aftermath>) {
-        for (node, status) in self.cluster.statuses().await {
-            let is_left = aftermath.is_some_and(|aftermath| aftermath.others.contains_key(&node));
-            if let (Err(error), false) = (status, is_left) {
-                self.watchers.warn(format!("node {node} does not answer after everything was healed: {error}"));
-            }
-        }
+        let reads = worked.generator.final_operations(clients.clock.now());
+        let clients = Clients {
+            system: Arc::clone(&clients.system),
+            nodes: Arc::clone(&worked.core.nodes),
+            homes: worked.core.names.len(),
+            workload: Arc::clone(&clients.workload),
+            history: Arc::clone(&clients.history),
+            counts: Arc::clone(&clients.counts),
+            ..*clients
+        };
+        let (leaders, reads) = (self.leaders(clients.clock), (reads.as_slice(), worked.next_process));
+        let read = comeback::read_finally(self.cluster, &clients, &leaders, reads, &self.interrupt).await;
+        read.map_err(|error| self.history_error(error))
     }
 
     fn is_interrupted(&self) -> bool {

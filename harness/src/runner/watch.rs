@@ -113,7 +113,7 @@ pub(super) struct FaultLog<'a> {
     pub(super) history: &'a HistoryWriter,
     pub(super) run: &'a RunDir,
     pub(super) epoch: u64,
-    plan: &'a [PlannedFault],
+    plan: Mutex<Vec<PlannedFault>>,
     faults: Mutex<Faults>,
     /// The nodes that are healed in the end; `None` if all are.
     core: Mutex<Option<Vec<String>>>,
@@ -132,8 +132,9 @@ impl<'a> FaultLog<'a> {
         history: &'a HistoryWriter,
         run: &'a RunDir,
         epoch: u64,
-        plan: &'a [PlannedFault],
+        plan: &[PlannedFault],
     ) -> Self {
+        let plan = Mutex::new(plan.to_vec());
         let log = FaultLog { watchers, history, run, epoch, plan, faults: Mutex::default(), core: Mutex::default() };
         log.save(&BTreeMap::new());
         log
@@ -147,6 +148,19 @@ impl<'a> FaultLog<'a> {
     /// Returns the faults so far, in the order of the plan.
     pub(super) fn known(&self) -> Vec<Fault> {
         lock(&self.faults).known.values().cloned().collect()
+    }
+
+    /// Adds a fault to the plan, or replaces the one with its number.
+    pub(super) fn plan(&self, fault: &PlannedFault) {
+        let mut plan = lock(&self.plan);
+        plan.retain(|known| known.id != fault.id);
+        plan.push(fault.clone());
+        plan.sort_by_key(|fault| fault.id);
+    }
+
+    /// Returns the start of the last fault of the plan, in ns.
+    pub(super) fn last_start(&self) -> u64 {
+        lock(&self.plan).last().map_or(0, |fault| fault.start_ns)
     }
 
     /// Saves what is known of the faults in the end.
@@ -167,7 +181,7 @@ impl<'a> FaultLog<'a> {
     }
 
     fn save(&self, known: &BTreeMap<u64, Fault>) {
-        if let Err(error) = replace_json(&self.run.schedule(), &Schedule::of(self.epoch, self.plan, known)) {
+        if let Err(error) = replace_json(&self.run.schedule(), &Schedule::of(self.epoch, &lock(&self.plan), known)) {
             self.watchers.warn(format!("schedule.json cannot be written: {error}"));
         }
     }
@@ -244,6 +258,7 @@ async fn ask(
             watchers.scan(cluster);
             next_scan = begin + SCAN_SHARE * begin.elapsed();
         }
+        let asked = Instant::now();
         let statuses = cluster.statuses().await;
         if let Some(record) = &mut roles
             && let Err(error) = record.record(clock.epoch() + clock.now(), cluster, &statuses)
@@ -256,7 +271,8 @@ async fn ask(
             let mut known = lock(leadership);
             *known = (leader, known.1.max(term));
         }
-        sleep(pause).await;
+        // A command that prints the leader may need much of the processors.
+        sleep(pause.max(asked.elapsed())).await;
     }
 }
 

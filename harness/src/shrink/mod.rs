@@ -23,10 +23,12 @@ mod removal;
 mod scenario;
 mod search;
 mod suspects;
+mod tempo;
 mod trial;
 
 pub use scenario::Scenario;
 pub use search::{Ending, Settings, Shrunk, shrink};
+pub use tempo::Tempo;
 pub use trial::{Batch, RECOVERY, Step, Symptom, Trial, TrialRunner};
 
 /// Returns a scenario of ten seconds with one kill for each pair of start and end times, in ms.

@@ -104,6 +104,6 @@ impl Removal<'_> {
             return Ok(false);
         }
         let candidate = self.whole.keeping(|place| kept.contains(&place));
-        search.attempt(change, if self.removes_idle_time { candidate.tightened() } else { candidate })
+        search.attempt(change, if self.removes_idle_time { search.tempo.tightened(&candidate) } else { candidate })
     }
 }

@@ -1,19 +1,11 @@
 //! The parameters of a run and the ways to reduce them.
 
+use super::Tempo;
 use crate::nemesis::PlannedFault;
 use std::collections::BTreeMap;
 
 /// One millisecond in ns. Times are rounded to whole milliseconds, so that they are readable.
-const MS: u64 = 1_000_000;
-/// The time that a workload continues after the violation was seen, because it may occur a little later in another
-/// trial.
-const MARGIN_NS: u64 = 500 * MS;
-/// The maximum length to which a fault is extended.
-const PROLONGED_NS_MAX: u64 = 2000 * MS;
-/// The time before the first fault, in ns, in which a healthy cluster is left alone.
-const LEAD_NS: u64 = 300 * MS;
-/// The time between two faults that do not overlap, in which the cluster is left alone.
-const GAP_NS: u64 = 400 * MS;
+pub(super) const MS: u64 = 1_000_000;
 /// The minimum duration of a fault, and of the time after the last one.
 const LENGTH_NS_MIN: u64 = 50 * MS;
 /// The minimum duration of a workload.
@@ -27,6 +19,8 @@ const RATE_MIN: f64 = 50.0;
 
 /// The parameters of a run that can be reduced. The number of keys depends on the clients and the rate: a workload uses
 /// as many keys at a time as its clients need, and replaces each key after a certain number of operations.
+///
+/// Methods that leave pauses use those of the own store. [`Tempo`] has them for any system.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scenario {
     /// The planned faults, in the order of their starts.
@@ -63,32 +57,24 @@ impl Scenario {
     /// Returns the scenario without the part after a violation that was seen at this time, because that part cannot
     /// have caused it.
     pub fn until_seen(&self, seen_ns: u64) -> Scenario {
-        self.until((seen_ns + MARGIN_NS).next_multiple_of(MS))
+        Tempo::default().until_seen(self, seen_ns)
     }
 
     /// Returns the scenario with only the last `count` faults before a violation that was seen at this time, without
     /// the time before and after them.
     pub fn before(&self, seen_ns: u64, count: usize) -> Scenario {
-        let cut = self.until_seen(seen_ns);
-        let end = cut.faults.iter().filter(|fault| fault.start_ns <= seen_ns).count();
-        cut.keeping(|place| (end.saturating_sub(count)..end).contains(&place)).tightened()
+        Tempo::default().before(self, seen_ns, count)
     }
 
     /// Returns a scenario with only the last fault before a violation that was seen at this time, but with a longer
     /// duration. A violation that a short fault shows only sometimes often occurs immediately during a long one.
     pub fn prolonged(&self, seen_ns: u64) -> Option<Scenario> {
-        let last = self.faults.iter().rposition(|fault| fault.start_ns <= seen_ns)?;
-        let mut alone = self.keeping(|place| place == last);
-        let fault = &mut alone.faults[0];
-        let length = fault.end_ns - fault.start_ns;
-        fault.end_ns = fault.start_ns + length.max(PROLONGED_NS_MAX.min(3 * length));
-        alone.time_limit_ns = fault.end_ns + MARGIN_NS;
-        Some(alone.tightened())
+        Tempo::default().prolonged(self, seen_ns)
     }
 
     /// Returns the scenario up to this time. Faults that start later are removed, and those that are still active end
     /// with the workload.
-    fn until(&self, time_ns: u64) -> Scenario {
+    pub(super) fn until(&self, time_ns: u64) -> Scenario {
         let limit = time_ns.clamp(TIME_LIMIT_NS_MIN.min(self.time_limit_ns), self.time_limit_ns);
         let mut cut = self.keeping(|place| self.faults[place].start_ns < limit);
         cut.time_limit_ns = limit;
@@ -100,20 +86,20 @@ impl Scenario {
 
     /// Returns the scenario with the time before the first fault reduced to a short pause.
     pub fn moved_up(&self) -> Scenario {
-        self.without_idleness(u64::MAX)
+        Tempo::default().moved_up(self)
     }
 
     /// Returns the scenario with each period without an active fault reduced to a short pause.
     pub fn tightened(&self) -> Scenario {
-        self.without_idleness(GAP_NS)
+        Tempo::default().tightened(self)
     }
 
-    fn without_idleness(&self, gap_ns: u64) -> Scenario {
+    pub(super) fn without_idleness(&self, lead_ns: u64, gap_ns: u64) -> Scenario {
         let mut tight = self.clone();
         let (mut busy_until, mut saved) = (0, 0);
         // Faults that wait for a condition have no fixed time, so they are not moved.
         for (place, fault) in tight.faults.iter_mut().filter(|fault| fault.when.is_empty()).enumerate() {
-            let idle_max = if place == 0 { LEAD_NS } else { gap_ns };
+            let idle_max = if place == 0 { lead_ns } else { gap_ns };
             saved += fault.start_ns.saturating_sub(busy_until).saturating_sub(idle_max);
             busy_until = busy_until.max(fault.end_ns);
             fault.start_ns -= saved;

@@ -1,6 +1,6 @@
 //! Searches for the smallest scenario that shows a symptom, beginning with a start scenario that shows it.
 
-use super::{Batch, Scenario, Step, Symptom, Trial, TrialRunner, suspects::Suspect};
+use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner, suspects::Suspect};
 use crate::statistics::{Rate, Sequential};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -107,6 +107,7 @@ pub fn shrink<R: TrialRunner>(
     runner: &mut R,
 ) -> Result<Option<Shrunk>, R::Error> {
     let mut search = Search {
+        tempo: runner.tempo(),
         runner,
         settings,
         wanted: wanted.to_vec(),
@@ -166,6 +167,7 @@ impl Accepted {
 pub(super) struct Search<'a, R> {
     runner: &'a mut R,
     settings: Settings,
+    pub(super) tempo: Tempo,
     /// The wanted symptoms; only one after it has been chosen.
     pub(super) wanted: Vec<Symptom>,
     /// The start scenario and how often it showed the symptom.
@@ -288,7 +290,7 @@ impl<R: TrialRunner> Search<'_, R> {
         match self.accepted.last().and_then(|accepted| accepted.seen_ns.iter().max()) {
             Some(seen_ns) => {
                 let current = self.current();
-                let cut = current.until_seen(*seen_ns);
+                let cut = self.tempo.until_seen(current, *seen_ns);
                 let saved = 1.0 - cut.time_limit_ns as f64 / current.time_limit_ns as f64;
                 let is_worth_it = cut.faults.len() < current.faults.len() || saved >= SAVING_MIN;
                 if is_worth_it { self.attempt("until the violation", cut) } else { Ok(false) }
@@ -298,7 +300,7 @@ impl<R: TrialRunner> Search<'_, R> {
     }
 
     fn save_time(&mut self) -> Result<(), R::Error> {
-        self.attempt("without idle time", self.current().tightened())?;
+        self.attempt("without idle time", self.tempo.tightened(self.current()))?;
         self.cut_after_the_violation()?;
         while let Some(shorter) = self.current().halved(None)
             && self.attempt("with faults half as long", shorter)?
@@ -310,7 +312,7 @@ impl<R: TrialRunner> Search<'_, R> {
                 && self.attempt(&format!("with fault {} half as long", place + 1), shorter)?
             {}
         }
-        self.attempt("without idle time", self.current().tightened())?;
+        self.attempt("without idle time", self.tempo.tightened(self.current()))?;
         while let Some(shorter) = self.current().with_shorter_tail()
             && self.attempt("ending sooner", shorter)?
         {}

@@ -111,7 +111,7 @@ impl<R: TrialRunner> Search<'_, R> {
             scenario.faults.iter().filter(|fault| fault.start_ns <= *seen_ns).count()
         };
         for moment @ (scenario, seen_ns) in &moments {
-            if let Some(longer) = scenario.prolonged(*seen_ns) {
+            if let Some(longer) = self.tempo.prolonged(scenario, *seen_ns) {
                 self.add(format!("with fault {} alone, but longer", before(moment)), longer);
             }
         }
@@ -123,7 +123,7 @@ impl<R: TrialRunner> Search<'_, R> {
                     _ => format!("with faults {} to {before} alone", before + 1 - count.min(before)),
                 };
                 if before >= count && count < scenario.faults.len() {
-                    self.add(change, scenario.before(*seen_ns, count));
+                    self.add(change, self.tempo.before(scenario, *seen_ns, count));
                 }
             }
         }

@@ -1,6 +1,6 @@
 //! The interface for running the trials of a search.
 
-use super::Scenario;
+use super::{Scenario, Tempo};
 use crate::{
     checker::{Results, Verdict, Witness},
     statistics::Rate,
@@ -91,11 +91,15 @@ pub struct Step {
 pub trait TrialRunner {
     /// The reason why trials cannot be run.
     type Error;
-    /// Runs `count` trials of a scenario at the same time.
+    /// Runs `count` trials of a scenario at the same time, or fewer if the machine does not bear them.
     ///
     /// # Errors
     /// If the trials cannot be run. The search then ends.
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Self::Error>;
+    /// Returns how fast the system is.
+    fn tempo(&self) -> Tempo {
+        Tempo::default()
+    }
     /// Receives the result of a candidate, for progress reports.
     fn tell(&mut self, step: &Step) {
         let _ = step;

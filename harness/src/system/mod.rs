@@ -74,6 +74,15 @@ pub trait System: Send + Sync {
     fn fail_over(&self, test: &Test) -> Duration {
         test.fail_over()
     }
+    /// Returns whether [`System::fail_over`] is known of this system, and not assumed.
+    fn states_fail_over(&self) -> bool {
+        true
+    }
+    /// Returns whether the user has said how to see that a node is ready, and which node leads. Errors then name these
+    /// settings.
+    fn is_described(&self) -> bool {
+        false
+    }
     /// Returns how long to wait between the first starts of two nodes.
     fn first_start_interval(&self) -> Duration {
         Duration::ZERO
@@ -98,9 +107,13 @@ pub trait System: Send + Sync {
     fn names_leader(&self) -> bool {
         true
     }
-    /// Returns whether every node answers reads, with what it has itself applied. One that lacks a committed write then
-    /// returns an old value, so the final reads of a run ask each node.
+    /// Returns whether every node has to answer the final reads. If not, a node may refuse them, as a follower.
     fn reads_at_every_node(&self) -> bool {
+        false
+    }
+    /// Returns whether every node sends clients on to the leader, unless their reads allow any node. It then does not
+    /// matter at which node they begin.
+    fn redirects_clients(&self) -> bool {
         false
     }
     /// Returns the interface for changes of the members and the leader, if the system allows them.

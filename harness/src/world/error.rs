@@ -67,7 +67,7 @@ pub enum WorldError {
         reason: String,
     },
     /// The node ended while the harness waited for it to answer.
-    #[error("{node}: ended ({}); its last words:\n{stderr}", .status.map_or("unknown".to_owned(), |status| status.to_string()))]
+    #[error("{node}: ended ({}){}; its last words:\n{stderr}", .status.map_or("unknown".to_owned(), |status| status.to_string()), advice(*.status))]
     Ended {
         node: String,
         status: Option<ExitStatus>,
@@ -82,7 +82,9 @@ pub enum WorldError {
         error: io::Error,
     },
     /// The node did not answer in time.
-    #[error("{node}: no answer at {address} within {limit:?} ({error}); its last words:\n{stderr}")]
+    #[error(
+        "{node}: no answer at {address} within {limit:?} ({error}); --recovery can allow more time; its last words:\n{stderr}"
+    )]
     NotAnswering {
         node: String,
         /// The client address of the node.
@@ -93,4 +95,26 @@ pub enum WorldError {
         /// The last lines of the node's standard error.
         stderr: String,
     },
+    /// A node of a described system was not ready in time.
+    #[error(
+        "{node}: not ready within {limit:?} ({error}); if it only needs longer, raise `fail_over` or --recovery; its last words:\n{stderr}"
+    )]
+    NotReady {
+        node: String,
+        limit: Duration,
+        /// The error of the last attempt, which names the setting that was tried.
+        error: io::Error,
+        /// The last lines of the node's standard error.
+        stderr: String,
+    },
+}
+
+/// Returns advice for a command that has ended with success, as that of a daemon does.
+fn advice(status: Option<ExitStatus>) -> &'static str {
+    match status.is_some_and(|status| status.success()) {
+        true => {
+            "; if its program goes on in the background, add the option to `command` that keeps it in the foreground"
+        }
+        false => "",
+    }
 }

@@ -5,11 +5,13 @@
 //! - `records`: the state of a node at a moment, and the faults that may explain what it did.
 //! - `effect`: what a fault did to a node.
 //! - `sign`: signs that a node should not have given an answer.
+//! - `loss`: the fault that lost an acknowledged write.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
 
 mod effect;
 mod log;
+mod loss;
 mod moment;
 mod proof;
 mod records;
@@ -148,7 +150,8 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
     };
     let logs: Vec<NodeLog> = run.lanes.iter().filter_map(|lane| log(&lane.node)).collect();
     let Run { faults, lanes, operations, .. } = run;
-    explain(&Records { nodes: &nodes, faults, lanes, logs: &logs, operations })
+    let are_nodes_assumed = run.test.as_ref().and_then(|test| test.clients).is_some_and(|it| it.are_nodes_assumed);
+    explain(&Records { nodes: &nodes, faults, lanes, logs: &logs, operations, are_nodes_assumed })
 }
 
 /// Returns the commands that show more about a violation at this time.

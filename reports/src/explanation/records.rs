@@ -26,6 +26,8 @@ pub struct Records<'a> {
     pub logs: &'a [NodeLog],
     /// The history, sorted by invocation.
     pub operations: &'a [Operation],
+    /// Whether the operations name the nodes that their clients were to use, which may not have answered.
+    pub are_nodes_assumed: bool,
 }
 
 /// The state of a node at a moment.
@@ -68,9 +70,22 @@ impl<'a> Records<'a> {
         led.max_by_key(|(_, span)| (span.term, span.start))
     }
 
+    /// Returns an operation of a witness as the history has it.
+    pub fn operation(&self, witness: &WitnessOperation) -> Option<&'a Operation> {
+        self.operations.binary_search_by_key(&witness.index, |known| known.call).ok().map(|at| &self.operations[at])
+    }
+
+    /// Returns the faults that began and may have had an effect.
+    pub fn felt(&self) -> impl Iterator<Item = &'a Fault> + use<'a> {
+        self.faults.iter().filter(|fault| is_felt(fault))
+    }
+
     /// Returns the node that answered an operation. If the record does not name it, it is the one that answered the
     /// process before.
     pub fn answered_by(&self, operation: &'a WitnessOperation) -> Option<&'a str> {
+        if self.are_nodes_assumed {
+            return None;
+        }
         let until = self.operations.partition_point(|known| known.call <= operation.index);
         let of_process = |known: &&Operation| known.process == operation.process;
         let known = || self.operations[..until].iter().rev().filter(of_process).find_map(|known| known.node.as_deref());

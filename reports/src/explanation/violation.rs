@@ -2,10 +2,11 @@
 
 use super::{
     effect::{FaultEffect, effect},
+    loss::{self, Loss},
     records::{NodeState, Records, is_in_force},
     sign::{self, Answer, Sign},
 };
-use crate::text::between;
+use crate::text::{at, between};
 use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
     history::Fault,
@@ -78,7 +79,12 @@ impl ExplainedViolation {
             // The node has ended by itself. Data that other nodes lost explains wrong answers, but seldom that.
             suspects.sort_by_key(|fault| !(is_in_force(fault, step.period) && effect(fault, node).is_some()));
         }
-        let fault = step.sign.as_ref().and_then(|sign| sign.fault).or(suspects.first().copied());
+        let loss = match &violation.witness {
+            Witness::Operations { operations, .. } if step.sign.is_none() => loss::find(records, operations),
+            _ => None,
+        };
+        let fault = step.sign.as_ref().and_then(|sign| sign.fault).or(loss.as_ref().map(|loss| loss.fault));
+        let fault = fault.or(suspects.first().copied());
         let others = suspects.into_iter().filter(|suspect| is_in_force(suspect, (step.time, step.time)));
         let others = others.filter(|suspect| fault.is_none_or(|fault| fault.id != suspect.id));
         let key = match &violation.witness {
@@ -98,8 +104,28 @@ impl ExplainedViolation {
                 state: records.state(node, step.time),
             }),
             faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(fault, step.node)).collect(),
-            cause: step.cause(fault),
+            cause: loss.map(|loss| Cause::of_loss(records, &loss)).or_else(|| step.cause(fault)),
         }
+    }
+}
+
+impl Cause {
+    fn of_loss(records: &Records, Loss { write, node, fault, is_at_write }: &Loss) -> Cause {
+        let (text, time) = (&write.text, write.end.unwrap_or(write.start));
+        let acknowledged = match node {
+            Some(node) => format!("{node} acknowledged `{text}` at {}", at(time)),
+            None => format!("`{text}` was acknowledged at {}", at(time)),
+        };
+        let leader = records.last_leader(time).map(|(leader, _)| leader);
+        let hit = node.iter().copied().chain(leader).find_map(|node| effect(fault, node));
+        let hit =
+            hit.or_else(|| fault.nodes.first().and_then(|node| effect(fault, node)).filter(|_| fault.nodes.len() == 1));
+        let hit = hit.unwrap_or_else(|| format!("hit {}", fault.nodes.join(" and ")));
+        let text = match is_at_write {
+            true => format!("{acknowledged}, under a fault that {hit}. Later, it was missing."),
+            false => format!("{acknowledged}. It was missing after a fault that {hit}."),
+        };
+        Cause { text, fault: Some(fault.id) }
     }
 }
 
@@ -116,7 +142,10 @@ impl<'a> DecisiveStep<'a> {
         };
         match &violation.witness {
             Witness::Operations { operations, context, .. } => {
-                DecisiveStep::answer(records, operations, context, time).unwrap_or(nothing)
+                // The data of the first answer may have been lost at any time since then.
+                let first = operations.iter().filter_map(|operation| operation.end).min().unwrap_or(time);
+                let unknown = DecisiveStep { period: (first.min(time), time), ..nothing };
+                DecisiveStep::answer(records, operations, context, time).unwrap_or(unknown)
             }
             Witness::Nodes { events } => DecisiveStep::of_protocol(records, events, time).unwrap_or(nothing),
             Witness::None => {

@@ -1,5 +1,6 @@
 //! `whitewater shrink`: searches for the smallest schedule that still causes a run's violation.
 
+mod cost;
 mod outcome;
 mod trials;
 
@@ -13,13 +14,14 @@ use crate::{
     config::Span,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
+    plan,
     recorded::Recorded,
 };
 use harness::{
     checker::{Results, judge::is_gate},
     nearest,
     nemesis::{PlannedFault, Targets},
-    shrink::{self, RECOVERY, Scenario, Settings, Symptom},
+    shrink::{self, RECOVERY, Scenario, Settings, Symptom, Tempo},
     store::RunDir,
     test::Test,
 };
@@ -35,20 +37,17 @@ const BUDGET_MIN: Duration = Duration::from_secs(5);
 const BUDGET_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Up to this number of operations per second, a cluster leaves its processor partly idle.
 const CALM: f64 = 1000.0;
-/// The greatest default number of parallel trials. More would help only on a machine without other work.
-const JOBS_USUAL_MAX: usize = 8;
-/// The greatest time for a trial's cluster to recover. It can be short, because the search looks for a violation and
-/// not for slow recovery.
-const RECOVERY_MS_MAX: u64 = 3_000;
+/// The default budget for the own store.
+const BUDGET: Duration = Duration::from_secs(120);
 
 /// Shrinks a run, saves the result and prints it.
 pub fn run(options: &ShrinkOptions) -> Result<Exit, Failure> {
-    let Some((outcome, run)) = search(options)? else {
-        print(&format!(
-            "the violation did not come back within --budget {}: there is nothing to shrink; `replay` counts how often it does",
-            options.budget
-        ));
-        return Ok(if is_interrupted() { Exit::Interrupted } else { Exit::Nothing });
+    let (outcome, run) = match search(options)? {
+        Ok(found) => found,
+        Err(why) => {
+            print(&why);
+            return Ok(if is_interrupted() { Exit::Interrupted } else { Exit::Nothing });
+        }
     };
     // The result is printed first, because rendering the report takes a while.
     match options.format {
@@ -67,15 +66,17 @@ pub fn run(options: &ShrinkOptions) -> Result<Exit, Failure> {
     }
 }
 
-/// Shrinks a run and saves the result. Returns it with a run that shows the symptom, or `None` if the violation did not
-/// come back.
-pub fn search(options: &ShrinkOptions) -> Result<Option<(ShrinkResult, Option<RunDir>)>, Failure> {
-    let Span(budget) = options.budget;
-    if !(BUDGET_MIN..=BUDGET_MAX).contains(&budget) {
-        return Err(Failure::bad_input(format!("--budget {} is not between 5s and 24h", options.budget)));
+/// The result of a search with a run that shows the symptom, or a text that says why there is none.
+type Found = Result<(ShrinkResult, Option<RunDir>), String>;
+
+/// Shrinks a run and saves the result.
+pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
+    if let Some(budget) = options.budget.filter(|Span(budget)| !(BUDGET_MIN..=BUDGET_MAX).contains(budget)) {
+        return Err(Failure::bad_input(format!("--budget {budget} is not between 5s and 24h")));
     }
     let mut recorded = Recorded::read(&options.run, options.out.as_deref()).map_err(Failure::bad_input)?;
     recorded.test.file_system = options.file_system.unwrap_or(recorded.test.file_system);
+    let budget = options.budget.map_or(Tempo::of(recorded.test.fail_over()).scaled(BUDGET), |Span(budget)| budget);
     let results = recorded.results().map_err(Failure::bad_input)?;
     let (wanted, seen_ns) =
         symptoms(&recorded.folder, results, options.property.as_deref()).map_err(Failure::bad_input)?;
@@ -85,21 +86,26 @@ pub fn search(options: &ShrinkOptions) -> Result<Option<(ShrinkResult, Option<Ru
     let folder = folder(&recorded).map_err(Failure::trouble)?;
     let trials_folder = folder.join("trials");
     recorded.test.out.clone_from(&trials_folder);
-    if !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
-        recorded.test.recovery_ms = recorded.test.recovery_ms.min(RECOVERY_MS_MAX);
+    // The own store needs no longer to recover, unless it is broken. Others may need long to start or to catch up.
+    if plan::is_own(&recorded.test) && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
+        recorded.test.recovery_ms = recorded.test.recovery_ms.min(recorded.test.fail_over().as_millis() as u64);
     }
 
     let whole = &starts[starts.len() - 1];
     announce(&recorded.test, whole, &wanted);
-    let settings = Settings { budget, side_by_side: jobs(options, &recorded.test), seen_ns };
-    let (shrunk, shown) = with_runtime(|runtime, interrupt| {
-        let mut trials = Trials::new(runtime, recorded.test.clone(), wanted, interrupt);
+    let jobs = jobs(options, &recorded.test);
+    let settings = Settings { budget, side_by_side: jobs.unwrap_or(cost::JOBS_MAX), seen_ns };
+    let (shrunk, failures, shown) = with_runtime(|runtime, interrupt| {
+        let mut trials = Trials::new(runtime, recorded.test.clone(), wanted, jobs, interrupt);
         let shrunk = shrink::shrink(&starts, &trials.wanted.clone(), settings, &mut trials)?;
-        Ok((shrunk, trials.into_shown()))
+        Ok((shrunk, trials.failures(), trials.into_shown()))
     })?;
     let Some(shrunk) = shrunk else {
         fs::remove_dir_all(&folder).map_err(Failure::trouble)?;
-        return Ok(None);
+        return Ok(Err(format!(
+            "the violation did not come back within --budget {}: there is nothing to shrink; `replay` counts how often it does\n{failures}",
+            Span(budget)
+        )));
     };
 
     let run = shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
@@ -107,7 +113,7 @@ pub fn search(options: &ShrinkOptions) -> Result<Option<(ShrinkResult, Option<Ru
     fs::remove_dir_all(&trials_folder).map_err(Failure::trouble)?;
     let outcome = ShrinkResult::new(&recorded.test, whole, shrunk, &folder, run.as_ref());
     outcome.save().map_err(Failure::trouble)?;
-    Ok(Some((outcome, run)))
+    Ok(Ok((outcome, run)))
 }
 
 /// Returns the symptoms to look for, the most conclusive first, and the time at which the first of them was seen.
@@ -142,7 +148,8 @@ fn starts(recorded: &Recorded, seen_ns: Option<u64>) -> Result<Vec<Scenario>, St
     let (roles, names) = (whole(Targets::Anew)?, whole(Targets::Recorded)?);
     let mut starts: Vec<Scenario> = Vec::new();
     let seen_ns = seen_ns.filter(|seen_ns| *seen_ns < roles.time_limit_ns);
-    let cut = |scenario: &Scenario| seen_ns.map(|seen_ns| scenario.until_seen(seen_ns));
+    let cut =
+        |scenario: &Scenario| seen_ns.map(|seen_ns| Tempo::of(recorded.test.fail_over()).until_seen(scenario, seen_ns));
     for start in [cut(&roles), cut(&names), Some(roles)].into_iter().flatten() {
         if !starts.contains(&start) {
             starts.push(start);
@@ -151,12 +158,12 @@ fn starts(recorded: &Recorded, seen_ns: Option<u64>) -> Result<Vec<Scenario>, St
     Ok(starts)
 }
 
-/// Returns the number of trials that run at the same time. A cluster is idle most of the time, unless its clients work
-/// at a high rate, so there may be more trials than processors.
-fn jobs(options: &ShrinkOptions, test: &Test) -> usize {
-    let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    let usual = if test.rate.is_some_and(|rate| rate <= CALM) { 2 * processors } else { processors };
-    options.jobs.map_or(usual.min(JOBS_USUAL_MAX), usize::from)
+/// Returns the number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
+/// One of the own store is idle most of the time, unless its clients work at a high rate.
+fn jobs(options: &ShrinkOptions, test: &Test) -> Option<usize> {
+    let each = if test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
+    let usual = plan::is_own(test).then(|| cost::JOBS_MAX.min(each * cost::processors()));
+    options.jobs.map(usize::from).or(usual)
 }
 
 fn scenario(test: &Test, faults: Vec<PlannedFault>) -> Scenario {

@@ -41,9 +41,6 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// How long the first election may take before the addresses are printed all the same.
-const ELECTION_MAX: Duration = Duration::from_secs(10);
-
 /// Starts a cluster, and removes it when the user interrupts the program.
 pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
     let (test, system) = test(options).map_err(Failure::bad_input)?;
@@ -97,7 +94,7 @@ async fn keep_up(
         _ = &mut interrupted => return Ok(()),
     };
     let serving = async {
-        if cluster.system().names_leader() && timeout(ELECTION_MAX, first_leader(&cluster)).await.is_err() {
+        if cluster.system().names_leader() && timeout(cluster.start_limit(), first_leader(&cluster)).await.is_err() {
             eprintln!("warning: the nodes have not elected a leader yet");
         }
         let addresses = forward::open(&cluster, ports).map_err(Failure::machine)?;

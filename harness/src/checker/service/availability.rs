@@ -90,9 +90,23 @@ pub fn availability(record: &Record, window: Duration) -> Availability {
     let served = served_times(record);
     let stretches = healthy_stretches(record, 0, end);
     let gaps = gaps(&served, 0, end).filter(|(from, to)| to - from > window);
+    let gaps = gaps.filter(|(from, to)| to - from - starting(record, *from, *to) > window);
     let gaps = gaps.map(|(start, end)| Gap { start, end, majority: covered(&stretches, start, end) }).collect();
     let success = if attempts == 0 { 0.0 } else { successes as f64 / attempts as f64 };
     Availability { window, windows, success, gaps, recoveries: recoveries(record, &served) }
+}
+
+/// Returns for how long all clients were starting in `from..to`, in ns: the longest time without an operation.
+fn starting(record: &Record, from: u64, to: u64) -> u64 {
+    if record.client_start.is_zero() {
+        return 0;
+    }
+    let (mut busy_until, mut longest) = (from, 0);
+    for operation in record.operations.iter().take_while(|operation| operation.call_time <= to) {
+        longest = longest.max(operation.call_time.saturating_sub(busy_until));
+        busy_until = busy_until.max(operation.end_time.unwrap_or(u64::MAX));
+    }
+    longest.max(to.saturating_sub(busy_until)).min(nanos(record.client_start))
 }
 
 pub fn nanos(duration: Duration) -> u64 {

@@ -44,7 +44,12 @@ fn outage(record: &Record, gap: (u64, u64), stretch: Stretch, limit: u64) -> Opt
         .collect();
     let first = vain.iter().map(|operation| operation.call_time.max(from)).min()?;
     let last = vain.iter().map(|operation| end(operation).min(to)).max()?;
-    (last - first > limit).then_some(Outage { gap: (first, last), stretch, attempts: vain.len() })
+    // The client of the node that serves again may still have been starting.
+    (last - first > limit + nanos(record.client_start)).then_some(Outage {
+        gap: (first, last),
+        stretch,
+        attempts: vain.len(),
+    })
 }
 
 impl Checker for AvailabilityRule {

@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use std::{path::PathBuf, time::Duration};
 use tokio::process::Command;
 
-/// How long a program may take to answer its first message. Some languages need a second to start.
-const START_TIMEOUT: Duration = Duration::from_secs(10);
+/// The least time that a program gets to answer its first message.
+const START_LIMIT_MIN: Duration = Duration::from_secs(10);
 
 /// How a client program is started.
 #[derive(Clone, Debug)]
@@ -27,30 +27,58 @@ pub struct ProgramCommand {
     pub folder: PathBuf,
 }
 
-/// The client of one process. It uses only its home node.
+/// The client of one process. Its program is told to use the home node.
 pub struct ProgramClient {
     command: ProgramCommand,
     spec: ClientSpec,
     /// The running program. There is none before the first operation, and after an unknown outcome.
     program: Option<Program>,
+    /// The reason why the program did not start, until an operation has reported it.
+    start_error: Option<String>,
+    start_limit: Duration,
+    /// The node that answered the last operation, if the program has said it.
+    answered_by: Option<String>,
 }
 
 impl ProgramClient {
     pub fn new(command: ProgramCommand, spec: ClientSpec) -> ProgramClient {
-        ProgramClient { command, spec, program: None }
+        ProgramClient {
+            command,
+            spec,
+            program: None,
+            start_error: None,
+            start_limit: START_LIMIT_MIN,
+            answered_by: None,
+        }
+    }
+
+    /// Allows the program more time to start.
+    pub fn with_start_limit(self, limit: Duration) -> ProgramClient {
+        ProgramClient { start_limit: limit.max(START_LIMIT_MIN), ..self }
     }
 
     async fn perform(&mut self, operation: &Invocation, limit: Duration) -> Result<Completion, CallError> {
-        let mut program = match self.program.take().and_then(Program::if_running) {
-            Some(program) => program,
+        self.answered_by = None;
+        self.prepare().await;
+        let Some(mut program) = self.program.take() else {
             // Nothing was sent to the system.
-            None => self.start().await.map_err(CallError::Unavailable)?,
+            return Err(CallError::Unavailable(self.start_error.take().unwrap_or_default()));
         };
         let data = self.spec.data;
         let kind = request_type(data, &operation.f).unwrap_or(&operation.f);
         let reply = program.ask(self.message(kind, fields(data, operation)), limit).await?;
         self.program = Some(program);
+        if let Reply::Done(fields) = &reply {
+            self.answered_by = fields.get("node").and_then(Value::as_str).and_then(|node| self.name_of(node));
+        }
         completion(data, operation, reply)
+    }
+
+    /// Returns the name of a node that a program has given by its name or address, with or without a port.
+    fn name_of(&self, node: &str) -> Option<String> {
+        let host = node.split(':').next()?;
+        let node = self.spec.nodes.iter().find(|node| node.name == host || node.address.ip().to_string() == host)?;
+        Some(node.name.clone())
     }
 
     /// Starts the program, and tells it which node it uses.
@@ -63,8 +91,8 @@ impl ProgramClient {
             Program::start(command).map_err(|error| format!("the client program {program} does not start: {error}"))?;
         let nodes: Vec<&str> = self.spec.nodes.iter().map(|node| node.name.as_str()).collect();
         let init = self.message("init", json!({"node_id": self.home(), "node_ids": nodes}));
-        let refused = |error: CallError| format!("no answer to `init`: {error}");
-        match running.ask(init, START_TIMEOUT).await.map_err(refused)? {
+        let refused = |error: CallError| format!("the client program gave no answer to `init`: {error}");
+        match running.ask(init, self.start_limit).await.map_err(refused)? {
             Reply::Done(_) => Ok(running),
             Reply::Error(error) => Err(refused(error.into())),
         }
@@ -87,8 +115,30 @@ impl Client for ProgramClient {
             let result = self.perform(operation, timeout).await;
             let is_unavailable = result.as_ref().is_err_and(CallError::is_unavailable);
             let completion = result.unwrap_or_else(|error| Completion::error(operation.value.clone(), &error));
-            Answer { node: self.home().to_owned(), completion, is_unavailable }
+            let node = self.answered_by.clone().unwrap_or_else(|| self.home().to_owned());
+            Answer { node, completion, is_unavailable }
         })
+    }
+
+    fn prepare(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.program = self.program.take().and_then(Program::if_running);
+            if self.program.is_none() && self.start_error.is_none() {
+                match self.start().await {
+                    Ok(program) => self.program = Some(program),
+                    Err(error) => self.start_error = Some(error),
+                }
+            }
+        })
+    }
+
+    fn moves_on(&self) -> bool {
+        false
+    }
+
+    fn knows_node(&self) -> bool {
+        // A program may follow a redirection, or know all nodes.
+        self.answered_by.is_some() || self.spec.nodes.len() == 1
     }
 }
 

@@ -33,6 +33,7 @@ use std::{
     time::Duration,
 };
 use template::Values;
+use tokio::time::{Instant, timeout_at};
 
 /// How long a change of leader may take if the description does not say it. Most systems need less.
 const FAIL_OVER: Duration = Duration::from_secs(10);
@@ -69,6 +70,10 @@ impl DescribedSystem {
             binaries: &test.binaries,
             is_first: test.node_names().first() == Some(&node.name),
         }
+    }
+
+    fn fail_over_time(&self) -> Duration {
+        self.description.node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit)
     }
 
     /// Returns a node that was started.
@@ -120,17 +125,19 @@ impl System for DescribedSystem {
         commands.flat_map(CommandLine::files).map(str::to_owned).collect()
     }
 
-    fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+    fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         let node = self.node(|node| node.control == client);
         let (ready, leader) = (self.description.node.ready.clone(), self.description.node.leader.clone());
         let folder = self.folder.clone();
         Box::pin(async move {
             let node = node.ok_or(io::ErrorKind::NotConnected)?;
-            ready.check(client.ip(), &node.log).await?;
-            match leader {
-                Some(command) => status(&command, &node, folder).await,
-                None => Ok(NodeStatus::default()),
-            }
+            let deadline = Instant::now() + limit;
+            let checked = timeout_at(deadline, ready.check(client.ip(), &node.log)).await;
+            let checked = checked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+            checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
+            let Some(command) = leader else { return Ok(NodeStatus::default()) };
+            let late = |_| format!("the command `leader` took over {}, a fifth of `fail_over`", Span(limit));
+            timeout_at(deadline, status(&command, &node, folder)).await.map_err(late).map_err(io::Error::other)?
         })
     }
 
@@ -141,7 +148,7 @@ impl System for DescribedSystem {
                 let node = self.node(|node| node.name == *home).expect("clients use nodes that were started");
                 let (program, arguments) = command.words(&node.values, &self.folder);
                 let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
-                Box::new(ProgramClient::new(command, spec))
+                Box::new(ProgramClient::new(command, spec).with_start_limit(2 * self.fail_over_time()))
             }
             Access::Protocol(Protocol::Redis, port) => redis::client(*port, spec, mapping),
         }
@@ -158,7 +165,15 @@ impl System for DescribedSystem {
     }
 
     fn fail_over(&self, _: &Test) -> Duration {
-        self.description.node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit)
+        self.fail_over_time()
+    }
+
+    fn states_fail_over(&self) -> bool {
+        self.description.node.fail_over.is_some()
+    }
+
+    fn is_described(&self) -> bool {
+        true
     }
 
     fn short_timeout(&self, test: &Test) -> Duration {
@@ -183,10 +198,11 @@ async fn status(leader: &CommandLine, node: &Node, folder: PathBuf) -> io::Resul
     // The command runs where the clients run, whose connections may be cut.
     let values = node.values.clone().at(node.control.ip());
     let (program, arguments) = leader.words(&values, &folder);
-    let mut command = tokio::process::Command::new(program);
+    let mut command = tokio::process::Command::new(&program);
     command.args(arguments).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
     view::enter(node.control.ip(), command.as_std_mut());
-    let output = command.output().await?;
+    let not_started = |error| io::Error::other(format!("the command `leader` cannot run {program}: {error}"));
+    let output = command.output().await.map_err(not_started)?;
     let leader = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);

@@ -2,7 +2,7 @@
 
 use super::log::Log;
 use serde::Deserialize;
-use std::{io, net::IpAddr};
+use std::{fmt, io, net::IpAddr};
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
@@ -38,6 +38,17 @@ impl TryFrom<String> for Ready {
     }
 }
 
+/// Formats it as in the file.
+impl fmt::Display for Ready {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Ready::Tcp(port) => write!(f, "tcp:{port}"),
+            Ready::Http(port, path) => write!(f, "http:{port}{path}"),
+            Ready::Log(text) => write!(f, "log:{text}"),
+        }
+    }
+}
+
 impl Ready {
     /// Checks whether the node at this address, with this log, is ready.
     ///
@@ -56,7 +67,7 @@ impl Ready {
                 if is_success { Ok(()) } else { Err(io::Error::other(format!("GET {path}: {}", status.trim()))) }
             }
             Ready::Log(text) if log.contains(text)? => Ok(()),
-            Ready::Log(text) => Err(io::Error::other(format!("it has not printed `{text}`"))),
+            Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
         }
     }
 }

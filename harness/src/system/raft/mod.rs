@@ -113,6 +113,10 @@ impl System for RaftSystem {
         })
     }
 
+    fn redirects_clients(&self) -> bool {
+        true
+    }
+
     fn membership(&self) -> Option<&dyn Membership> {
         Some(self)
     }

@@ -71,6 +71,10 @@ impl System for RedisSentinelSystem {
         Box::new(RedisClient::new(spec, mapping))
     }
 
+    fn redirects_clients(&self) -> bool {
+        true
+    }
+
     fn needs_sandbox(&self) -> bool {
         true
     }

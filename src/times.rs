@@ -1,0 +1,76 @@
+//! The times of a test that the user has not chosen. For other systems than the own store, they follow from the time that
+//! a fail-over may take.
+
+use crate::{cli::TestOptions, config::Span};
+use harness::test::Pacing;
+use std::time::Duration;
+
+/// The defaults for the own store. No other system gets less.
+pub const TIME_LIMIT: Duration = Duration::from_secs(20);
+const NEMESIS_INTERVAL: Duration = Duration::from_millis(1500);
+const RECOVERY: Duration = Duration::from_secs(10);
+/// The number of intervals that should fit into a time limit that the user has chosen.
+const INTERVALS_MIN: u32 = 4;
+
+/// The times of a test.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Times {
+    pub time_limit: Span,
+    pub nemesis_interval: Span,
+    pub recovery: Span,
+    pub pacing: Option<Pacing>,
+}
+
+impl Times {
+    /// Completes the times in the settings. `fail_over` is `None` for the own store, whose seeds keep their schedules.
+    pub fn of(settings: &TestOptions, fail_over: Option<Duration>) -> Times {
+        let is_paced = fail_over.is_some()
+            && settings.nemesis_interval.is_none()
+            && settings.nemesis_duration.is_none()
+            && settings.nemesis.iter().flatten().any(|name| name != crate::registry::NONE);
+        // A single node has no fail-over, and the faults wait for its restarts anyway.
+        let mut interval = fail_over.filter(|_| is_paced && settings.nodes != Some(1)).unwrap_or_default() / 2;
+        if let Some(Span(limit)) = settings.time_limit {
+            interval = interval.min(limit / INTERVALS_MIN);
+        }
+        Times {
+            time_limit: settings.time_limit.unwrap_or(Span(TIME_LIMIT)),
+            nemesis_interval: settings.nemesis_interval.unwrap_or(Span(interval.max(NEMESIS_INTERVAL))),
+            recovery: settings.recovery.unwrap_or(Span(recovery(fail_over))),
+            pacing: is_paced.then_some(if settings.time_limit.is_some() { Pacing::Limited } else { Pacing::Open }),
+        }
+    }
+}
+
+/// Returns the default of `--recovery`. The first election after the faults may fail.
+pub fn recovery(fail_over: Option<Duration>) -> Duration {
+    RECOVERY.max(2 * fail_over.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config;
+
+    fn times(words: &str, fail_over: Option<u64>) -> (String, Option<Pacing>) {
+        let settings = config::complete(&TestOptions::parse(words).expect("options")).expect("settings");
+        let times = Times::of(&settings, fail_over.map(Duration::from_secs));
+        (format!("{} {} {}", times.time_limit, times.nemesis_interval, times.recovery), times.pacing)
+    }
+
+    #[test]
+    fn only_times_that_the_user_has_not_chosen_follow_the_system() {
+        for (words, fail_over, expected, pacing) in [
+            ("", None, "20s 1s500ms 10s", None),
+            ("", Some(3), "20s 1s500ms 10s", Some(Pacing::Open)),
+            ("", Some(20), "20s 10s 40s", Some(Pacing::Open)),
+            ("--nodes 1", Some(20), "20s 1s500ms 40s", Some(Pacing::Open)),
+            ("--time-limit 12s --recovery 2s", Some(20), "12s 3s 2s", Some(Pacing::Limited)),
+            ("--nemesis-interval 4s", Some(20), "20s 4s 40s", None),
+            ("--nemesis-duration 4s", Some(20), "20s 1s500ms 40s", None),
+            ("--nemesis none", Some(20), "20s 1s500ms 40s", None),
+        ] {
+            assert_eq!(times(words, fail_over), (expected.to_owned(), pacing), "{words}");
+        }
+    }
+}
