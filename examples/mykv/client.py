@@ -69,4 +69,5 @@ for line in sys.stdin:
     except Failure as failure:
         body = {"type": "error", "code": failure.code, "text": failure.text}
     body["in_reply_to"] = request["msg_id"]
+    body["node"] = message["dest"]  # This client asks only its own node, so that one has answered.
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)

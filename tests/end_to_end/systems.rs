@@ -26,26 +26,12 @@ fn nodes_of_last_reads(run: &Path) -> BTreeSet<String> {
     reads.filter(|read| read.input[0] == *key).filter_map(|read| read.node.as_ref().map(ToString::to_string)).collect()
 }
 
-/// The first node is the first primary.
-const PRIMARY_CUT_OFF: &str = r#"
-version = 1
-
-[[faults]]
-nemesis = "partition"
-nodes = ["n1"]
-start = "1s"
-duration = "9s"
-"#;
-
 #[test]
 fn redis_is_valid_until_its_primary_is_cut_off_and_then_loses_writes() {
     let out = tempfile::tempdir().unwrap();
     let output = run("test --system redis-sentinel --nemesis none --nodes 3 --time-limit 1s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
-    let schedule = out.path().join("schedule.toml");
-    fs::write(&schedule, PRIMARY_CUT_OFF).unwrap();
-    let options = format!("--schedule {} --nodes 3 --time-limit 10s --fail-fast", schedule.display());
-    let output = run(&format!("test --system redis-sentinel {options}"), out.path());
+    let output = run("test --system redis-sentinel --nemesis partition --fail-fast", out.path());
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     assert_eq!(results(&latest(out.path()))["checkers"]["linearizability"]["verdict"], "invalid");
 }

@@ -111,6 +111,16 @@ impl Keys {
         }
     }
 
+    /// Retires half of the keys in use, as far as they hold values. What was last written to them is then not overwritten,
+    /// and the final reads show whether it has survived.
+    pub(crate) fn preserve_half(&mut self) {
+        for slot in 0..self.active.len().div_ceil(2) {
+            if !self.active[slot].seen.is_empty() {
+                self.retire(slot);
+            }
+        }
+    }
+
     /// Retires a key that can no longer be used.
     pub(crate) fn give_up(&mut self, name: &str) {
         if let Some(slot) = self.active.iter().position(|key| key.name == name) {

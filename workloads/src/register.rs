@@ -10,6 +10,8 @@
 //!   writes, so only a client that seldom writes stays with it for long enough to observe stale reads.
 //! - Each key is retired after a bounded number of operations and of unknown outcomes, because the cost of checking a
 //!   key grows faster than its history.
+//! - In a run that waits for fail-overs, an unknown outcome retires some keys at once. Their last writes are the ones that a
+//!   fail-over may lose.
 
 use crate::keys::Keys;
 use harness::{
@@ -89,6 +91,8 @@ struct RegisterGenerator {
     /// The time of the last operation of each client. A process and its successors are one client.
     last_ns: Vec<u64>,
     has_cas: bool,
+    /// Whether an unknown outcome retires keys. Without traces, a lost write is found only if nothing overwrites it.
+    preserves: bool,
 }
 
 impl RegisterGenerator {
@@ -101,6 +105,7 @@ impl RegisterGenerator {
             value: 0,
             last_ns: vec![0; test.concurrency.max(1)],
             has_cas: true,
+            preserves: test.pacing.is_some(),
         }
     }
 
@@ -162,6 +167,9 @@ impl Generator for RegisterGenerator {
             }
             (WRITE | CAS, EventType::Info) => self.keys.lost(key),
             _ => {}
+        }
+        if self.preserves && completion.kind == EventType::Info {
+            self.keys.preserve_half();
         }
     }
 

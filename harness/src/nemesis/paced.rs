@@ -134,9 +134,8 @@ impl Pacer<'_> {
     /// Injects a fault now, and undoes it at `end_max` at the latest.
     async fn inject(&self, step: &Step, end_max: u64, election: Option<MutexGuard<'_, ()>>) -> Fault {
         let (context, cluster) = (&self.context, self.context.cluster);
-        // If nobody has said how long a fail-over takes, the assumption may be too short.
-        let patience = self.fail_over_ns() * if cluster.system().states_fail_over() { 1 } else { 2 };
-        let waits = if step.purpose == Purpose::FailOver { patience + self.fail_over_ns() } else { 0 };
+        let patience = self.patience_ns();
+        let waits = if step.purpose == Purpose::FailOver { 2 * patience } else { 0 };
         let (id, start_ns) = (self.next_id.fetch_add(1, Relaxed), context.now());
         let end_ns = (start_ns + waits + step.length_ns).min(end_max).max(start_ns + 1);
         let mut planned = PlannedFault { id, start_ns, end_ns, ..step.fault.clone() };
@@ -161,7 +160,7 @@ impl Pacer<'_> {
             never = end_in_time => match never {},
         };
         // A fault that is left in place has to outlast the clients in a replay, too.
-        let last = context.now() + if context.leaves() { self.fail_over_ns() } else { 1 };
+        let last = context.now() + if context.leaves() { patience } else { 1 };
         planned.end_ns = end_ns.min(ended.get().copied().unwrap_or(last));
         fault.planned.1 = planned.end_ns;
         self.run.timed(&planned);
@@ -171,7 +170,7 @@ impl Pacer<'_> {
     /// Waits until another operation has succeeded, but not longer than a fail-over may take.
     async fn await_service(&self, end_max: u64) {
         let served = self.run.served();
-        self.until(end_max.min(self.context.now() + self.fail_over_ns()), || self.run.served() > served).await;
+        self.until(end_max.min(self.context.now() + self.patience_ns()), || self.run.served() > served).await;
     }
 
     /// Waits until a condition is met, the time has come, or the run is stopped. Returns whether it is met.
@@ -181,8 +180,10 @@ impl Pacer<'_> {
         is_met()
     }
 
-    fn fail_over_ns(&self) -> u64 {
-        self.context.cluster.test().fail_over().as_nanos() as u64
+    /// Returns how long to wait for a fail-over. If nobody has said how long one takes, the assumption may be too short.
+    fn patience_ns(&self) -> u64 {
+        let cluster = self.context.cluster;
+        cluster.test().fail_over().as_nanos() as u64 * if cluster.system().states_fail_over() { 1 } else { 2 }
     }
 
     /// Returns the mean time between two faults.

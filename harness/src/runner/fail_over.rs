@@ -50,12 +50,14 @@ impl Leaders {
         })
     }
 
-    /// Returns the longest time from the start of a fault that kept the leader away until another node led.
-    pub fn slowest(&self, faults: &[Fault], nodes: &[String]) -> Option<Duration> {
+    /// Returns the longest time from the start of a fault that kept the leader away until another node led and served, while
+    /// the fault still lasted. `successes` are the start and the end of each operation that succeeded, in order.
+    pub fn slowest(&self, faults: &[Fault], nodes: &[String], successes: &[(u64, u64)]) -> Option<Duration> {
         let time = |fault: &Fault| {
             let started = fault.started.filter(|_| self.is_hit(fault, nodes))?;
-            let change = self.changes().find(|time| *time > started).filter(|time| is_in_force(fault, *time))?;
-            Some(Duration::from_nanos(change - started))
+            let change = self.changes().find(|time| *time > started)?;
+            let (_, served) = successes.get(successes.partition_point(|(start, _)| *start < change))?;
+            is_in_force(fault, *served).then(|| Duration::from_nanos(served - started))
         };
         faults.iter().filter_map(time).max()
     }
@@ -183,7 +185,9 @@ mod tests {
     fn a_fail_over_is_timed_from_the_fault_that_hit_the_leader() {
         let nodes = Test::example().node_names();
         let faults = [kill("n3", 1, 30), kill("n1", 10, 25), kill("n2", 40, 41)];
-        let slowest = leaders(&[(0, "n1"), (21, "n2"), (90, "n3")]).slowest(&faults, &nodes);
-        assert_eq!(slowest, Some(Duration::from_secs(11)));
+        let leaders = leaders(&[(0, "n1"), (21, "n2"), (90, "n3")]);
+        let slowest = |times: [u64; 3]| leaders.slowest(&faults, &nodes, &times.map(|at| (at * SECOND, at * SECOND)));
+        assert_eq!(slowest([12, 23, 95]), Some(Duration::from_secs(13)));
+        assert_eq!(slowest([12, 26, 95]), None, "the new leader served only after the fault");
     }
 }

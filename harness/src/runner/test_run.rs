@@ -22,7 +22,7 @@ use crate::{
     cluster::Cluster,
     future::join_all,
     generator::{Generator, Stagger, TimeLimit},
-    history::{Fault, ProcessId},
+    history::{Fault, Outcome, ProcessId},
     machine::{self, Mend},
     nemesis::{self, PacedRun, PlannedFault, Schedule},
     net::{ProxyCost, measure_cost},
@@ -375,7 +375,7 @@ impl TestRun<'_> {
 
         self.watchers.phase(Phase::Check);
         let leaders = self.leaders(clock);
-        let test = self.as_observed(&clients.counts, &leaders, &progress);
+        let test = self.as_observed(&clients, &leaders, &progress);
         self.revise(&test);
         let sources =
             Sources { test, run: self.run.clone(), epoch: clock.epoch(), trace_end: clock.epoch() + clock.now() };
@@ -461,16 +461,21 @@ impl TestRun<'_> {
     }
 
     /// Returns the test with what the run has observed, so that it can be replayed and judged again.
-    fn as_observed(&self, counts: &Counts, leaders: &Leaders, progress: &Progress) -> Test {
-        let mut test = Test { clients: Some(counts.observed()), ..self.test.clone() };
+    fn as_observed(&self, clients: &Clients, leaders: &Leaders, progress: &Progress) -> Test {
+        let mut test = Test { clients: Some(clients.counts.observed()), ..self.test.clone() };
         if test.pacing.is_none() {
             return test;
         }
         test.time_limit_ms = test.time_limit_ms.max(progress.workload_end.unwrap_or(0) / 1_000_000);
-        let slowest = leaders.slowest(&progress.faults, self.cluster.nodes()).unwrap_or_default();
-        // Clients need some time to find the new leader.
+        if self.system.states_fail_over() {
+            return test;
+        }
+        let successes = clients.history.so_far().into_iter().filter(|operation| operation.outcome == Outcome::Ok);
+        let successes: Vec<_> = successes.filter_map(|success| Some((success.call_time, success.end_time?))).collect();
+        let slowest = leaders.slowest(&progress.faults, self.cluster.nodes(), &successes).unwrap_or_default();
+        // The next fail-over may take a little longer.
         let needed = Duration::from_secs((slowest * 3 / 2).as_secs());
-        if !self.system.states_fail_over() && needed > test.fail_over() {
+        if needed > test.fail_over() {
             test.fail_over_ms = Some(needed.as_millis() as u64);
             self.watchers.warn(format!(
                 "a fail-over took {:.1} s, so outages of up to {} were allowed; set `fail_over` in the system's file",

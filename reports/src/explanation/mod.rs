@@ -31,7 +31,7 @@ use crate::{ReportError, headline::Headline, run::Run, text::at};
 use harness::{
     shell::quote,
     {
-        checker::{Violation, Witness},
+        checker::{Violation, Witness, judge::is_gate},
         store::RunDir,
     },
 };
@@ -112,7 +112,9 @@ impl Explanation {
             explanation.proof = Some(Proof::new(results));
             return Ok(explanation);
         };
-        let outage = results.availability.gaps.iter().find(|gap| Some(gap.start) == violation.time);
+        let outage =
+            results.availability.gaps.iter().find(|gap| (Some(gap.start)..Some(gap.end)).contains(&violation.time));
+        let outage = outage.filter(|_| is_gate(checker));
         let until = outage.map(|gap| gap.end);
         let explained = with_records(run, &moments(violation), |records| {
             ExplainedViolation::new(records, checker, violation, until)

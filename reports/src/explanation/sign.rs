@@ -64,6 +64,8 @@ fn isolated<'a>(records: &Records<'a>, Answer { node, operation, end }: Answer<'
     let fault = records.isolating(node, (operation.start, end))?;
     let successor = records.last_leader(operation.start).filter(|(leader, _)| *leader != node);
     let why = match successor {
+        // Some systems report no terms.
+        Some((leader, last)) if last.term == 0 => format!("{leader} led and {node} itself"),
         Some((leader, last)) => format!("{leader} led term {} and {node} itself", last.term),
         None => "it".to_owned(),
     };

@@ -3,7 +3,11 @@ use crate::{
     keys::{LOST_MAX, OLDER_MAX, OPERATIONS_MAX, RECENT_MAX},
     testing::test,
 };
-use harness::{history::Process, outcome::Completion};
+use harness::{
+    history::Process,
+    outcome::{CallError, Completion},
+    test::Pacing,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MILLISECOND: u64 = 1_000_000;
@@ -53,6 +57,22 @@ fn run(generator: &mut impl Generator, operations: u64) -> Vec<(Invocation, Comp
         (invocation, completion)
     });
     run.collect()
+}
+
+#[test]
+fn the_last_writes_before_a_fail_over_are_not_all_overwritten() {
+    let keys = |operations: &[(Invocation, Completion)]| -> BTreeSet<String> {
+        operations.iter().map(|(invocation, _)| invocation.value[0].to_string()).collect()
+    };
+    for (pacing, is_preserved) in [(Some(Pacing::Open), true), (None, false)] {
+        let mut generator = RegisterGenerator::new(&Test { pacing, ..test(1) });
+        let before = run(&mut generator, 50);
+        let (read, _) = before.iter().find(|(invocation, _)| invocation.f == READ).expect("a read");
+        generator.complete(&event(read, Completion::error(read.value.clone(), &CallError::Timeout), 0));
+        let (before, after) = (keys(&before), keys(&run(&mut generator, 50)));
+        assert_eq!(!before.is_subset(&after), is_preserved);
+        assert!(!before.is_disjoint(&after), "old values can still be read");
+    }
 }
 
 #[test]

@@ -1,0 +1,66 @@
+//! An error at the start of a described system names what was tried, and the setting that helps.
+
+use super::small_system::SmallSystem;
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
+use std::{
+    process::Stdio,
+    thread::sleep,
+    time::{Duration, Instant},
+};
+
+const OPTIONS: &str = "--nemesis none --time-limit 3s";
+
+#[test]
+fn a_node_gets_three_times_its_fail_over_to_start() {
+    SmallSystem::new("time.sleep(21)\nserve(in_memory())").node("fail_over = \"15s\"").test(OPTIONS, 0);
+}
+
+#[test]
+fn a_wrong_port_is_named() {
+    let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
+    let said = system.replace("system.toml", "tcp:7000", "tcp:7001").test(OPTIONS, 255);
+    assert!(said.contains("`ready` is tcp:7001") && said.contains("raise `fail_over`"), "{said}");
+}
+
+#[test]
+fn a_leader_that_is_no_node_is_quoted() {
+    let system =
+        SmallSystem::new("serve(in_memory())").node("fail_over = \"2s\"\nleader = [\"echo\", \"{host}:7000\"]");
+    let said = system.test(OPTIONS, 254);
+    assert!(said.contains("the command `leader` printed `10.") && said.contains("one of n1"), "{said}");
+}
+
+#[test]
+fn a_daemon_is_not_accused_whether_it_detaches_before_or_after_it_is_ready() {
+    for delay in ["0", "0.5"] {
+        let server = format!("if os.fork():\n    time.sleep({delay})\n    os._exit(0)\nserve(in_memory())");
+        let said = SmallSystem::new(&server).test(OPTIONS, 255);
+        assert!(said.contains("in the foreground"), "{said}");
+    }
+}
+
+#[test]
+fn ctrl_c_ends_each_wait() {
+    let never = "open('waiting', 'w').close()\n    time.sleep(3600)";
+    let kill_all = r#"nemesis = "kill", target = "all", start = "200ms", duration = "100ms""#;
+    for server in [
+        format!("if True:\n    {never}"),
+        format!("def answer(request):\n    {never}\nserve(answer)"),
+        format!("if is_restarted():\n    {never}\nserve(in_memory())"),
+    ] {
+        let system = SmallSystem::new(&server).node("fail_over = \"10m\"").faults(&[kill_all]);
+        let mut command = system.command("test --system system.toml --nodes 1 --schedule faults.toml --time-limit 1s");
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the program starts");
+        let start = Instant::now();
+        while !system.folder().join("waiting").exists() {
+            assert!(start.elapsed() < Duration::from_secs(60), "{server}");
+            sleep(Duration::from_millis(20));
+        }
+        kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).expect("a signal");
+        assert_eq!(child.wait().expect("an end").code(), Some(130), "{server}");
+        assert!(start.elapsed() < Duration::from_secs(120), "{server}");
+    }
+}
