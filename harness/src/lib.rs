@@ -13,6 +13,7 @@ pub mod memory;
 mod nearest;
 pub mod nemesis;
 pub mod net;
+pub mod number;
 pub mod outcome;
 pub mod parallel;
 pub mod program;

@@ -2,7 +2,7 @@
 //!
 //! All values are converted to JSON. EDN keywords, symbols and characters become strings. Lists and sets become arrays,
 //! and sets are sorted, so that equal sets are equal arrays. Tags are ignored. The notation of a number does not
-//! matter: `12`, `12.0` and `12N` are equal. An integer that does not fit into 64 bits becomes a string of its digits.
+//! matter: `12`, `12.0` and `12N` are equal. No number is rounded: see [`crate::number`].
 
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -385,22 +385,7 @@ impl<'a> Parser<'a> {
 
 /// Parses a number; returns `None` if the token is not one.
 fn number(token: &str) -> Option<Value> {
-    let digits = token.strip_prefix(['-', '+']).unwrap_or(token);
-    if !digits.starts_with(|first: char| first.is_ascii_digit()) {
-        return None;
-    }
-    let token = token.strip_prefix('+').unwrap_or(token);
-    let whole = token.strip_suffix('N').unwrap_or(token);
-    if let Ok(number) = whole.parse::<i64>() {
-        return Some(Value::from(number));
-    }
-    if digits.strip_suffix('N').unwrap_or(digits).bytes().all(|digit| digit.is_ascii_digit()) {
-        return Some(whole.parse::<u64>().map_or_else(|_| Value::from(whole), Value::from));
-    }
-    let number: f64 = token.strip_suffix('M').unwrap_or(token).parse().ok()?;
-    // Up to 2^53, a double represents every integer exactly.
-    let is_whole = number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64;
-    Some(if is_whole { Value::from(number as i64) } else { Value::from(number) })
+    crate::number::parse(token.strip_suffix(['N', 'M']).unwrap_or(token))
 }
 
 /// Returns the beginning of the first line of a text, for error messages.
