@@ -168,7 +168,7 @@ impl Pairing {
     ///
     /// # Errors
     /// If the event contradicts earlier ones. It is then left out, and the earlier ones remain valid.
-    pub fn push(&mut self, event: Event) -> Result<(), RecordError> {
+    pub fn push(&mut self, mut event: Event) -> Result<(), RecordError> {
         let index = event.index;
         if index != self.next {
             return Err(RecordError::Index { index, expected: self.next });
@@ -180,6 +180,7 @@ impl Pairing {
             self.skip(event.time);
             return Ok(());
         };
+        event.found.iter_mut().chain([&mut event.value]).for_each(crate::number::settle);
         let shared = Shared {
             process,
             time: event.time,
