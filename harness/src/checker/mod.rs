@@ -5,6 +5,7 @@
 //! - `record`: what the checkers judge.
 //! - `witness`, `verdict`: the result of a checker, and the evidence for it.
 //! - `text`, `values`, `keyed`: how operations are read, and how explanations name what is in them.
+//! - `impossible`: the violation of an answer that no object of its kind can give.
 //! - [`objects`]: sequential specifications, with which histories are compared.
 //! - [`linearizability`]: the search for an order of the operations on each object.
 //! - [`transactions`]: the search for cycles of dependencies between transactions.
@@ -15,6 +16,7 @@
 //! - [`judge`](mod@judge): runs all checkers and combines their verdicts.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod impossible;
 mod invariants;
 pub mod judge;
 mod keyed;
@@ -30,6 +32,7 @@ mod values;
 mod verdict;
 mod witness;
 
+pub use impossible::IMPOSSIBLE_VALUE;
 pub use invariants::{
     Bank, FifoQueue, LongFork, RecordCheck, SessionGuarantees, Sessions, SetFull, TotalQueue, UniqueIds,
 };

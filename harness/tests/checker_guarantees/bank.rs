@@ -118,15 +118,19 @@ fn before_the_bank_is_open_it_may_be_empty() {
 }
 
 #[test]
-fn what_was_refused_did_not_happen_and_what_is_no_bank_is_not_judged() {
+fn what_was_refused_did_not_happen_and_a_balance_is_a_number() {
     let mut refused = transfer(1, "a", "b", 3, 2, Some(3));
     refused.outcome = Outcome::Fail;
     let bank = Bank { total: None, may_overdraw: true };
     let after = |read| check(&bank, vec![open(Some(1)), refused.clone(), read]).verdict;
     assert_eq!(after(read(2, 10, 0, 4, 5)), Verdict::Valid);
     assert_eq!(after(read(2, 7, 3, 4, 5)), Verdict::Invalid);
-    for value in [Value::Null, json!({"a": "much"}), json!({"a": null})] {
+    for (value, verdict) in [
+        (Value::Null, Verdict::Unknown),
+        (json!({"a": "much"}), Verdict::Invalid),
+        (json!({"a": null}), Verdict::Invalid),
+    ] {
         let operations = vec![operation(0, "read", Value::Null, value, 0, Some(1))];
-        assert_eq!(check(&bank, operations).verdict, Verdict::Unknown);
+        assert_eq!(check(&bank, operations).verdict, verdict);
     }
 }

@@ -65,16 +65,19 @@ fn reads_without_an_answer_say_nothing_and_other_groups_are_others() {
 }
 
 #[test]
-fn what_is_written_twice_or_by_nobody_is_not_judged() {
-    let mut stranger = read(0, 0b1, 4);
-    Arc::make_mut(&mut stranger.output)[0][2] = json!(99);
-    for operations in [
-        vec![write(0, 0), write(0, 2)],
-        vec![write(0, 0), stranger],
-        vec![write(1, 0), read(0, 0b1, 4)],
-        vec![operation(0, "cas", json!(["k", 1]), Value::Null, 0, Some(1))],
-    ] {
+fn what_is_written_twice_is_not_judged() {
+    let cas = operation(0, "cas", json!(["k", 1]), Value::Null, 0, Some(1));
+    for operations in [vec![write(0, 0), write(0, 2)], vec![cas]] {
         let result = check(&LongFork, operations);
         assert_eq!(result.verdict, Verdict::Unknown, "{}", result.summary);
+    }
+}
+
+#[test]
+fn what_nobody_wrote_cannot_be_read() {
+    let mut stranger = read(0, 0b1, 4);
+    Arc::make_mut(&mut stranger.output)[0][2] = json!(99);
+    for operations in [vec![write(0, 0), stranger], vec![write(1, 0), read(0, 0b1, 4)]] {
+        assert_eq!(check(&LongFork, operations).violations[0].property, "Impossible Value");
     }
 }

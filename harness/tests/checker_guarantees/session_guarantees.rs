@@ -64,7 +64,11 @@ fn each_guarantee_is_named_with_the_two_operations() {
         ("Read Your Writes", vec![write(0, 1, 0), write(1, 2, 2), read(1, json!(1), 4)], ["wrote 2", "read 1"]),
         ("Read Your Writes", vec![write(0, 1, 0), read(0, Value::Null, 2)], ["wrote 1", "read nil"]),
         ("Monotonic Writes", vec![add(0, 2, 0), add(0, 1, 2)], ["wrote 2", "wrote 1"]),
-        ("Writes Follow Reads", vec![read(0, json!(3), 0), add(0, 2, 2)], ["read 3", "wrote 2"]),
+        (
+            "Writes Follow Reads",
+            vec![add(1, 1, 0), add(2, 3, 2), read(0, json!(3), 4), add(0, 2, 6)],
+            ["read 3", "wrote 2"],
+        ),
     ];
     for (property, operations, words) in cases {
         let result = check(&SessionGuarantees::default(), operations);
@@ -111,7 +115,7 @@ fn what_is_there_at_first_is_older_than_all_that_is_written() {
     let result = check(&SessionGuarantees::default(), operations);
     assert_eq!(
         (result.verdict, result.summary.as_str()),
-        (Verdict::Unknown, "key k: event 0: `read` saw 5, which no operation has written")
+        (Verdict::Invalid, "process 0 got 5 from `k` at 0.001000 s although no operation can have written that")
     );
     assert_eq!(check(&five, vec![write(0, 5, 0)]).verdict, Verdict::Unknown, "5 would be there twice");
 }

@@ -70,13 +70,20 @@ fn a_read_that_does_not_say_what_it_saw_is_refused() {
         (json!([]), "event 4: `read` completed without a value [key, …]"),
         (Value::Null, "event 4: `read` completed without a value [key, …]"),
         (json!(["other", [1]]), "event 4: `read` asked for one key and was answered for another"),
-        (json!(["k", 7]), "event 4: `read` completed with 7 and not with a list of elements"),
     ] {
         let result = check(&SetFull, vec![add(1, 0, Some(1)), answered(output)]);
         assert_eq!((result.verdict, result.summary.as_str()), (Verdict::Unknown, reason));
     }
     // The answer nil stands for a set that does not exist yet.
     assert_eq!(check(&SetFull, vec![add(1, 0, Some(1)), answered(json!(["k", null]))]).verdict, Verdict::Invalid);
+}
+
+#[test]
+fn a_read_returns_a_list_of_added_elements() {
+    for value in [json!(1), json!([1, 7])] {
+        let read = operation(9, "read", json!(["k", null]), json!(["k", value]), 4, Some(5));
+        assert_eq!(check(&SetFull, vec![add(1, 0, Some(1)), read]).violations[0].property, "Impossible Value");
+    }
 }
 
 #[test]

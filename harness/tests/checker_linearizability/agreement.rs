@@ -1,7 +1,7 @@
 //! Compares the checker's verdicts and cores with the oracle's.
 
 use crate::oracle::{Deed, Fact, fact, orderable, without_phantoms};
-use crate::random::{Random, Shape, play, shape};
+use crate::random::{Random, Shape, mismatch, play, shape};
 use harness::checker::linearizability::{Found, KeyVerdict, certify, search};
 use harness::checker::objects::{CasRegister, Model, Object, OpKind};
 use harness::checker::{Budget, Linearizability, Verdict, Violation, Witness};
@@ -14,6 +14,10 @@ struct Tally {
     histories: u64,
     violated: u64,
     not_minimal: u64,
+    /// Whether failed comparisons say that they failed, but not what they found.
+    has_mismatches: bool,
+    /// The number of violations that contain such a comparison.
+    mismatched: u64,
 }
 
 fn core(violation: &Violation) -> (BTreeSet<u64>, bool) {
@@ -26,7 +30,10 @@ fn core(violation: &Violation) -> (BTreeSet<u64>, bool) {
 fn compare(seed: u64, operations_max: u64, tally: &mut Tally) {
     let mut random = Random(seed);
     let shape = shape(&mut random, operations_max);
-    let operations = play(&mut random, shape);
+    let mut operations = play(&mut random, shape);
+    if tally.has_mismatches {
+        mismatch(&mut random, &mut operations, shape);
+    }
     let facts: Vec<Fact> = operations.iter().filter_map(fact).collect();
     let expected = orderable(&facts);
     assert!(expected || shape.corrupt, "seed {seed}: a correct register was simulated wrongly");
@@ -89,8 +96,9 @@ fn check_core(seed: u64, facts: &[Fact], violation: &Violation, shape: Shape, ta
     // The core must hold within this history: it has no order even if each other operation may or may not have
     // happened.
     let excused = facts.iter().map(|f| Fact { certain: f.certain && indices.contains(&f.call), ..*f });
-    let excused: Vec<Fact> =
-        excused.filter(|f| f.certain || !matches!(f.deed, Deed::Saw(_) | Deed::Impossible)).collect();
+    let excused: Vec<Fact> = excused
+        .filter(|f| f.certain || !matches!(f.deed, Deed::Saw(_) | Deed::SawOther(_) | Deed::Impossible))
+        .collect();
     assert!(!orderable(&excused), "seed {seed}: the rest of the history excuses the core\n{members:#?}\n{facts:#?}");
     let irreducible = (0..members.len()).all(|i| {
         let mut rest = members.clone();
@@ -98,7 +106,13 @@ fn check_core(seed: u64, facts: &[Fact], violation: &Violation, shape: Shape, ta
         orderable(&without_phantoms(rest, facts))
     });
     assert_eq!(irreducible, minimal, "seed {seed}: minimality is claimed wrongly\n{members:#?}");
-    assert!(minimal || !shape.unique, "seed {seed}: with unique values every core is minimal\n{members:#?}");
+    // A failed comparison may need operations that only exclude the writes which would excuse it.
+    let is_mismatched = members.iter().any(|fact| matches!(fact.deed, Deed::SawOther(_)));
+    tally.mismatched += u64::from(is_mismatched);
+    assert!(
+        minimal || !shape.unique || is_mismatched,
+        "seed {seed}: with unique values every core is minimal\n{members:#?}"
+    );
     tally.not_minimal += u64::from(!minimal);
 }
 
@@ -112,6 +126,15 @@ fn agrees_with_brute_force() {
     println!("{tally:?}");
 }
 
+#[test]
+fn agrees_with_brute_force_on_failed_comparisons() {
+    let mut tally = Tally { has_mismatches: true, ..Tally::default() };
+    (0..30_000).for_each(|seed| compare(seed, 8, &mut tally));
+    (1_000_000..1_006_000).for_each(|seed| compare(seed, 12, &mut tally));
+    assert!(tally.mismatched > tally.histories / 50, "too few violations to mean anything: {tally:?}");
+    println!("{tally:?}");
+}
+
 /// Run with `CHECKER_HISTORIES=1000000 cargo test --release -- --ignored agrees_at_length --nocapture`.
 #[test]
 #[ignore = "takes minutes"]
@@ -119,6 +142,7 @@ fn agrees_at_length() {
     let histories = std::env::var("CHECKER_HISTORIES").ok().and_then(|n| n.parse().ok()).unwrap_or(1_000_000);
     let mut tally = Tally::default();
     for seed in 0..histories {
+        tally.has_mismatches = seed % 2 == 1;
         compare(seed << 20, [7, 9, 12][(seed % 3) as usize], &mut tally);
     }
     println!("{tally:?}");

@@ -30,7 +30,7 @@ fn an_accusation_holds_exactly_if_nothing_the_others_did_makes_an_order() {
         let (register, entries, facts) = history(seed << 8, 9);
         let mut random = Random(!seed);
         let members: Vec<usize> = (0..entries.len()).filter(|_| random.chance(70)).collect();
-        let is_pure = |fact: &Fact| matches!(fact.deed, Deed::Saw(_) | Deed::Impossible);
+        let is_pure = |fact: &Fact| matches!(fact.deed, Deed::Saw(_) | Deed::SawOther(_) | Deed::Impossible);
         let excused: Vec<Fact> = (0..entries.len())
             .filter(|i| members.contains(i) || !is_pure(&facts[*i]))
             .map(|i| Fact { certain: facts[i].certain && members.contains(&i), ..facts[i] })

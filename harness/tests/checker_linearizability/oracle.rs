@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Deed {
     Saw(u8),
+    SawOther(u8),
     Set(u8),
     Swapped(u8, u8),
     Impossible,
@@ -36,6 +37,7 @@ pub fn fact(operation: &Operation) -> Option<Fact> {
         ("cas", Outcome::Fail) => match &operation.found {
             Some(found) if **found == argument[0] => Deed::Impossible,
             Some(found) => Deed::Saw(number(found)),
+            None if operation.error.as_deref() == Some("mismatch") => Deed::SawOther(number(&argument[0])),
             None => return None,
         },
         _ => return None,
@@ -70,6 +72,7 @@ pub fn orderable(facts: &[Fact]) -> bool {
             }
             let after = match fact.deed {
                 Deed::Saw(v) if v == state => state,
+                Deed::SawOther(v) if v != state => state,
                 Deed::Set(v) => v,
                 Deed::Swapped(old, new) if old == state => new,
                 _ => continue,
@@ -96,6 +99,7 @@ pub fn without_phantoms(mut facts: Vec<Fact>, all: &[Fact]) -> Vec<Fact> {
         facts.retain(|fact| {
             let fits = |v| match fact.deed {
                 Deed::Saw(seen) | Deed::Swapped(seen, _) => v == seen,
+                Deed::SawOther(other) => v != other,
                 Deed::Set(_) => true,
                 Deed::Impossible => false,
             };

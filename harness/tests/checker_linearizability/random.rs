@@ -152,6 +152,25 @@ pub fn corrupt(random: &mut Random, operations: &mut [Operation], shape: Shape, 
     }
 }
 
+/// Lets failed comparisons say that they failed, but not what they found. Some reads become such comparisons, too: with a
+/// value that they did not see or, if the history is corrupt, with any.
+pub fn mismatch(random: &mut Random, operations: &mut [Operation], shape: Shape) {
+    let top = if shape.unique { operations.len() as u64 / 2 } else { shape.values };
+    for operation in operations {
+        if operation.f == "read" && operation.outcome == Outcome::Ok && random.chance(60) {
+            let seen = operation.output[1].clone();
+            let old = if shape.corrupt && random.chance(30) { seen.clone() } else { value(random.below(top + 1)) };
+            if old != seen || shape.corrupt {
+                (operation.f, operation.outcome) = ("cas".into(), Outcome::Fail);
+                operation.input = json!(["k", [old, 99]]).into();
+            }
+        }
+        if operation.outcome == Outcome::Fail {
+            (operation.error, operation.found) = (Some("mismatch".into()), None);
+        }
+    }
+}
+
 pub fn shape(random: &mut Random, operations_max: u64) -> Shape {
     Shape {
         operations: 2 + random.below(operations_max - 1) as usize,

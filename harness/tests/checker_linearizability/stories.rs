@@ -139,8 +139,8 @@ fn cas_that_failed_is_a_read_if_it_says_what_it_met() {
         history(&[(0, "write", json!(5), json!(null), 0, 1), (1, "cas", json!([5, 7]), json!({"met": 5}), 2, 3)]);
     let summary = violation(&operations).summary;
     assert!(summary.ends_with("failed, although that is the very value it expected"), "{summary}");
-    // Without the value that it found, a failed compare-and-set only means that it did not happen, whatever the reason.
-    for error in [None, Some("mismatch"), Some("connection refused")] {
+    // Without the value that it found, a compare-and-set that failed for another reason only did not happen.
+    for error in [None, Some("connection refused")] {
         let mut operations =
             history(&[(0, "write", json!(5), json!(null), 0, 1), (1, "cas", json!([5, 7]), json!({"met": 5}), 2, 3)]);
         (operations[1].error, operations[1].found) = (error.map(Into::into), None);
@@ -149,6 +149,24 @@ fn cas_that_failed_is_a_read_if_it_says_what_it_met() {
         let summary = violation(&operations).summary;
         assert!(summary.contains("its cas 5 → 7 had failed"), "{error:?}: {summary}");
     }
+}
+
+#[test]
+fn failed_comparison_saw_another_value() {
+    let mut operations =
+        history(&[(0, "write", json!(5), json!(null), 2, 3), (1, "cas", json!([5, 7]), json!({"met": 5}), 4, 5)]);
+    (operations[1].error, operations[1].found) = (Some("mismatch".into()), None);
+    let told = violation(&operations);
+    assert_eq!(texts(&told), ["write 5", "cas 5 → 7 met another value"]);
+    assert!(told.summary.contains("comparison failed although process 0's write of 5 had been"), "{}", told.summary);
+    // A write of unknown outcome explains it, unless the value is still there afterwards.
+    let mut unknown = history(&[(2, "write", json!(6), json!(null), 0, 1)]).remove(0);
+    (unknown.outcome, unknown.ret) = (Outcome::Info, None);
+    operations.insert(0, unknown);
+    assert!(matches!(check_key(&operations), KeyVerdict::Linearizable { .. }));
+    operations.extend(history(&[(0, "read", json!(null), json!(5), 6, 7)]));
+    let summary = violation(&operations).summary;
+    assert!(summary.contains("although process 1's compare-and-set had met another value than 5"), "{summary}");
 }
 
 #[test]

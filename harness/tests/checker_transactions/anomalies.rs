@@ -331,10 +331,17 @@ fn what_does_not_fit_is_said_and_not_judged() {
     assert!(refused(ListAppend, at_once(&twice)).starts_with("event 1: `txn` writes 1 to x, which was written before"));
     let other = refused(RwRegister, at_once(&twice));
     assert!(other.contains("the micro-operation `append`, which is none of rw-register (w, r)"), "{other}");
-    assert!(refused(ListAppend, at_once(&[json!([["r", "x", 3]])])).contains("reads from \"x\" what is not a list"));
+    let of_registers = at_once(&[json!([["r", "x", 3]]), json!([["w", "x", 3]])]);
+    assert!(refused(ListAppend, of_registers).contains("reads from \"x\" what is not a list"));
     let mut changed = at_once(&[json!([["append", "x", 1]])]);
     changed[0].output = json!([["append", "x", 2]]).into();
     assert!(refused(ListAppend, changed).contains("answered with other micro-operations"));
+}
+
+#[test]
+fn a_list_is_not_its_only_element() {
+    let result = told(ListAppend, at_once(&[json!([["append", "x", 3]]), json!([["r", "x", 3]])]));
+    assert!(result.verdict == Verdict::Invalid && result.summary.contains("not a list"), "{}", result.summary);
 }
 
 #[test]

@@ -101,6 +101,11 @@ impl<'a> Counter<'a> {
         done.sort_unstable();
         let before = |moments: &[EventIndex], moment| moments.partition_point(|other| *other < moment) as u64;
         for operation in self.commands.values().flatten().chain(&self.reads) {
+            if operation.outcome == Outcome::Ok && !operation.output[1].is_u64() {
+                let summary =
+                    format!("{} was answered with {}, which is no count", name(operation), operation.output[1]);
+                violations.push(accuse(key, summary, &[operation]));
+            }
             let Some((count, answered)) = seen(operation) else { continue };
             let most = before(&begun, answered);
             if count > most {

@@ -2,6 +2,7 @@
 //!
 //! - *Total*: transfers only move money, so every read adds up to the same total. A read that shows half of a transfer
 //!   does not, nor does one that combines halves from different times.
+//! - *Impossible Value*: each balance is a whole number.
 //! - *No Overdraft*, unless overdrafts are allowed: no balance is below zero.
 //! - *Balance in Bounds*, if the initial balances are known (the history has an `open`): for each account, a read shows
 //!   all transfers that had certainly taken effect before it was called, and none that was called after it returned. A
@@ -9,7 +10,8 @@
 //!   lost, executed twice, or executed although they were refused. The total does not show those.
 
 use crate::checker::{
-    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder, text::time,
+    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder,
+    impossible::impossible_value, text::time,
 };
 use crate::history::{EventIndex, Operation, Outcome};
 use serde_json::{Map, Value};
@@ -41,10 +43,10 @@ impl Checker for Bank {
 
 impl Bank {
     fn judge(&self, ledger: &Ledger<'_>) -> CheckResult {
-        let Ledger { reads, opened, accounts } = ledger;
+        let Ledger { reads, opened, accounts, impossible } = ledger;
         let opening = opened.as_ref().map(|opened| opened.total);
         let total = self.total.or(opening).or_else(|| reads.first().map(Read::total)).unwrap_or_default();
-        let mut violations = Vec::new();
+        let mut violations = impossible.clone();
         for read in reads {
             let is_open = opened.as_ref().is_none_or(|opened| opened.since < read.operation.call);
             if read.total() != total && (is_open || read.total() != 0) {
@@ -74,6 +76,8 @@ struct Ledger<'a> {
     reads: Vec<Read<'a>>,
     opened: Option<Opened>,
     accounts: BTreeMap<String, Account>,
+    /// The violations of the reads that are left out, because a balance is no whole number.
+    impossible: Vec<Violation>,
 }
 
 /// The initial total, and the event from which on the accounts certainly held it.
@@ -89,7 +93,7 @@ struct Read<'a> {
 
 impl Read<'_> {
     fn total(&self) -> i64 {
-        self.balances.values().sum()
+        self.balances.values().fold(0, |total, balance| total.saturating_add(*balance))
     }
 
     fn text(&self) -> String {
@@ -104,7 +108,7 @@ impl<'a> Ledger<'a> {
     /// # Errors
     /// If an operation is not one of a bank: a sentence that names it.
     fn of(operations: &'a [Operation]) -> Result<Ledger<'a>, String> {
-        let mut ledger = Ledger { reads: Vec::new(), opened: None, accounts: BTreeMap::new() };
+        let mut ledger = Ledger { reads: Vec::new(), opened: None, accounts: BTreeMap::new(), impossible: Vec::new() };
         let mut opening: Option<(EventIndex, &Map<String, Value>)> = None;
         for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
             let (call, f, is_ok) = (operation.call, &operation.f, operation.outcome == Outcome::Ok);
@@ -112,10 +116,16 @@ impl<'a> Ledger<'a> {
             let value = if f == "read" { &operation.output } else { &operation.input };
             match f.as_str() {
                 "read" if is_ok => {
-                    let balances = map(value).ok_or_else(wrong)?.iter();
-                    let balances = balances.map(|(account, balance)| Some((account.clone(), balance.as_i64()?)));
-                    let balances: Option<BTreeMap<_, _>> = balances.collect();
-                    ledger.reads.push(Read { operation, balances: balances.ok_or_else(wrong)? });
+                    let balance = |(account, balance): (&String, &Value)| {
+                        let because = "a balance is a whole number of 64 bits";
+                        let impossible =
+                            || Box::new(impossible_value(operation, (account, "account", "open"), balance, because));
+                        Ok((account.clone(), balance.as_i64().ok_or_else(impossible)?))
+                    };
+                    match map(value).ok_or_else(wrong)?.iter().map(balance).collect::<Result<_, Box<Violation>>>() {
+                        Ok(balances) => ledger.reads.push(Read { operation, balances }),
+                        Err(violation) => ledger.impossible.push(*violation),
+                    }
                 }
                 "read" => {}
                 "open" => {

@@ -11,8 +11,8 @@
 //! saw at least as many writes, and so one that the earlier one did not see.
 
 use crate::checker::{
-    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder, text::time,
-    values::value_text,
+    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder,
+    impossible::impossible_value, text::time, values::value_text,
 };
 use crate::history::{Operation, Outcome};
 use serde_json::Value;
@@ -62,12 +62,15 @@ impl Checker for LongFork {
         let count = reads.len() as u64;
         let is_telling = |read: &&Read<'_>| (1..read.values.len()).contains(&read.seen().count());
         let telling = reads.iter().filter(is_telling).count() as u64;
+        // A history may consist of the reads alone.
+        let has_writes = record.operations.iter().any(|operation| operation.f == "write");
+        let mut violations: Vec<Violation> =
+            reads.iter().filter(|_| has_writes).filter_map(|read| unwritten(read, &writes)).collect();
         let mut groups: BTreeMap<Vec<String>, Vec<Read<'_>>> = BTreeMap::new();
         for read in reads {
             groups.entry(read.values.keys().cloned().collect()).or_default().push(read);
         }
         let counts = [("groups", groups.len() as u64), ("reads", count), ("telling_reads", telling)];
-        let mut violations = Vec::new();
         for mut reads in groups.into_values() {
             reads.sort_by_key(|read| (read.seen().count(), read.operation.call));
             let forks = reads.windows(2).filter_map(|pair| accuse(&pair[0], &pair[1], &writes));
@@ -86,11 +89,11 @@ type Parts<'a> = (Vec<Read<'a>>, BTreeMap<String, &'a Operation>);
 /// Separates the operations into reads and writes.
 ///
 /// # Errors
-/// If an operation does not have the documented form, if a key has more than one value, or if a value was seen that no
-/// operation wrote: a sentence that says so.
+/// If an operation does not have the documented form, or if a key is written twice: a sentence that says so.
 fn parts(operations: &[Operation]) -> Result<Parts<'_>, String> {
     let (mut reads, mut writes) = (Vec::new(), BTreeMap::new());
     let mut values: BTreeMap<String, &Value> = BTreeMap::new();
+    let has_writes = operations.iter().any(|operation| operation.f == "write");
     for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
         let (call, f) = (operation.call, &operation.f);
         let wrong = || format!("event {call}: `{f}` is not a write of [[w key value]] or a read of [[r key nil] …]");
@@ -102,7 +105,7 @@ fn parts(operations: &[Operation]) -> Result<Parts<'_>, String> {
         };
         let steps = steps(if is_read { &operation.output } else { &operation.input }).ok_or_else(wrong)?;
         for (key, value) in steps.iter().filter(|(_, value)| !value.is_null()) {
-            if values.insert(key.clone(), value).is_some_and(|other| other != *value) {
+            if !has_writes && values.insert(key.clone(), value).is_some_and(|other| other != *value) {
                 return Err(format!(
                     "event {call}: key {key} has another value than before, and may be written once only"
                 ));
@@ -115,11 +118,19 @@ fn parts(operations: &[Operation]) -> Result<Parts<'_>, String> {
             reads.push(Read { operation, values: steps.into_iter().collect() });
         }
     }
-    let is_written = |key: &&String| writes.is_empty() || writes.contains_key(*key);
-    match values.keys().find(|key| !is_written(key)) {
-        Some(key) => Err(format!("key {key} was seen with the value {}, which nobody has written", values[key])),
-        None => Ok((reads, writes)),
-    }
+    Ok((reads, writes))
+}
+
+/// Returns the value that the write of a key wrote.
+fn written<'a>(key: &str, writes: &BTreeMap<String, &'a Operation>) -> Option<&'a Value> {
+    steps(&writes.get(key)?.input)?.into_iter().find(|(written, _)| written == key).map(|(_, value)| value)
+}
+
+/// Returns a violation if a read saw a value that no operation wrote.
+fn unwritten(read: &Read<'_>, writes: &BTreeMap<String, &Operation>) -> Option<Violation> {
+    let (key, value) =
+        read.values.iter().find(|(key, value)| !value.is_null() && written(key, writes) != Some(value))?;
+    Some(impossible_value(read.operation, (key, "register", "nil"), value, "no operation can have written that"))
 }
 
 /// Returns the keys with their values. `value` is the list of steps itself, or has the form `[key, steps]`.
@@ -141,8 +152,7 @@ fn accuse(one: &Read<'_>, other: &Read<'_>, writes: &BTreeMap<String, &Operation
     let (mine, theirs) = (one.operation.process, other.operation.process);
     let ended = |read: &Read<'_>| time(read.operation.end_time.unwrap_or(read.operation.call_time));
     let write = |key: &String| {
-        let operation = writes.get(key)?;
-        let (_, value) = steps(&operation.input)?.into_iter().find(|(written, _)| written == key)?;
+        let (operation, value) = (writes.get(key)?, written(key, writes)?);
         Some(WitnessOperation::of(operation, format!("write {key} = {}", value_text(value))))
     };
     let reads = [one, other].map(|read| WitnessOperation::of(read.operation, read.text()));

@@ -11,11 +11,12 @@
 //! a history shows nothing about what the sets keep, and the verdict is unknown.
 //!
 //! An element that one read shows twice is *duplicated*, which is impossible in a set. Lost and duplicated elements are
-//! violations. Stale elements are only measured, because the permitted delay depends on what the system promises for
-//! reads.
+//! violations, and so are an element that no operation tried to add and a read that returns no list. Stale elements are
+//! only measured, because the permitted delay depends on what the system promises for reads.
 
 use crate::checker::{
     Budget, CheckResult, Checker, Record, Verdict, Violation, WitnessOperation,
+    impossible::impossible_value,
     keyed::{answer, by_key},
     text::{labelled, named, time},
     values::{other_form, value_text, with_form},
@@ -80,6 +81,9 @@ impl Checker for SetFull {
         if result.verdict == Verdict::Invalid || stable > 0 {
             return result;
         }
+        if record.operations.iter().all(|operation| operation.outcome != Outcome::Ok) {
+            return result.not_judged_unless(false, "no operation succeeded");
+        }
         let summary = format!("no read shows an element that was added ({elements} in all): this proves nothing");
         CheckResult { verdict: Verdict::Unknown, summary, ..result }
     }
@@ -89,18 +93,31 @@ impl Sum {
     /// Counts the elements of one set.
     ///
     /// # Errors
-    /// If a read succeeded without a list of elements: a sentence that names it.
+    /// If a read succeeded without an answer: a sentence that names it.
     fn count(&mut self, key: &str, operations: &[&Operation]) -> Result<(), String> {
         let mut reads = Vec::new();
+        let mut known: FxHashSet<&Value> =
+            operations.iter().filter(|add| add.f == "add").map(|add| &add.input[1]).collect();
         for operation in operations.iter().filter(|read| read.f == "read" && read.outcome == Outcome::Ok) {
             let list = match answer(operation)? {
                 Value::Null => &[],
                 Value::Array(list) => list.as_slice(),
                 other => {
-                    let call = operation.call;
-                    return Err(format!("event {call}: `read` completed with {other} and not with a list of elements"));
+                    let because = "a set is read as a list of elements";
+                    self.violations.push(impossible_value(operation, (key, "set", "{}"), other, because));
+                    continue;
                 }
             };
+            for element in list {
+                // An element in another form is reported as the loss of the original, which says more.
+                let is_converted = |other: Value| known.contains(&other) && !list.contains(&other);
+                if known.contains(element) || other_form(element).is_some_and(is_converted) {
+                    continue;
+                }
+                known.insert(element);
+                let because = "no operation tried to add that";
+                self.violations.push(impossible_value(operation, (key, "set", "{}"), element, because));
+            }
             let mut elements = FxHashSet::default();
             for element in list.iter().filter(|element| !elements.insert(*element)).collect::<Vec<_>>() {
                 self.duplicated += 1;

@@ -8,7 +8,9 @@
 //! A version is older than another one if its moment is certainly earlier. The initial value is older than all others.
 
 use crate::checker::{
-    keyed::by_key,
+    Violation,
+    impossible::impossible_value,
+    keyed::{answer, by_key},
     values::{other_form, value_text, with_form},
 };
 use crate::history::{ONLY_KEY, Operation, Outcome};
@@ -70,8 +72,7 @@ impl Seen<'_> {
 /// If an operation is not one of a register or counter with a key, if a value was written twice, or if a value was read
 /// that no operation can have written: a sentence that says so.
 pub fn of<'a>(operations: &'a [Operation], initial: &Value) -> Result<BTreeMap<String, Vec<Seen<'a>>>, String> {
-    let functions = ["read", "write", "cas", ADD];
-    let keys = by_key(operations, &functions, "an operation of a register (read, write, cas, add-and-get)")?;
+    let keys = keys(operations)?;
     // This is determined from all keys, because a key that was only read does not show whether it is a counter.
     let grows = operations.iter().any(|operation| operation.f == ADD);
     let versions = keys.into_iter().map(|(key, operations)| match of_key(&operations, initial, grows) {
@@ -80,6 +81,43 @@ pub fn of<'a>(operations: &'a [Operation], initial: &Value) -> Result<BTreeMap<S
         Err(reason) => Err(format!("key {key}: {reason}")),
     });
     versions.collect()
+}
+
+fn keys(operations: &[Operation]) -> Result<BTreeMap<String, Vec<&Operation>>, String> {
+    by_key(operations, &["read", "write", "cas", ADD], "an operation of a register (read, write, cas, add-and-get)")
+}
+
+/// Returns a violation for each operation that saw a value which is no version of its key.
+pub fn unwritten(operations: &[Operation], initial: &Value) -> Vec<Violation> {
+    let grows = operations.iter().any(|operation| operation.f == ADD);
+    // Reads alone do not show whether the keys are counters or registers.
+    let keys = keys(operations).ok().filter(|_| operations.iter().any(|operation| operation.f != "read"));
+    let (mut violations, first) = (Vec::new(), value_text(initial));
+    for (key, operations) in keys.unwrap_or_default() {
+        let is_version: Box<dyn Fn(&Value) -> bool> = if grows {
+            let Some(most) = greatest_sum(&operations, initial) else { continue };
+            Box::new(move |sum| sum == initial || sum.as_u64().is_some_and(|sum| sum <= most))
+        } else {
+            let Ok(table) = Table::of(&operations, initial) else { continue };
+            Box::new(move |value| value == initial || table.0.contains_key(value))
+        };
+        let (noun, because) = match grows {
+            true => ("counter", "the additions cannot add up to that"),
+            false => ("register", "no operation can have written that"),
+        };
+        for operation in operations.iter().filter(|operation| answer(operation).is_ok()) {
+            let value = known(operation).map(|(_, value)| value).filter(|value| !is_version(value));
+            violations.extend(value.map(|value| impossible_value(operation, (&key, noun, &first), value, because)));
+        }
+    }
+    violations
+}
+
+/// Returns the sum that a counter has if all additions take effect, or `None` if it does not only grow.
+fn greatest_sum(operations: &[&Operation], initial: &Value) -> Option<u64> {
+    let first = if initial.is_null() { 0 } else { initial.as_u64()? };
+    let mut changes = operations.iter().filter(|operation| operation.f != "read" && operation.outcome != Outcome::Fail);
+    changes.try_fold(first, |sum, change| sum.checked_add(change.input[1].as_u64().filter(|_| change.f == ADD)?))
 }
 
 fn of_key<'a>(operations: &[&'a Operation], initial: &Value, grows: bool) -> Result<Vec<Seen<'a>>, String> {

@@ -10,7 +10,7 @@
 //!
 //! **Irrelevant operations.** If the model [can be divided by element](Model::founders), operations on elements that no
 //! accused operation names are ignored: an order of all operations remains an order without them. If all operations are
-//! of the first three sorts of [`OpKind`], those that [`relevant`] removes are ignored.
+//! of the first three sorts of [`OpKind`], those that [`relevant_from`] removes are ignored.
 //!
 //! **Start state.** One accused operation may have returned before any other of them was called, and may show what the
 //! object held after it: the value that it wrote or read. Every order of the whole history continues from that state
@@ -18,7 +18,7 @@
 //! have no order from there, the whole history has none. If they have one, this proves nothing, and the orders are
 //! tried from the initial state.
 
-use super::minimal::{Core, relevant};
+use super::{minimal::Core, relevant::relevant_from};
 use crate::checker::objects::{Entry, Model, NEVER, OpKind};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 
@@ -66,7 +66,7 @@ pub fn prove<M: Model>(model: &M, entries: &[Entry<M::Op>], core: &Core) -> Proo
 
 fn prove_from<M: Model>(start: &Start<M::State>, model: &M, entries: &[Entry<M::Op>], core: &Core) -> Proof {
     let present = present(start, model, entries, core);
-    match is_orderable(model, &relevant(model, &present), start.state) {
+    match is_orderable(model, &relevant_from(start.state, model, &present), start.state) {
         Some(true) => Proof::Fails,
         Some(false) => Proof::Holds,
         None => Proof::TooMany,

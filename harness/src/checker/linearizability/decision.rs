@@ -5,9 +5,11 @@
 
 use super::certificate::{Proof, certify, prove};
 use super::checkable::Checkable;
-use super::minimal::{Core, as_core, outdated, relevant, shrink};
+use super::minimal::{Core, as_core, nearby, outdated, shrink};
 use super::monitors::Answer;
-use super::search::{Found, search};
+use super::prospect::has_avoiders;
+use super::relevant::relevant;
+use super::search::{Found, search, search_with_foresight};
 use crate::checker::{
     Budget,
     objects::{Entry, Object, OpKind},
@@ -18,6 +20,10 @@ const SHRINK_STEPS_MAX: u64 = 5_000_000;
 /// The maximum number of suspects that are reduced to a smaller core. Larger sets are reported as they are: no
 /// operation can be omitted from a chain of compare-and-sets anyway.
 const SUSPECTS_MAX: usize = 256;
+/// The number of steps for each operation after which a search with foresight is first taken to be stuck, and the least
+/// number for a whole history.
+const STEPS_USUAL: u64 = 8;
+const STEPS_MIN: u64 = 10_000;
 
 /// The result of the search for an order of some operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,7 +110,14 @@ fn searched<O: Object>(model: &O, entries: &[Entry<O::Op>], budget: Budget, want
         return (Decision::Violated { core, at }, 0);
     }
     let relevant = relevant(model, entries);
-    let (found, steps) = search(model, &relevant, budget);
+    let mut steps = 0;
+    if has_avoiders(model, entries)
+        && let Some(decision) = foreseen(model, entries, &relevant, budget, &mut steps)
+    {
+        return (decision, steps);
+    }
+    let (found, more) = search(model, &relevant, Budget { steps: budget.steps.saturating_sub(steps), ..budget });
+    let steps = steps + more;
     match found {
         Found::Order(order) => (replayed(model, &relevant, &order), steps),
         Found::Nothing { at } => {
@@ -128,6 +141,50 @@ fn searched<O: Object>(model: &O, entries: &[Entry<O::Op>], budget: Budget, want
             (Decision::Undecided { reason }, steps)
         }
     }
+}
+
+/// Decides a history in which operations avoid states, with at most half of the budget. A search with foresight finds an
+/// order quickly. To exclude all orders, it would have to try every use of the earlier operations of unknown outcome.
+/// So whenever it seems stuck, a violation is sought at that place. Returns `None` if neither succeeds.
+fn foreseen<O: Object>(
+    model: &O,
+    entries: &[Entry<O::Op>],
+    relevant: &[Entry<O::Op>],
+    budget: Budget,
+    steps: &mut u64,
+) -> Option<Decision> {
+    let mut share = Budget { steps: STEPS_MIN.max(STEPS_USUAL * entries.len() as u64), ..budget };
+    while *steps + share.steps <= budget.steps / 2 {
+        let (found, more) = search_with_foresight(model, relevant, share);
+        *steps += more;
+        let stuck = match found {
+            Found::Order(order) => return Some(replayed(model, relevant, &order)),
+            Found::Nothing { at } => at,
+            Found::GaveUp { passed, .. } => {
+                let mut returns: Vec<u64> = relevant.iter().map(|entry| entry.ret).collect();
+                *returns.select_nth_unstable(passed).1
+            }
+        };
+        for at in [Some(stuck), foreseen_return(model, entries, stuck)].into_iter().flatten() {
+            let (core, more) = nearby(model, entries, at, shrink_budget(share));
+            *steps += more;
+            if let Some(core) = core {
+                return Some(certified(model, entries, Decision::Violated { core, at }, false));
+            }
+        }
+        if !matches!(found, Found::GaveUp { limit: "steps", .. }) {
+            break;
+        }
+        share.steps *= 4;
+    }
+    None
+}
+
+/// Returns the first return of a later operation that needs the state which the operation with the return `at` avoids.
+fn foreseen_return<O: Object>(model: &O, entries: &[Entry<O::Op>], at: u64) -> Option<u64> {
+    let avoided = model.avoids(&entries.iter().find(|entry| entry.ret == at)?.op)?;
+    let later = entries.iter().filter(|entry| entry.required && entry.call > at);
+    later.filter(|entry| model.needs(&entry.op) == Some(avoided)).map(|entry| entry.ret).min()
 }
 
 /// Confirms with the search that the operations suspected by a monitor have no order.

@@ -1,6 +1,11 @@
 //! The history of one object, in the form that the search needs.
 
-use crate::checker::objects::{Entry, NEVER, Object};
+use crate::checker::{
+    Violation,
+    impossible::impossible_value,
+    keyed::{answer, key_of},
+    objects::{Entry, NEVER, Object},
+};
 use crate::history::{Operation, Outcome};
 use serde_json::Value;
 
@@ -10,19 +15,41 @@ pub struct History<O: Object> {
     pub entries: Vec<Entry<O::Op>>,
     /// The position of the operation of each entry.
     pub sources: Vec<usize>,
+    /// The positions of the operations that could not be converted, each with the reason.
+    refused: Vec<(usize, String)>,
 }
 
 impl<O: Object> History<O> {
     pub fn new(initial: &Value) -> Result<History<O>, String> {
-        Ok(History { model: O::new(initial)?, entries: Vec::new(), sources: Vec::new() })
+        Ok(History { model: O::new(initial)?, entries: Vec::new(), sources: Vec::new(), refused: Vec::new() })
     }
 
-    pub fn push(&mut self, position: usize, operation: &Operation) -> Result<(), String> {
-        if let Some(entry) = self.model.entry(operation)? {
-            self.entries.push(entry);
-            self.sources.push(position);
+    pub fn push(&mut self, position: usize, operation: &Operation) {
+        match self.model.entry(operation) {
+            Ok(Some(entry)) => {
+                self.entries.push(entry);
+                self.sources.push(position);
+            }
+            Ok(None) => {}
+            Err(reason) => self.refused.push((position, reason)),
         }
-        Ok(())
+    }
+
+    /// Returns the violation of the first answer that no such object can give, if there is one.
+    ///
+    /// # Errors
+    /// If an operation does not belong to this kind of object: a sentence that names it.
+    pub fn impossible(&self, operations: &[&Operation]) -> Result<Option<Violation>, String> {
+        let mut first = None;
+        for (position, reason) in &self.refused {
+            let operation = operations[*position];
+            let answer = answer(operation).ok().filter(|_| operation.outcome == Outcome::Ok).ok_or(reason)?;
+            let objection = self.model.objection(&operation.f, answer).ok_or(reason)?;
+            first.get_or_insert((operation, answer, objection));
+        }
+        let Some((operation, answer, objection)) = first else { return Ok(None) };
+        let (key, initial) = (key_of(operation)?, self.model.describe_state(self.model.initial()));
+        Ok(Some(impossible_value(operation, (&key, O::NOUN.name, &initial), answer, objection)))
     }
 
     /// Returns the intended effects of failed operations, each with the position of its operation. They only serve to

@@ -65,7 +65,7 @@ impl KeyVerdict {
 /// The operations on one object, in order of invocation.
 struct Key<'a, O: Checkable> {
     operations: Vec<&'a Operation>,
-    /// The converted operations, or the reason why they do not fit the object.
+    /// The converted operations, or the reason why the initial value does not fit the object.
     history: Result<History<O>, String>,
 }
 
@@ -75,10 +75,8 @@ impl<'a, O: Checkable> Key<'a, O> {
     }
 
     fn push(&mut self, operation: &'a Operation) {
-        if let Ok(history) = &mut self.history
-            && let Err(reason) = history.push(self.operations.len(), operation)
-        {
-            self.history = Err(reason);
+        if let Ok(history) = &mut self.history {
+            history.push(self.operations.len(), operation);
         }
         self.operations.push(operation);
     }
@@ -88,6 +86,11 @@ impl<'a, O: Checkable> Key<'a, O> {
             Ok(history) => history,
             Err(reason) => return KeyVerdict::Unfit { reason: reason.clone() },
         };
+        match history.impossible(&self.operations) {
+            Ok(None) => {}
+            Ok(Some(violation)) => return KeyVerdict::Violated { violation: Box::new(violation), steps: 0 },
+            Err(reason) => return KeyVerdict::Unfit { reason },
+        }
         let (decision, steps) = decide(&history.model, &history.entries, budget, Wanted::Reason);
         match decision {
             Decision::Linearizable => KeyVerdict::Linearizable { steps },
@@ -147,7 +150,10 @@ pub fn judge_share<'a, O: Checkable>(
 /// Returns only the verdict on the operations on one object, which must be in order of invocation.
 pub fn verdict<O: Checkable>(initial: &Value, operations: &[&Operation], budget: Budget) -> Result<Verdict, String> {
     let mut history = History::<O>::new(initial)?;
-    (0..).zip(operations).try_for_each(|(position, operation)| history.push(position, operation))?;
+    (0..).zip(operations).for_each(|(position, operation)| history.push(position, operation));
+    if history.impossible(operations)?.is_some() {
+        return Ok(Verdict::Invalid);
+    }
     match decide(&history.model, &history.entries, budget, Wanted::Verdict).0 {
         Decision::Linearizable => Ok(Verdict::Valid),
         Decision::Violated { .. } => Ok(Verdict::Invalid),

@@ -8,13 +8,14 @@
 //! closed: for every value that an operation saw, it contains a writer of that value, if any operation wrote it in
 //! time.
 
+use super::relevant::relevant;
 use super::search::{Found, search};
 use crate::checker::{
     Budget,
     objects::{Entry, Model, NEVER, OpKind},
 };
 use rustc_hash::FxHashMap;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A set of operations that have no order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,7 +41,28 @@ const FEW: usize = 8;
 pub fn shrink<M: Model>(model: &M, entries: &[Entry<M::Op>], among: &[usize], at: u64, budget: Budget) -> Core {
     let mut shrinker = Shrinker::new(model, entries, among, at, budget);
     shrinker.cut(at);
-    let mut kept = shrinker.latest(shrinker.base.iter().copied().collect());
+    let kept = shrinker.latest(usize::MAX).unwrap_or_else(|| shrinker.base.iter().copied().collect());
+    shrunk(shrinker, kept)
+}
+
+/// The maximum number of operations before a return among which [`nearby`] looks for a violation.
+const NEARBY_MAX: usize = 256;
+
+/// Looks for a violation among the operations shortly before the return at position `at`. Unlike [`shrink`], it does not
+/// assume that there is one. Also returns the number of search steps.
+pub fn nearby<M: Model>(model: &M, entries: &[Entry<M::Op>], at: u64, budget: Budget) -> (Option<Core>, u64) {
+    let all: Vec<usize> = (0..entries.len()).collect();
+    let mut shrinker = Shrinker::new(model, entries, &all, at, budget);
+    shrinker.cut(at);
+    let Some(kept) = shrinker.latest(NEARBY_MAX) else { return (None, shrinker.steps) };
+    let core = shrunk(shrinker, kept);
+    let steps = core.steps;
+    (Some(core), steps)
+}
+
+/// Reduces the operations `kept`, which have no order even if the others are excused.
+fn shrunk<M: Model>(mut shrinker: Shrinker<M>, mut kept: BTreeSet<usize>) -> Core {
+    let (entries, at) = (shrinker.entries, shrinker.at);
     let mut minimal = shrinker.is_minimal(&kept);
     if !minimal {
         kept = shrinker.reduce(kept);
@@ -200,16 +222,18 @@ impl<'a, M: Model> Shrinker<'a, M> {
         }
     }
 
-    /// Returns the first guess that has no order, or all operations if no guess succeeds.
-    fn latest(&mut self, all: BTreeSet<usize>) -> BTreeSet<usize> {
+    /// Returns the first guess that has no order, of those with up to `count_max` earlier operations.
+    fn latest(&mut self, count_max: usize) -> Option<BTreeSet<usize>> {
+        let all: BTreeSet<usize> = self.base.iter().copied().collect();
         let mut count = 1;
-        while let Some(some) = self.guess(&all, count) {
+        while count <= count_max {
+            let some = self.guess(&all, count)?;
             if some.len() < all.len() && self.is_impossible(&some, true) == Some(true) {
-                return some;
+                return Some(some);
             }
             count *= 2;
         }
-        all
+        None
     }
 
     /// Guesses a small set of operations that has no order. In most violations, an operation that ended before the
@@ -238,12 +262,13 @@ impl<'a, M: Model> Shrinker<'a, M> {
         Some(some)
     }
 
-    /// Adds the operations that set the states which these operations needed: for each, the last one that was called in
-    /// time.
+    /// Adds the operations that set the states which these operations needed or avoided: for each, the last one that was
+    /// called in time.
     fn open(&self, some: &mut BTreeSet<usize>, all: &BTreeSet<usize>) {
         let mut fresh: Vec<usize> = some.iter().copied().collect();
         while let Some(i) = fresh.pop() {
-            let Some(needed) = self.model.needs(&self.entries[i].op) else { continue };
+            let op = &self.entries[i].op;
+            let Some(needed) = self.model.needs(op).or_else(|| self.model.avoids(op)) else { continue };
             let made = |&j: &usize| j != i && self.model.makes(&self.entries[j].op) == Some(needed);
             let in_time = |&j: &usize| self.entries[j].call < self.entries[i].ret;
             fresh.extend(all.iter().rev().copied().filter(in_time).find(made).filter(|&j| some.insert(j)));
@@ -319,34 +344,4 @@ impl<'a, M: Model> Shrinker<'a, M> {
             self.is_impossible(&rest, false) == Some(false)
         })
     }
-}
-
-/// Removes the optional operations whose state no operation needs.
-///
-/// This does not affect whether there is an order. Between such an operation and the next change of state, there can be
-/// no operation that needs its state. The next change does not need it either, so it is an overwrite. If there are
-/// general operations, nothing is removed.
-pub fn relevant<M: Model>(model: &M, entries: &[Entry<M::Op>]) -> Vec<Entry<M::Op>> {
-    if entries.iter().any(|entry| model.kind(&entry.op) == OpKind::General) {
-        return entries.to_vec();
-    }
-    let mut stays: Vec<bool> = entries.iter().map(|entry| entry.required).collect();
-    let mut needed: BTreeSet<M::State> = BTreeSet::new();
-    let mut sources: BTreeMap<M::State, Vec<usize>> = BTreeMap::new();
-    for (i, entry) in entries.iter().enumerate() {
-        if let Some(state) = model.makes(&entry.op).filter(|_| !entry.required) {
-            sources.entry(state).or_default().push(i);
-        }
-    }
-    let mut fresh: Vec<M::State> =
-        entries.iter().filter(|entry| entry.required).filter_map(|entry| model.needs(&entry.op)).collect();
-    while let Some(state) = fresh.pop() {
-        if needed.insert(state) {
-            for &i in sources.get(&state).into_iter().flatten() {
-                stays[i] = true;
-                fresh.extend(model.needs(&entries[i].op));
-            }
-        }
-    }
-    entries.iter().zip(stays).filter(|(_, stays)| *stays).map(|(entry, _)| *entry).collect()
 }

@@ -5,7 +5,8 @@
 //! is judged separately, and several are judged in parallel. The modules, in reading order:
 //! - `key` converts the operations on each key (`history`) and judges them; `combine` makes one result of all verdicts.
 //! - `decision` decides whether an order exists. A monitor (`monitors`) decides most histories without a search; the
-//!   others are left to `search`. Every result is verified (`certificate`).
+//!   others are left to `search`, which `relevant` and `prospect` spare useless choices. Every result is verified
+//!   (`certificate`).
 //! - `minimal` reduces a violation to the few operations that show it, and `explanation` describes them.
 //! - `checkable` lists which monitor and which explanations belong to each kind of object.
 
@@ -19,6 +20,8 @@ mod key;
 mod minimal;
 mod monitors;
 mod problem;
+mod prospect;
+mod relevant;
 mod search;
 
 pub use certificate::{Proof, certify, prove};
@@ -26,8 +29,9 @@ pub use checkable::Checkable;
 pub use combine::combine;
 pub use decision::{Decision, Wanted, decide};
 pub use key::KeyVerdict;
-pub use minimal::{Core, relevant};
+pub use minimal::Core;
 pub use monitors::Answer;
+pub use relevant::relevant;
 pub use search::{Found, search};
 
 use crate::checker::{

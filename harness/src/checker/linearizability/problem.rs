@@ -1,7 +1,8 @@
 //! A history prepared for the search: which operations are open at each return, and which bit represents each
 //! operation.
 
-use crate::checker::objects::{Entry, Model, NEVER};
+use super::prospect::Prospect;
+use crate::checker::objects::{Entry, Model, NEVER, OpKind};
 use rustc_hash::FxHashMap;
 
 /// The entries, prepared for the search. The number of an entry is its position in `entries`.
@@ -23,6 +24,10 @@ pub struct Problem<'a, M: Model> {
     /// For each entry, the last return of an operation that needs the state it sets. This only affects the order in
     /// which moves are tried.
     pub wanted_until: Vec<u64>,
+    pub prospect: Prospect<M::State>,
+    /// For each overwrite that never returns, the position after which its state matters to no operation. [`NEVER`] for
+    /// other entries.
+    pub blank_after: Vec<u64>,
 }
 
 impl<'a, M: Model> Problem<'a, M> {
@@ -45,7 +50,15 @@ impl<'a, M: Model> Problem<'a, M> {
         returns.sort_unstable();
         crashed.sort_unstable();
 
+        let prospect = Prospect::new(model, entries);
+        let blank_after = |entry: &Entry<M::Op>| {
+            let is_open_overwrite = entry.ret == NEVER && !entry.required && model.kind(&entry.op) == OpKind::Overwrite;
+            let state = model.makes(&entry.op).filter(|_| is_open_overwrite);
+            state.and_then(|state| prospect.matters_until(state)).unwrap_or(NEVER)
+        };
         let mut problem = Problem {
+            blank_after: entries.iter().map(blank_after).collect(),
+            prospect,
             model,
             entries,
             open: Vec::with_capacity(2 * returns.len()),
@@ -79,8 +92,9 @@ impl<'a, M: Model> Problem<'a, M> {
             let returning = self.returns[f];
             let position = self.entries[returning as usize].ret;
             while let Some((_, id)) = calls.next_if(|(call, _)| *call < position) {
-                let ret = self.entries[id as usize].ret;
-                active.insert(active.partition_point(|&other| self.entries[other as usize].ret < ret), id);
+                // An optional operation may share its return with another one. The order must be that of `returns`.
+                let rank = |id: u32| (self.entries[id as usize].ret, id);
+                active.insert(active.partition_point(|&other| rank(other) < rank(id)), id);
                 self.slot[id as usize] = free.pop().unwrap_or_else(|| {
                     self.slots += 1;
                     u16::try_from(self.slots - 1).unwrap_or(u16::MAX)

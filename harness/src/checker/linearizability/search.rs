@@ -24,6 +24,10 @@
 //! 4. *An optional conditional operation is placed only if it is useful* in the first sense of cut 3.
 //! 5. *Of equal operations, only the one that must finish first is tried*, and required ones before those of unknown
 //!    outcome.
+//! 6. *Of blank overwrites, only the first is tried.* An overwrite is blank if it is optional, never returns, and sets a
+//!    state that no remaining operation needs or avoids. Such operations can be exchanged in any completion.
+//! 7. *With foresight, a state that only one operation sets is not given up while a required operation needs it.* No
+//!    completion does that. But orders then fail before the return that shows why, so [`search`] does not use this cut.
 //!
 //! *Proof of cuts 2 to 4.* Assume that no pure operation is open and possible, and take a completion. If it omits `Z`,
 //! or hides it before `P`, the search tries this. Otherwise it contains `Z`, and everything before `Z` is open. Let the
@@ -86,13 +90,21 @@ pub enum Found {
 
 /// Searches for an order of `entries`. Also returns the number of steps taken.
 pub fn search<M: Model>(model: &M, entries: &[Entry<M::Op>], budget: Budget) -> (Found, u64) {
-    let problem = Problem::new(model, entries);
+    solve(Problem::new(model, entries), budget, false)
+}
+
+/// As [`search`], but with cut 7. The position in [`Found::Nothing`] may be too early.
+pub fn search_with_foresight<M: Model>(model: &M, entries: &[Entry<M::Op>], budget: Budget) -> (Found, u64) {
+    solve(Problem::new(model, entries), budget, true)
+}
+
+fn solve<M: Model>(problem: Problem<M>, budget: Budget, has_foresight: bool) -> (Found, u64) {
     // The width of the mask is a constant of the inner loop. Nearly every history needs only a single word.
     match problem.slots {
-        0..=64 => Search::<M, 1>::new(problem, budget).run(),
-        65..=128 => Search::<M, 2>::new(problem, budget).run(),
-        129..=512 => Search::<M, 8>::new(problem, budget).run(),
-        513..=4096 => Search::<M, 64>::new(problem, budget).run(),
+        0..=64 => Search::<M, 1>::new(problem, budget, has_foresight).run(),
+        65..=128 => Search::<M, 2>::new(problem, budget, has_foresight).run(),
+        129..=512 => Search::<M, 8>::new(problem, budget, has_foresight).run(),
+        513..=4096 => Search::<M, 64>::new(problem, budget, has_foresight).run(),
         _ => {
             let returns = problem.returns.len();
             (Found::GaveUp { passed: 0, returns, configurations: 0, limit: "open operations" }, 0)
@@ -156,6 +168,7 @@ enum Placed {
 struct Search<'a, M: Model, const W: usize> {
     problem: Problem<'a, M>,
     budget: Budget,
+    has_foresight: bool,
     stack: Vec<Move<M::State, W>>,
     order: Vec<Placed>,
     /// The configurations that have been explored, each with its highest [`Move::overwritten`].
@@ -170,7 +183,7 @@ struct Search<'a, M: Model, const W: usize> {
 }
 
 impl<'a, M: Model, const W: usize> Search<'a, M, W> {
-    fn new(problem: Problem<'a, M>, budget: Budget) -> Self {
+    fn new(problem: Problem<'a, M>, budget: Budget, has_foresight: bool) -> Self {
         let state = problem.model.initial();
         let to = Configuration { frontier: 0, state, placed: Mask([0; W]) };
         let mut stack = Vec::with_capacity(FEW);
@@ -181,6 +194,7 @@ impl<'a, M: Model, const W: usize> Search<'a, M, W> {
             seen: FxHashMap::with_capacity_and_hasher(problem.entries.len().min(8 * FEW), FxBuildHasher),
             problem,
             budget,
+            has_foresight,
             steps: 0,
             furthest: 0,
             present: Vec::with_capacity(FEW),
@@ -266,11 +280,17 @@ impl<'a, M: Model, const W: usize> Search<'a, M, W> {
             let called = group.iter().take_while(|&&id| problem.entry(id).call < position);
             called.copied().find(unplaced)
         });
+        let mut has_blank = false;
+        let crashed = crashed
+            .filter(|&id| problem.blank_after[id as usize] >= position || !std::mem::replace(&mut has_blank, true));
         self.present.clear();
         self.present.extend(open.iter().copied().filter(unplaced).chain(crashed));
 
         self.choices.clear();
         choose(problem, (c.frontier, c.state, overwritten), &self.present, &mut self.choices);
+        if self.has_foresight {
+            foresee(problem, c.state, &self.present, &mut self.choices);
+        }
         self.steps += self.choices.len() as u64;
         self.stack.reserve(self.choices.len());
         for rank in (0..=RANK_MAX).rev() {
@@ -333,10 +353,32 @@ fn choose<M: Model>(
         };
         if worth && !choices.iter().any(same) {
             let helps = problem.step(here, z).is_none() && problem.step(state, z).is_some();
-            let rank = if helps { 1 } else { RANK_MAX };
+            // Any overwrite helps an operation that avoids a state. One that may be needed later is tried last.
+            let is_precious = || {
+                let is_blank = problem.blank_after[x as usize] < position;
+                entry.ret == NEVER && !is_blank && problem.model.avoids(&z_entry.op).is_some()
+            };
+            let rank = if helps && !is_precious() { 1 } else { RANK_MAX };
             choices.push(Choice { rank, placed: Some(Placed::Here(x)), id: x, state, overwritten: over(x) });
         }
     }
+}
+
+/// Removes the choices that cut 7 excludes.
+fn foresee<M: Model>(problem: &Problem<M>, here: M::State, present: &[u32], choices: &mut Vec<Choice<M::State>>) {
+    let Problem { model, prospect, .. } = problem;
+    let position = problem.entry(present[0]).ret;
+    let needed_until = prospect.irreplaceable_until(here);
+    let needs_it = |&id: &u32| problem.entry(id).required && model.needs(&problem.entry(id).op) == Some(here);
+    let heir = needed_until.and_then(|_| present.iter().copied().find(needs_it));
+    let may_replace = |id: u32| needed_until.is_none_or(|call| call < position) && heir.is_none_or(|heir| heir == id);
+    choices.retain(|choice| match choice.placed {
+        Some(Placed::Here(id)) => choice.state == here || may_replace(id),
+        Some(Placed::Under(id)) => {
+            model.makes(&problem.entry(id).op).and_then(|state| prospect.irreplaceable_until(state)).is_none()
+        }
+        None => true,
+    });
 }
 
 /// Returns the order as positions in the entries, with the hidden operations at their actual places.

@@ -93,6 +93,10 @@ impl Object for AppendList {
         }
     }
 
+    fn objection(&self, f: &str, answer: &Value) -> Option<&'static str> {
+        (f == "read" && !answer.is_array()).then_some("that is not a list")
+    }
+
     fn values(&self) -> Option<&Values> {
         Some(&self.values)
     }

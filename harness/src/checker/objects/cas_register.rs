@@ -4,12 +4,13 @@
 //! - A `read` that completed saw its value. Any other `read` says nothing and is omitted.
 //! - A `write` or `cas` of unknown outcome may take effect at any later time, or never.
 //! - A failed `cas` that reports the current value in `found` is a read of that value.
+//! - A failed `cas` with the error `mismatch`, but without `found`, saw some other value than it expected.
 //! - Any other failed operation did not take effect, and is omitted.
 
 use super::model::{Model, OpKind};
 use super::object::{Call, Item, Noun, Object};
 use crate::checker::{keyed::keyed, values::Values};
-use crate::history::Outcome;
+use crate::history::{MISMATCH, Outcome};
 use serde_json::Value;
 
 /// A value of the register, as its number in the table of the [`CasRegister`].
@@ -17,6 +18,9 @@ use serde_json::Value;
 pub struct ValueId(u32);
 
 impl ValueId {
+    /// What a compare-and-set found if it is only known that this was not the expected value. No register holds it.
+    pub const OTHER: ValueId = ValueId(u32::MAX);
+
     /// Returns the number. Values are numbered from 0 without gaps.
     pub fn number(self) -> u32 {
         self.0
@@ -34,7 +38,7 @@ pub enum RegisterOp {
         new: ValueId,
     },
     /// Expected `old`, but found `found` and did not change it. If `old` and `found` are equal, no correct register
-    /// answers like this.
+    /// answers like this. `found` may be [`ValueId::OTHER`].
     Met {
         old: ValueId,
         /// The value that would have been stored.
@@ -64,7 +68,7 @@ impl CasRegister {
     }
 
     fn text(&self, id: ValueId) -> String {
-        self.values.text(id.0)
+        if id == ValueId::OTHER { "another value".to_owned() } else { self.values.text(id.0) }
     }
 }
 
@@ -88,7 +92,10 @@ impl Object for CasRegister {
                     (Outcome::Info, _) if old == new => None,
                     (Outcome::Ok | Outcome::Info, _) => Some(RegisterOp::Cas { old, new }),
                     (Outcome::Fail, Some(found)) => Some(RegisterOp::Met { old, new, found: self.intern(found) }),
-                    (Outcome::Fail, None) => None,
+                    (Outcome::Fail, None) => {
+                        let is_compared = call.operation.error.as_deref() == Some(MISMATCH);
+                        is_compared.then_some(RegisterOp::Met { old, new, found: ValueId::OTHER })
+                    }
                 })
             }
             _ => Err("is not an operation of a register (read, write, cas)".into()),
@@ -113,7 +120,9 @@ impl Object for CasRegister {
 
     fn obstacle(&self, state: ValueId, op: &RegisterOp) -> String {
         match *op {
-            RegisterOp::Met { old, found, .. } if old == found => "meeting the value it expects, it succeeds".into(),
+            RegisterOp::Met { old, found, .. } if old == found || found == ValueId::OTHER => {
+                "meeting the value it expects, it succeeds".into()
+            }
             _ => match self.needs(op) {
                 Some(needed) => format!("it saw {} and not {}", self.text(needed), self.text(state)),
                 None => "it comes to nothing".into(),
@@ -135,6 +144,7 @@ impl Model for CasRegister {
             RegisterOp::Read(value) => (state == value).then_some(state),
             RegisterOp::Write(value) => Some(value),
             RegisterOp::Cas { old, new } => (state == old).then_some(new),
+            RegisterOp::Met { old, found: ValueId::OTHER, .. } => (state != old).then_some(state),
             RegisterOp::Met { old, found, .. } => (state == found && found != old).then_some(state),
         }
     }
@@ -151,10 +161,14 @@ impl Model for CasRegister {
     fn needs(&self, op: &RegisterOp) -> Option<ValueId> {
         match *op {
             RegisterOp::Read(value) | RegisterOp::Cas { old: value, .. } => Some(value),
+            RegisterOp::Write(_) | RegisterOp::Met { found: ValueId::OTHER, .. } => None,
             // If the operation failed although it found the expected value, it is possible in no state.
             RegisterOp::Met { old, found, .. } => (found != old).then_some(found),
-            RegisterOp::Write(_) => None,
         }
+    }
+
+    fn avoids(&self, op: &RegisterOp) -> Option<ValueId> {
+        if let RegisterOp::Met { old, found: ValueId::OTHER, .. } = *op { Some(old) } else { None }
     }
 
     fn makes(&self, op: &RegisterOp) -> Option<ValueId> {

@@ -2,6 +2,7 @@
 
 use super::model::{Model, OpKind};
 use super::object::{Call, Noun, Object};
+use crate::{checker::keyed::keyed, number};
 use serde_json::Value;
 
 /// An operation on a counter, with its answer.
@@ -26,6 +27,8 @@ pub struct Counter {
     /// The initial value. `None` if the counter is absent until the first addition; then it is 0, and a read may return
     /// nil.
     initial: Option<i64>,
+    /// The sum of the sizes of all changes. The counter never gets further from its initial value.
+    reach: u128,
 }
 
 impl Object for Counter {
@@ -33,9 +36,9 @@ impl Object for Counter {
 
     fn new(initial: &Value) -> Result<Counter, String> {
         match initial {
-            Value::Null => Ok(Counter { initial: None }),
+            Value::Null => Ok(Counter { initial: None, reach: 0 }),
             other => match other.as_i64() {
-                Some(initial) => Ok(Counter { initial: Some(initial) }),
+                Some(initial) => Ok(Counter { initial: Some(initial), reach: 0 }),
                 None => Err(format!("a counter holds a whole number at first, and not {other}")),
             },
         }
@@ -47,6 +50,7 @@ impl Object for Counter {
             Value::Null => Ok(1),
             other => other.as_i64().ok_or_else(|| "does not have a whole number of 64 bits".to_owned()),
         };
+        self.reach += u128::from(amount().map_or(0, i64::unsigned_abs));
         let negative = || amount()?.checked_neg().ok_or_else(|| "has a number that is too large".to_owned());
         match call.f {
             "read" if !call.is_ok() => Ok(None),
@@ -73,6 +77,19 @@ impl Object for Counter {
             }
             _ => Err("is not an operation of a counter (add, increment, decrement, add-and-get, read)".into()),
         }
+    }
+
+    fn objection(&self, f: &str, answer: &Value) -> Option<&'static str> {
+        let sum = match f {
+            "read" => answer,
+            "add-and-get" => keyed(answer)?.1,
+            _ => return None,
+        };
+        if !number::is_whole(sum) {
+            return Some("a counter holds a whole number");
+        }
+        let stays_small = i64::try_from(self.reach + self.initial().unsigned_abs()).is_ok();
+        (stays_small && !sum.is_i64()).then_some("all changes together cannot lead to that")
     }
 }
 

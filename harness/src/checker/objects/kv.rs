@@ -82,6 +82,10 @@ impl Object for Text {
         }
     }
 
+    fn objection(&self, f: &str, answer: &Value) -> Option<&'static str> {
+        (f == "get" && !answer.is_string()).then_some("that is not a text")
+    }
+
     fn obstacle(&self, state: u32, op: &TextOp) -> String {
         let TextOp::Get(seen) = *op else { return "it comes to nothing".into() };
         let seen = self.describe_state(seen);

@@ -27,6 +27,10 @@ pub trait Model {
     fn kind(&self, op: &Self::Op) -> OpKind;
     /// Returns the only state in which `op` is possible, if there is exactly one.
     fn needs(&self, op: &Self::Op) -> Option<Self::State>;
+    /// Returns the only state in which a pure `op` is impossible, if there is exactly one.
+    fn avoids(&self, _op: &Self::Op) -> Option<Self::State> {
+        None
+    }
     /// Returns the state that `op` sets, if `op` alone determines it. This is so for a write and a successful
     /// compare-and-set, but not for a read.
     fn makes(&self, _op: &Self::Op) -> Option<Self::State> {
@@ -78,7 +82,8 @@ pub trait Model {
 /// The effect of an operation on the state of a [`Model`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpKind {
-    /// Never changes the state: a read. In a model without general operations, it is possible in at most one state.
+    /// Never changes the state: a read. In a model without general operations, it is possible in at most one state, or
+    /// in all but the one that it [avoids](Model::avoids).
     Pure,
     /// Is possible in every state, and always leads to the same state: a plain write.
     Overwrite,

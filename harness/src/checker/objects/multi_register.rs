@@ -5,7 +5,7 @@
 use super::interner::Interner;
 use super::model::{Model, OpKind};
 use super::object::{Call, Item, Noun, Object};
-use crate::checker::values::Values;
+use crate::{checker::values::Values, number};
 use serde_json::Value;
 
 /// A transaction, as an index into the transactions of a [`MultiRegister`].
@@ -55,7 +55,8 @@ impl Object for MultiRegister {
         for part in parts {
             let wrong = || format!("has {part}, which is neither [read x v] nor [write x v]");
             let [f, name, value] = part.as_array().ok_or_else(wrong)?.as_slice() else { return Err(wrong()) };
-            let at = self.names.iter().position(|known| known == name);
+            let at =
+                self.names.iter().position(|known| known == name || number::unquoted(known).as_ref() == Some(name));
             let register = at.ok_or_else(|| format!("names the register {name}, which holds nothing at first"))?;
             match f.as_str() {
                 Some("write" | "w") => accesses.push(Access::Write(register, self.values.number(value))),

@@ -50,6 +50,12 @@ pub trait Object: Model + Sized {
         Ok(Some(Entry { op, call: operation.call, ret, required }))
     }
 
+    /// If no such object can answer the function `f` with this value: the end of a sentence that begins with "although".
+    /// It is asked about the successful operations that [`Object::op`] has refused, after all others were converted.
+    fn objection(&self, _f: &str, _answer: &Value) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the values that operations write and see. Returns `None` if an answer combines the effects of several
     /// operations, as a sum does.
     fn values(&self) -> Option<&Values> {

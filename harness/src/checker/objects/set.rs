@@ -65,6 +65,10 @@ impl Object for Set {
         }
     }
 
+    fn objection(&self, f: &str, answer: &Value) -> Option<&'static str> {
+        (f == "read" && !answer.is_array()).then_some("a set is read as a list of elements")
+    }
+
     fn values(&self) -> Option<&Values> {
         Some(&self.values)
     }

@@ -215,7 +215,10 @@ impl Checker for Transactions {
         match read(self.kind, &record.operations) {
             Ok(history) => tell::result(&history, &judge(&history, budget), &record.operations)
                 .not_judged_unless(record.shows_data(), "no transaction read anything"),
-            Err(reason) => CheckResult::unfit(reason),
+            Err(reason) => match reading::non_lists(&record.operations) {
+                violations if violations.is_empty() || self.kind != KeyType::ListAppend => CheckResult::unfit(reason),
+                violations => CheckResult::of(violations, [], String::new),
+            },
         }
     }
 }

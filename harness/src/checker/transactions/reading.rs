@@ -3,6 +3,7 @@
 
 use super::history::{History, INITIAL, NEVER, Op};
 use super::key_type::KeyType;
+use crate::checker::{Violation, impossible::impossible_value, values::value_text};
 use crate::history::{Operation, Outcome};
 use serde_json::Value;
 
@@ -28,6 +29,23 @@ pub fn read(kind: KeyType, operations: &[Operation]) -> Result<History, String> 
         })?;
     }
     Ok(history)
+}
+
+/// Returns a violation for each successful read of a list that returned something else. Returns none if the operations
+/// are not those of lists.
+pub fn non_lists(operations: &[Operation]) -> Vec<Violation> {
+    let mut violations = Vec::new();
+    for operation in operations {
+        let is_of_lists = |parts: &&[Value]| parts.iter().all(|part| is_read(part) || part[0] == "append");
+        let Some(parts) = parts(operation).ok().filter(is_of_lists) else { return Vec::new() };
+        for part in parts.iter().filter(|part| operation.outcome == Outcome::Ok && is_read(part)) {
+            if !matches!(part[2], Value::Null | Value::Array(_)) {
+                let key = part[1].as_str().map_or_else(|| value_text(&part[1]), str::to_owned);
+                violations.push(impossible_value(operation, (&key, "list", "[]"), &part[2], "that is not a list"));
+            }
+        }
+    }
+    violations
 }
 
 /// Returns the micro-operations: those of the answer if the transaction succeeded, otherwise those of the invocation.

@@ -59,12 +59,13 @@ impl Checker for SessionGuarantees {
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        let mut violations = versions::unwritten(&record.operations, &self.initial);
         let keys = match versions::of(&record.operations, &self.initial) {
             Ok(keys) => keys,
-            Err(reason) => return CheckResult::unfit(reason),
+            Err(reason) if violations.is_empty() => return CheckResult::unfit(reason),
+            Err(_) => BTreeMap::new(),
         };
         let lives = Lives::of(record);
-        let mut violations = Vec::new();
         let (mut judged, mut sessions) = (0, 0);
         for (key, seen) in &keys {
             let mut by_session: BTreeMap<Session<'_>, Newest<'_>> = BTreeMap::new();

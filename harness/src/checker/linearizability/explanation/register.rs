@@ -17,6 +17,13 @@ impl Conflict<'_, CasRegister> {
                 let (from, to) = (self.value(old), self.value(new));
                 (format!("process {process}'s compare-and-set of {object} from {from} to {to} succeeded at {end}"), old)
             }
+            RegisterOp::Met { old, found: ValueId::OTHER, .. } => {
+                let (from, objection) = (self.value(old), self.objection_to_mismatch(accused, old));
+                return format!(
+                    "process {process}'s compare-and-set of {object} from {from} was told at {end} that the comparison \
+                     failed although {objection}"
+                );
+            }
             RegisterOp::Met { old, found, .. } => {
                 let (met, wanted) = (self.value(found), self.value(old));
                 let call = format!("process {process}'s compare-and-set of {object} from {wanted} met {met} at {end}");
@@ -46,8 +53,11 @@ impl Conflict<'_, CasRegister> {
             (Some(made), _) => Some(made),
             (None, seen) => seen,
         };
+        let objects = |i: usize| {
+            speaks(i).is_some_and(|spoken| spoken != value) || model.avoids(&self.entries[i].op) == Some(value)
+        };
         let against = (0..self.entries.len())
-            .filter(|&i| self.texts.precedes(i, accused) && speaks(i).is_some_and(|spoken| spoken != value))
+            .filter(|&i| self.texts.precedes(i, accused) && objects(i))
             .max_by_key(|&i| self.entries[i].ret);
         let Some(against) = against else {
             return format!("{} leave no moment at which it held {text}", self.texts.others(accused));
@@ -74,6 +84,20 @@ impl Conflict<'_, CasRegister> {
         words
     }
 
+    /// Returns why the accused operation cannot have seen another value than `value`.
+    fn objection_to_mismatch(&self, accused: usize, value: ValueId) -> String {
+        let (model, text) = (&self.history.model, self.value(value));
+        let shows = |op: &RegisterOp| model.makes(op).or_else(|| model.needs(op)) == Some(value);
+        let before = (0..self.entries.len()).filter(|&i| self.texts.precedes(i, accused) && shows(&self.entries[i].op));
+        match before.max_by_key(|&i| self.entries[i].ret) {
+            Some(i) => format!("{}, and no operation can have replaced {text} in between", self.fact(i)),
+            None if self.entries.len() == 1 => {
+                format!("it held {text} at first, and no operation can have replaced that")
+            }
+            None => format!("{} leave no moment at which it held another value", self.texts.others(accused)),
+        }
+    }
+
     /// Describes how and when an operation ended: `process 1's write of 21 had been acknowledged at 4.180 s`.
     fn fact(&self, i: usize) -> String {
         format!("{} at {}", self.call(i), self.texts.ended(i))
@@ -89,6 +113,9 @@ impl Conflict<'_, CasRegister> {
             RegisterOp::Cas { old, new } => {
                 let (old, new) = (self.value(old), self.value(new));
                 format!("process {process}'s compare-and-set from {old} to {new} had succeeded")
+            }
+            RegisterOp::Met { old, found: ValueId::OTHER, .. } => {
+                format!("process {process}'s compare-and-set had met another value than {}", self.value(old))
             }
             RegisterOp::Met { found, .. } => {
                 format!("process {process}'s compare-and-set had met {}", self.value(found))

@@ -37,7 +37,7 @@ impl Table<'_> {
             let (sees, brings) = match Role::of(&entry.op) {
                 Role::Sees(value) => (Some(value), None),
                 Role::Brings { from, to } => (from, Some(to)),
-                Role::Impossible => (None, None),
+                Role::Impossible | Role::Avoids => (None, None),
             };
             todo.extend(sees.and_then(|value| self.periods[value as usize].source()));
             todo.extend(brings.filter(|_| !entry.required).map(|value| proof[value as usize]).filter(|&id| id != NONE));
@@ -104,7 +104,7 @@ impl Table<'_> {
             let from = match role(id) {
                 Role::Sees(value) => Some(value),
                 Role::Brings { from, .. } => from,
-                Role::Impossible => None,
+                Role::Impossible | Role::Avoids => None,
             };
             here = from.and_then(|from| self.periods[from as usize].source()).or(Some(id));
         }

@@ -11,6 +11,9 @@
 //! value that it wrote. All required operations are effective. Any other operation can be removed from an order: no
 //! operation needs its state before the next change, and that change does not need it either. So it is left out.
 //!
+//! **Failed comparisons** that do not say what they found are left out. A contradiction of the other operations is one
+//! of the whole history. If there is none, the search must decide.
+//!
 //! **Blocks.** A compare-and-set from `a` ends the period of `a`. So two of them are a contradiction, and so is a cycle
 //! of compare-and-sets. Otherwise each effective write begins a *block*, and so does the initial value. A block
 //! consists of the period of the written value, then the period of the compare-and-set from that value, and so on. A
@@ -53,7 +56,7 @@ struct Contradiction(Vec<u32>);
 /// search.
 ///
 /// Reports the earliest contradiction: no order gets past the last return of the reported entries, and some order gets
-/// past every earlier return.
+/// past every earlier return, unless a failed comparison that was left out prevents it.
 pub fn decide(entries: &[Entry<RegisterOp>], initial: ValueId) -> Option<Answer> {
     let mut suspects = match attempt(entries, initial)? {
         Answer::Nothing(suspects) => suspects,
@@ -92,6 +95,7 @@ fn prefix(entries: &[Entry<RegisterOp>], at: u64) -> (Vec<Entry<RegisterOp>>, Ve
 fn attempt(entries: &[Entry<RegisterOp>], initial: ValueId) -> Option<Answer> {
     let table = Table::new(entries, initial)?;
     Some(match Blocks::new(&table) {
+        Ok(_) if !table.is_complete => return None,
         Ok(blocks) => Answer::Order(table.order(blocks.sequence(&table))),
         Err(Contradiction(seeds)) => Answer::Nothing(table.suspects(seeds)),
     })

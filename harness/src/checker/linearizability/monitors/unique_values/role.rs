@@ -1,6 +1,6 @@
 //! Classifies register operations by how they relate to the values.
 
-use crate::checker::objects::RegisterOp;
+use crate::checker::objects::{RegisterOp, ValueId};
 
 /// How an operation relates to the values of a register.
 pub enum Role {
@@ -15,6 +15,8 @@ pub enum Role {
     },
     /// A failed compare-and-set that found the value that it expected. That is possible in no state.
     Impossible,
+    /// Requires only that the register does not hold one value. This monitor leaves such an operation out.
+    Avoids,
 }
 
 impl Role {
@@ -24,6 +26,7 @@ impl Role {
             RegisterOp::Write(value) => Role::Brings { from: None, to: value.number() },
             RegisterOp::Cas { old, new } if old == new => Role::Sees(old.number()),
             RegisterOp::Cas { old, new } => Role::Brings { from: Some(old.number()), to: new.number() },
+            RegisterOp::Met { found: ValueId::OTHER, .. } => Role::Avoids,
             RegisterOp::Met { old, found, .. } if old == found => Role::Impossible,
             RegisterOp::Met { found, .. } => Role::Sees(found.number()),
         }

@@ -17,6 +17,8 @@ pub struct Table<'a> {
     pub roots: Vec<u32>,
     /// The number of effective entries, plus one for the initial value. Each of them must belong to a block.
     pub effective: usize,
+    /// Whether an order of the effective entries is one of the whole history.
+    pub is_complete: bool,
 }
 
 impl<'a> Table<'a> {
@@ -33,6 +35,7 @@ impl<'a> Table<'a> {
             place: Vec::with_capacity(entries.len()),
             roots: vec![first],
             effective: 1,
+            is_complete: true,
         };
         table.period(first).source = START;
         // Entries of unknown outcome that write a value, and those whose value another entry has written already.
@@ -61,6 +64,10 @@ impl<'a> Table<'a> {
                     }
                 }
                 _ if !entry.required => NONE,
+                Role::Avoids => {
+                    table.is_complete = false;
+                    NONE
+                }
                 Role::Sees(value) => {
                     let period = table.period(value);
                     period.see(times);
