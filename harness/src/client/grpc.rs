@@ -12,9 +12,11 @@ use tokio::task::AbortHandle;
 /// bytes).
 const PREFIX_BYTES: usize = 5;
 
-/// The status codes of requests that were certainly not executed. All others may follow an execution.
+/// The status code of a request that was certainly not executed. All others may follow an execution.
 const INVALID_ARGUMENT: &str = "3";
-const RESOURCE_EXHAUSTED: &str = "8";
+/// etcd refuses with this message before it proposes a request. The status code proves nothing: `database space exceeded`
+/// has the same one, and follows a write that was applied.
+const TOO_MANY_REQUESTS: &str = "etcdserver: too many requests";
 
 /// The reason why a call failed.
 #[derive(Debug, thiserror::Error)]
@@ -38,9 +40,9 @@ impl From<CallError> for outcome::CallError {
     fn from(error: CallError) -> outcome::CallError {
         match error {
             CallError::Http(error) => outcome::CallError::Lost(io::Error::other(error)),
-            CallError::Status { ref code, .. } => match code.as_str() {
+            CallError::Status { ref code, ref message } => match code.as_str() {
                 INVALID_ARGUMENT => outcome::CallError::Refused(error.to_string()),
-                RESOURCE_EXHAUSTED => outcome::CallError::Unavailable(error.to_string()),
+                _ if message == TOO_MANY_REQUESTS => outcome::CallError::Unavailable(error.to_string()),
                 _ => outcome::CallError::Unclear(error.to_string()),
             },
             CallError::Garbled(what) => outcome::CallError::Garbled(what.to_owned()),
@@ -240,6 +242,17 @@ mod tests {
             let torn: Option<Vec<_>> = fields(&message[..message.len() - 1]).collect();
             assert_eq!(torn, None);
         }
+    }
+
+    #[test]
+    fn a_write_may_exceed_the_quota_and_yet_be_applied() {
+        let is_definite = |code: &str, message: &str| {
+            outcome::CallError::from(CallError::Status { code: code.into(), message: message.into() }).is_definite()
+        };
+        assert!(!is_definite("8", "etcdserver: mvcc: database space exceeded"));
+        assert!(!is_definite("14", "etcdserver: request timed out"));
+        assert!(is_definite("8", "etcdserver: too many requests"));
+        assert!(is_definite("3", "etcdserver: request is too large"));
     }
 
     #[test]

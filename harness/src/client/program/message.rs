@@ -1,6 +1,6 @@
 //! The answers of a client program: one JSON object per line.
 
-use crate::outcome::CallError;
+use crate::{number, outcome::CallError};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -42,7 +42,8 @@ impl Reply {
             #[serde(flatten)]
             fields: Map<String, Value>,
         }
-        let Message { body } = serde_json::from_slice(line).map_err(|error| error.to_string())?;
+        let Message { body } =
+            number::from_json(line).and_then(serde_json::from_value).map_err(|error| error.to_string())?;
         if body.in_reply_to != msg_id {
             return Err(format!("it answers request {} and not {msg_id}", body.in_reply_to));
         }

@@ -4,6 +4,7 @@ use super::message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Reply}
 use crate::{
     client::DataType,
     history::Invocation,
+    number,
     outcome::{CallError, Completion},
 };
 use serde_json::{Map, Value, json};
@@ -62,7 +63,8 @@ pub(super) fn completion(data: DataType, operation: &Invocation, reply: Reply) -
     })
 }
 
-/// Returns the result of an executed operation, or `None` if the answer does not fit the operation.
+/// Returns the result of an executed operation, or `None` if the answer lacks it. A value of the wrong type is a result:
+/// the checkers report it.
 fn result(data: DataType, operation: &Invocation, fields: &Map<String, Value>) -> Option<Value> {
     let (key, argument) = (&operation.value[0], &operation.value[1]);
     let value = || fields.get("value");
@@ -70,12 +72,14 @@ fn result(data: DataType, operation: &Invocation, fields: &Map<String, Value>) -
         (DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup, _) => {
             steps(data, &operation.value, fields.get("txn")?)?
         }
-        (DataType::UniqueIds, _) => number(fields.get("id")?)?,
-        (DataType::Set, "read") => json!([key, elements(value()?)?]),
+        (DataType::UniqueIds, _) => {
+            let id = fields.get("id").filter(|id| !id.is_null())?;
+            number::unquoted(id).unwrap_or_else(|| id.clone())
+        }
+        (DataType::Set, "read") => json!([key, elements(value()?)]),
         (DataType::Counter, "read") if value()?.is_null() => json!([key, 0]),
-        (DataType::Counter, "read") => json!([key, number(value()?)?]),
-        (DataType::Counter, _) => json!([key, [argument, number(value()?)?]]),
-        (_, "read" | "dequeue") => json!([key, element(value()?)?]),
+        (DataType::Counter, "add-and-get") => json!([key, [argument, element(value().filter(|sum| !sum.is_null())?)]]),
+        (_, "read" | "dequeue") => json!([key, element(value()?)]),
         _ => operation.value.clone(),
     })
 }
@@ -90,40 +94,31 @@ fn steps(data: DataType, asked: &Value, answered: &Value) -> Option<Value> {
         }
         Some(match data {
             _ if function != READ => asked.clone(),
-            DataType::ListAppend => json!([function, key, elements(&answered[2])?]),
-            _ => json!([function, key, element(&answered[2])?]),
+            DataType::ListAppend => json!([function, key, elements(answered.get(2)?)]),
+            _ => json!([function, key, element(answered.get(2)?)]),
         })
     };
     if asked.len() == answered.len() { asked.iter().zip(answered).map(step).collect() } else { None }
 }
 
 /// Returns a value that was read. The workloads write only numbers, and some languages read them back as text.
-fn element(value: &Value) -> Option<Value> {
-    match value {
-        Value::String(text) => Some(text.parse::<u64>().map_or_else(|_| value.clone(), Value::from)),
-        Value::Null | Value::Number(_) => Some(value.clone()),
-        _ => None,
-    }
+fn element(value: &Value) -> Value {
+    value.as_str().map_or_else(|| value.clone(), number::or_text)
 }
 
 /// Returns the elements of a list or a set. One that does not exist has none.
-fn elements(value: &Value) -> Option<Value> {
+fn elements(value: &Value) -> Value {
     match value {
-        Value::Null => Some(json!([])),
-        Value::Array(items) => items.iter().map(|item| element(item).filter(|value| !value.is_null())).collect(),
-        _ => None,
+        Value::Null => json!([]),
+        Value::Array(items) => items.iter().map(element).collect(),
+        other => other.clone(),
     }
-}
-
-fn number(value: &Value) -> Option<Value> {
-    element(value).filter(Value::is_number)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::history::Outcome;
-    use proptest::{prelude::*, test_runner::RngSeed};
 
     fn done(fields: &Value) -> Reply {
         Reply::Done(fields.as_object().cloned().expect("fields"))
@@ -182,37 +177,44 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_does_not_fit_says_nothing_about_the_outcome() {
-        let operation = Invocation::new("read", json!(["k", null]));
-        for answer in [json!({}), json!({"value": [1]}), json!({"value": {}})] {
-            let completion = completion(DataType::Register, &operation, done(&answer)).expect("a completion");
-            assert_eq!(completion.outcome, Outcome::Info, "{answer}");
-        }
-        let operation = Invocation::new("txn", json!([["w", "k", 1], ["r", "k", null]]));
-        for answer in [json!(null), json!([]), json!([["w", "k", 1], ["r", "l", 1]]), json!([7, 7])] {
-            let reply = done(&json!({"txn": answer}));
-            let completion = completion(DataType::RwRegister, &operation, reply).expect("a completion");
+    fn an_answer_without_its_result_says_nothing_about_the_outcome() {
+        let steps = json!([["w", "k", 1], ["r", "k", null]]);
+        let mut cases = vec![
+            (DataType::Register, "read", json!(["k", null]), json!({})),
+            (DataType::Counter, "add-and-get", json!(["k", 1]), json!({"value": null})),
+            (DataType::UniqueIds, "generate", Value::Null, json!({"id": null})),
+        ];
+        let wrong = json!([null, [], [["w", "k", 1], ["r", "l", 1]], [["w", "k", 1], ["r", "k"]], [7, 7]]);
+        let wrong = wrong.as_array().expect("a list").iter();
+        cases.extend(wrong.map(|answer| (DataType::RwRegister, "txn", steps.clone(), json!({"txn": answer}))));
+        for (data, f, value, answer) in cases {
+            let completion = completion(data, &Invocation::new(f, value), done(&answer)).expect("a completion");
             assert_eq!(completion.outcome, Outcome::Info, "{answer}");
         }
     }
 
-    proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7), ..ProptestConfig::default() })]
-
-        #[test]
-        fn a_read_returns_a_number_a_text_or_nothing(value in prop_oneof![
-            any::<u64>().prop_map(Value::from),
-            any::<f64>().prop_map(Value::from),
-            any::<String>().prop_map(Value::from),
-            any::<bool>().prop_map(Value::from),
-            prop::collection::vec(any::<u8>(), 0..3).prop_map(Value::from),
-            Just(Value::Null),
-        ]) {
-            let operation = Invocation::new("read", json!(["k", null]));
-            let completion = completion(DataType::Register, &operation, done(&json!({"value": value})));
-            let is_result = value.is_null() || value.is_number() || value.is_string();
-            let expected = if is_result { Outcome::Ok } else { Outcome::Info };
-            prop_assert_eq!(completion.expect("a completion").outcome, expected);
+    #[test]
+    fn a_value_that_cannot_exist_is_a_result() {
+        for value in [json!({"a": 1}), json!(true), json!(1.5), json!("seven"), json!([[1], null])] {
+            let answer = json!({"value": value});
+            for (data, f) in [
+                (DataType::Register, "read"),
+                (DataType::Set, "read"),
+                (DataType::Counter, "read"),
+                (DataType::Queue, "dequeue"),
+            ] {
+                assert_eq!(ok(data, f, json!(["k", null]), &answer), json!(["k", value]), "{data:?}");
+            }
+            let steps = json!([["r", "k", value]]);
+            assert_eq!(ok(DataType::ListAppend, "txn", json!([["r", "k", null]]), &json!({"txn": steps})), steps);
         }
+    }
+
+    #[test]
+    fn an_id_is_any_value() {
+        for id in [json!("1e3"), json!("007"), json!(["n1", 7]), json!({"n": 7}), json!(false)] {
+            assert_eq!(ok(DataType::UniqueIds, "generate", Value::Null, &json!({"id": id})), id);
+        }
+        assert_eq!(ok(DataType::UniqueIds, "generate", Value::Null, &json!({"id": "7"})), json!(7));
     }
 }

@@ -4,7 +4,7 @@
 //! executed: then the request is sent to the node that the reply names. All other errors are returned unchanged, and
 //! [`crate::outcome`] interprets them.
 
-use super::{Command, Reply, RespConnection};
+use super::{Command, ErrorReply, Reply, RespConnection};
 use crate::{
     client::{Endpoint, home},
     history::ProcessId,
@@ -50,6 +50,8 @@ pub struct RespClient {
     connections: BTreeMap<usize, RespConnection>,
     /// The command that is sent first on each connection.
     greeting: Option<Command>,
+    /// Interprets error replies.
+    meaning: fn(ErrorReply) -> CallError,
 }
 
 impl RespClient {
@@ -71,12 +73,17 @@ impl RespClient {
         assert!((1..=nodes.len()).contains(&homes), "a client of no nodes");
         let (home, stays) = (home(process, concurrency, homes), process.is_multiple_of(2));
         let connections = BTreeMap::new();
-        RespClient { nodes, homes, home, stays, leader: None, connections, greeting: None }
+        RespClient { nodes, homes, home, stays, leader: None, connections, greeting: None, meaning: CallError::from }
     }
 
     /// Sets the command that is sent first on each connection.
     pub fn with_greeting(self, greeting: Option<Command>) -> RespClient {
         RespClient { greeting, ..self }
+    }
+
+    /// Takes only the errors for refusals that every server means so.
+    pub(super) fn for_any_server(self) -> RespClient {
+        RespClient { meaning: ErrorReply::of_any_server, ..self }
     }
 
     /// Sends a command, without retries, and waits for the reply until the timeout expires.
@@ -89,7 +96,7 @@ impl RespClient {
                 Ok(Reply::Error(error)) => error,
                 result => break result,
             };
-            let Some(destination) = error.moved_to() else { break Err(error.into()) };
+            let Some(destination) = error.moved_to() else { break Err((self.meaning)(error)) };
             if hops == HOPS_MAX {
                 break Err(CallError::MovedOften(hops));
             }

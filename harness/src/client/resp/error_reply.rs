@@ -2,7 +2,30 @@
 
 use crate::outcome::CallError;
 
-/// An error reply, classified by its first word. Each variant contains the whole text.
+/// The beginnings of errors with which any server refuses a request that it has not executed. `ERR` alone proves
+/// nothing: a proxy answers `ERR Connection timed out` to a request that it has passed on.
+const REFUSALS: [&str; 12] = [
+    "ERR unknown command",
+    "ERR unknown subcommand",
+    "ERR syntax error",
+    "ERR wrong number of arguments",
+    "ERR value is not an integer",
+    "ERR increment or decrement would overflow",
+    "ERR max number of clients reached",
+    "EXECABORT Transaction discarded",
+    "WRONGTYPE Operation against a key",
+    "OOM command not allowed",
+    "NOAUTH ",
+    "NOPERM ",
+];
+
+/// The same for requests that another node might execute.
+const UNAVAILABLE: [&str; 5] = ["READONLY ", "LOADING ", "MASTERDOWN ", "NOREPLICAS Not enough good", "MISCONF "];
+
+/// The end of an error that says it in words.
+const NOT_EXECUTED: &str = "; not executed";
+
+/// An error reply, classified by its first word as our own node means it. Each variant contains the whole text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ErrorReply {
     /// `MOVED 0 host:port`: the request was not executed, and should be sent to that address.
@@ -27,6 +50,19 @@ impl ErrorReply {
             Some("CLUSTERDOWN") => ErrorReply::ClusterDown(text),
             Some("ERR" | "EXECABORT") => ErrorReply::Refused(text),
             _ => ErrorReply::Unknown(text),
+        }
+    }
+
+    /// Interprets the reply of a server of which only the protocol is known.
+    pub(crate) fn of_any_server(self) -> CallError {
+        let (ErrorReply::Refused(text) | ErrorReply::Unknown(text)) = self else { return self.into() };
+        let is_among = |beginnings: &[&str]| beginnings.iter().any(|beginning| text.starts_with(beginning));
+        if is_among(&UNAVAILABLE) {
+            CallError::Unavailable(text)
+        } else if is_among(&REFUSALS) || text.ends_with(NOT_EXECUTED) {
+            CallError::Refused(text)
+        } else {
+            CallError::Unclear(text)
         }
     }
 
@@ -66,6 +102,21 @@ mod tests {
         let indefinite =
             ["UNKNOWN leadership was lost", "ERROR of another server", "LOADING the data set is being read", ""];
         assert!(!indefinite.into_iter().any(is_definite));
+    }
+
+    #[test]
+    fn another_server_must_use_a_known_text() {
+        let error = |text: &str| ErrorReply::parse(text.to_owned()).of_any_server();
+        for text in ["READONLY You can't write against a read only replica.", "CLUSTERDOWN The cluster is down"] {
+            assert!(error(text).is_unavailable(), "{text}");
+        }
+        for text in ["ERR syntax error", "ERR unknown command 'eval'", "ERR the disk is full; not executed"] {
+            assert!(matches!(error(text), CallError::Refused(_)), "{text}");
+        }
+        for text in ["ERR Connection timed out", "ERR", "ERR Error running script", "EXECABORT timeout", "UNKILLABLE x"]
+        {
+            assert!(!error(text).is_definite(), "{text}");
+        }
     }
 
     #[test]

@@ -16,6 +16,11 @@ pub trait RespMapping: Send + Sync {
     fn command(&self, operation: &Invocation) -> Command;
     /// Interprets a reply. It is never an error reply: [`crate::outcome`] interprets those.
     fn completion(&self, operation: &Invocation, reply: &Reply) -> Completion;
+    /// Returns whether the server answers `ERR` only to requests that it has not executed. Otherwise, only known texts
+    /// prove that.
+    fn is_err_definite(&self) -> bool {
+        false
+    }
 }
 
 /// A [`RespClient`] with a mapping.
@@ -27,19 +32,28 @@ pub struct OperationClient {
 impl OperationClient {
     pub fn new(spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> OperationClient {
         let client = RespClient::at_home(spec.nodes, spec.homes, spec.process, spec.concurrency);
+        let client = if mapping.is_err_definite() { client } else { client.for_any_server() };
         OperationClient { client: client.with_greeting(mapping.greeting()), mapping }
+    }
+
+    /// Sends a command that is no operation.
+    pub(super) async fn ask(&mut self, command: &Command, timeout: Duration) -> RespAnswer {
+        self.client.call(command, timeout).await
+    }
+
+    /// Performs an operation with this command.
+    pub(super) async fn perform(&mut self, command: &Command, operation: &Invocation, timeout: Duration) -> Answer {
+        let RespAnswer { node, result } = self.ask(command, timeout).await;
+        let (completion, is_unavailable) = match &result {
+            Ok(reply) => (self.mapping.completion(operation, reply), false),
+            Err(error) => (Completion::error(operation.value.clone(), error), error.is_unavailable()),
+        };
+        Answer { node, completion, is_unavailable }
     }
 }
 
 impl Client for OperationClient {
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer> {
-        Box::pin(async move {
-            let RespAnswer { node, result } = self.client.call(&self.mapping.command(operation), timeout).await;
-            let (completion, is_unavailable) = match &result {
-                Ok(reply) => (self.mapping.completion(operation, reply), false),
-                Err(error) => (Completion::error(operation.value.clone(), error), error.is_unavailable()),
-            };
-            Answer { node, completion, is_unavailable }
-        })
+        Box::pin(async move { self.perform(&self.mapping.command(operation), operation, timeout).await })
     }
 }

@@ -7,6 +7,7 @@ mod connection;
 mod error_reply;
 mod mapping;
 mod reply;
+mod script;
 mod standard;
 
 pub use client::{RespAnswer, RespClient};
@@ -15,4 +16,6 @@ pub(crate) use connection::RespConnection;
 pub use error_reply::ErrorReply;
 pub use mapping::{OperationClient, RespMapping};
 pub use reply::{Garbled, Reply, ReplyReader};
+pub(crate) use script::{ScriptClient, compare_and_set};
 pub use standard::StandardMapping;
+pub(crate) use standard::number;

@@ -124,7 +124,7 @@ impl ReplyReader {
         let item = match kind {
             b'+' => Item::Whole(Reply::Simple(text())),
             b'-' => Item::Whole(Reply::Error(ErrorReply::parse(text()))),
-            b':' => Item::Whole(Reply::Integer(number(line)?)),
+            b':' => Item::Whole(integer(line)?),
             b'*' => match number(line)? {
                 -1 => Item::Whole(Reply::Nil),
                 count => Item::Array(size(count)? as u64),
@@ -156,6 +156,15 @@ impl ReplyReader {
 
 fn known(kind: u8) -> Result<(), Garbled> {
     if b"+-:$*".contains(&kind) { Ok(()) } else { Err(Garbled(format!("a reply cannot begin with byte {kind}"))) }
+}
+
+/// Parses an integer reply. One of more than 64 bits is kept as its digits.
+fn integer(line: &[u8]) -> Result<Reply, Garbled> {
+    let digits = line.strip_prefix(b"-").unwrap_or(line);
+    match number(line) {
+        Err(_) if !digits.is_empty() && digits.iter().all(u8::is_ascii_digit) => Ok(Reply::Bulk(line.to_vec())),
+        number => number.map(Reply::Integer),
+    }
 }
 
 fn number(line: &[u8]) -> Result<i64, Garbled> {

@@ -8,6 +8,7 @@ mod values;
 use crate::{
     client::DataType,
     history::Invocation,
+    number,
     outcome::{CallError, Completion},
 };
 use operation::apply;
@@ -88,7 +89,7 @@ fn parse(bytes: &[u8]) -> Value {
     if bytes.is_empty() {
         return Value::Null;
     }
-    serde_json::from_slice(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
+    number::from_json(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
 }
 
 #[cfg(test)]

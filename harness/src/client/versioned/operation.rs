@@ -2,7 +2,7 @@
 
 use super::values::Values;
 use crate::{client::DataType, history::Invocation, outcome::Completion};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 /// The key of the counter from which unique ids are drawn.
 const IDS: &str = "ids";
@@ -29,15 +29,18 @@ pub(super) fn apply(data: DataType, operation: &Invocation, values: &mut Values)
             values.set(key, argument[1].clone());
             value.clone()
         }
-        (DataType::Counter, "read") => json!([name, values.number(key)?]),
+        (DataType::Counter, "read") => json!([name, values.get_or(key, json!(0))]),
         (DataType::Counter, "add-and-get") => json!([name, [argument, values.add(key, argument.as_i64()?)?]]),
-        (DataType::Set, "read") => json!([name, values.list(key)?]),
+        (DataType::Set, "read") => json!([name, values.get_or(key, json!([]))]),
         (DataType::Set, "add") | (DataType::Queue, "enqueue") => {
             values.push(key, argument)?;
             value.clone()
         }
         (DataType::Queue, "dequeue") => {
-            let mut elements = values.list(key)?;
+            // Only a dequeue reads a queue, so it has to show a value that is none.
+            let Some(mut elements) = values.list(key) else {
+                return Some(Completion::ok(json!([name, values.get(key)])));
+            };
             if elements.is_empty() {
                 json!([name, null])
             } else {
@@ -78,7 +81,7 @@ fn lock(operation: &Invocation, values: &mut Values) -> Option<Completion> {
             values.push(&writes, &value[1])?;
             value.clone()
         }
-        "read" => json!([key, values.list(&writes)?]),
+        "read" => json!([key, values.get_or(&writes, json!([]))]),
         _ => return None,
     };
     Some(Completion::ok(result))
@@ -99,8 +102,8 @@ fn bank(accounts: &[&str], operation: &Invocation, values: &mut Values) -> Optio
             values.add(value["to"].as_str()?, amount)?;
         }
         "read" => {
-            let balance = |account: &&str| Some(((*account).to_owned(), json!(values.number(account)?)));
-            return Some(Value::Object(accounts.iter().map(balance).collect::<Option<Map<_, _>>>()?));
+            let balance = |account: &&str| ((*account).to_owned(), values.get_or(account, json!(0)));
+            return Some(accounts.iter().map(balance).collect());
         }
         _ => return None,
     }
@@ -111,7 +114,7 @@ fn bank(accounts: &[&str], operation: &Invocation, values: &mut Values) -> Optio
 fn perform_step(data: DataType, step: &Value, values: &mut Values) -> Option<Value> {
     let key = step[1].as_str()?;
     match (data, step[0].as_str()?) {
-        (DataType::ListAppend, "r") => Some(json!(["r", key, values.list(key)?])),
+        (DataType::ListAppend, "r") => Some(json!(["r", key, values.get_or(key, json!([]))])),
         (DataType::ListAppend, "append") => values.push(key, &step[2]).map(|()| step.clone()),
         (_, "r") => Some(json!(["r", key, values.get(key)])),
         (_, "w") => {

@@ -35,17 +35,15 @@ impl Values {
         self.written.insert(key.to_owned(), value);
     }
 
-    /// Returns a number, which is 0 if the key does not exist. Returns `None` if the value is not a number.
-    pub fn number(&mut self, key: &str) -> Option<i64> {
-        match self.get(key) {
-            Value::Null => Some(0),
-            value => value.as_i64(),
-        }
+    /// Returns the value of a key, or `absent` if it does not exist. A value of the wrong type is returned as it is, so
+    /// that the checker can report it.
+    pub fn get_or(&mut self, key: &str, absent: Value) -> Value {
+        Some(self.get(key)).filter(|value| !value.is_null()).unwrap_or(absent)
     }
 
     /// Adds to a number, and returns the sum.
     pub fn add(&mut self, key: &str, amount: i64) -> Option<i64> {
-        let sum = self.number(key)?.checked_add(amount)?;
+        let sum = self.get_or(key, json!(0)).as_i64()?.checked_add(amount)?;
         self.set(key, json!(sum));
         Some(sum)
     }

@@ -1,8 +1,8 @@
 //! The client for described systems that speak the Redis protocol.
 
 use crate::client::{
-    Client, ClientSpec, Endpoint,
-    resp::{OperationClient, RespMapping},
+    Client, ClientSpec, DataType, Endpoint,
+    resp::{OperationClient, RespMapping, ScriptClient},
 };
 use std::{net::SocketAddr, sync::Arc};
 
@@ -10,5 +10,6 @@ pub(super) fn client(port: u16, spec: ClientSpec, mapping: Arc<dyn RespMapping>)
     let at_port =
         |node: &Endpoint| Endpoint { name: node.name.clone(), address: SocketAddr::new(node.address.ip(), port) };
     let nodes = spec.nodes.iter().map(at_port).collect();
-    Box::new(OperationClient::new(ClientSpec { nodes, ..spec }, mapping))
+    let client = OperationClient::new(ClientSpec { nodes, ..spec }, mapping);
+    if spec.data == DataType::Register { Box::new(ScriptClient::new(client)) } else { Box::new(client) }
 }

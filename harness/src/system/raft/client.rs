@@ -1,7 +1,10 @@
 //! The operations for which this node has commands of its own: linearizable reads at any node, and sessions.
 
 use crate::{
-    client::{Command, DataType, ReadConsistency, Reply, resp::RespMapping},
+    client::{
+        Command, DataType, ReadConsistency, Reply,
+        resp::{RespMapping, number},
+    },
     history::Invocation,
     outcome::Completion,
 };
@@ -44,20 +47,16 @@ impl RespMapping for RaftMapping {
             return self.workload.completion(operation, reply);
         }
         match (operation.f.as_str(), number(reply)) {
-            ("open", Some(session)) => Completion::ok(json!(session)),
-            (_, Some(sum)) => Completion::ok(json!([operation.value[0], sum])),
+            ("open", Some(session)) if session.is_u64() => Completion::ok(session),
+            ("increment" | "read", Some(sum)) if !matches!(reply, Reply::Simple(_)) => {
+                Completion::ok(json!([operation.value[0], sum]))
+            }
             _ => Completion::unexpected(operation.value.clone(), reply),
         }
     }
-}
 
-/// Returns the number in a reply. A missing counter has the value 0.
-fn number(reply: &Reply) -> Option<u64> {
-    match reply {
-        Reply::Integer(number) => u64::try_from(*number).ok(),
-        Reply::Bulk(bytes) => String::from_utf8_lossy(bytes).parse().ok(),
-        Reply::Nil => Some(0),
-        _ => None,
+    fn is_err_definite(&self) -> bool {
+        true
     }
 }
 
@@ -82,9 +81,8 @@ mod tests {
         assert_eq!(sessions.completion(&open, &Reply::Integer(5)), Completion::ok(json!(5)));
         assert_eq!(sessions.completion(&increment, &Reply::Integer(3)), Completion::ok(json!(["c0", 3])));
         assert_eq!(sessions.completion(&read, &Reply::Nil), Completion::ok(json!(["c0", 0])));
-        for reply in [Reply::Simple("OK".to_owned()), Reply::Integer(-1), Reply::Bulk(b"many".to_vec())] {
-            assert_eq!(sessions.completion(&increment, &reply).event_type(), EventType::Info, "{reply:?}");
-        }
+        assert_eq!(sessions.completion(&read, &Reply::Bulk(b"many".to_vec())), Completion::ok(json!(["c0", "many"])));
+        assert_eq!(sessions.completion(&increment, &Reply::Simple("OK".to_owned())).event_type(), EventType::Info);
     }
 
     #[test]

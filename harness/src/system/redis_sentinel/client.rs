@@ -5,7 +5,7 @@ use super::{PRIMARY, mapping::RedisMapping, sentinel, status::Role};
 use crate::{
     client::{
         Answer, Client, ClientSpec, Command, Connection, ConnectionClient, ReadConsistency, Reply,
-        resp::{ErrorReply, OperationClient, RespConnection, RespMapping},
+        resp::{OperationClient, RespConnection, RespMapping},
     },
     future::BoxFuture,
     history::Invocation,
@@ -13,9 +13,6 @@ use crate::{
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::time::{Instant, timeout_at};
-
-/// The first words of errors with which a server refuses a request that it has not executed, but another one might.
-const REFUSALS: [&str; 5] = ["READONLY", "LOADING", "MASTERDOWN", "NOREPLICAS", "MISCONF"];
 
 /// The client of one process.
 pub(super) struct RedisClient {
@@ -88,7 +85,7 @@ impl Connection for PrimaryConnection {
         let command = self.mapping.command(operation);
         let reply = timeout_at(deadline, self.server.exchange(&command)).await.unwrap_or(Err(CallError::Timeout))?;
         match reply {
-            Reply::Error(error) => Err(call_error(error)),
+            Reply::Error(error) => Err(error.of_any_server()),
             reply => Ok(self.mapping.completion(operation, &reply)),
         }
     }
@@ -112,15 +109,6 @@ fn address(answer: &Reply) -> Option<SocketAddr> {
     Some(SocketAddr::new(ip.parse().ok()?, port.parse().ok()?))
 }
 
-fn call_error(error: ErrorReply) -> CallError {
-    match CallError::from(error) {
-        CallError::Unclear(text) if REFUSALS.contains(&text.split(' ').next().unwrap_or_default()) => {
-            CallError::Unavailable(text)
-        }
-        error => error,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,14 +120,5 @@ mod tests {
         for nonsense in [Reply::Nil, answer(&["10.0.0.1"]), answer(&["x", "7"]), answer(&["10.0.0.1", "x"])] {
             assert_eq!(address(&nonsense), None, "{nonsense:?}");
         }
-    }
-
-    #[test]
-    fn a_replica_refuses_writes_before_it_executes_them() {
-        let is_unavailable = |text: &str| call_error(ErrorReply::parse(text.to_owned())).is_unavailable();
-        assert!(is_unavailable("READONLY You can't write against a read only replica."));
-        assert!(is_unavailable("LOADING Redis is loading the dataset in memory"));
-        assert!(!is_unavailable("UNKILLABLE Sorry the script already executed write commands against the dataset."));
-        assert!(!is_unavailable("ERR syntax error"));
     }
 }

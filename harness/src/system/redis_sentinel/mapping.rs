@@ -1,15 +1,14 @@
 //! The commands of Redis for the operations of a workload.
 
 use crate::{
-    client::{Command, DataType, Reply, resp::RespMapping},
+    client::{
+        Command, DataType, Reply,
+        resp::{RespMapping, compare_and_set},
+    },
     history::Invocation,
     outcome::Completion,
 };
 use std::sync::Arc;
-
-/// `SET` compares only since Redis 8.4. Like that command, this script returns the old value in any case.
-const COMPARE_AND_SET: &str =
-    "local old = redis.call('GET', KEYS[1]) if old == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end return old";
 
 /// The mapping of a workload, with a script for compare-and-set.
 pub(super) struct RedisMapping {
@@ -27,8 +26,7 @@ impl RespMapping for RedisMapping {
         if self.data != DataType::Register || operation.f != "cas" {
             return self.workload.command(operation);
         }
-        let (key, values) = (operation.value[0].as_str().unwrap_or_default(), &operation.value[1]);
-        Command::new(["EVAL", COMPARE_AND_SET, "1", key, &values[0].to_string(), &values[1].to_string()])
+        compare_and_set(operation)
     }
 
     fn completion(&self, operation: &Invocation, reply: &Reply) -> Completion {
@@ -47,7 +45,8 @@ mod tests {
         let standard = StandardMapping { data: DataType::Register, reads: ReadConsistency::Stale };
         let mapping = RedisMapping { data: DataType::Register, workload: Arc::new(standard) };
         let compare = mapping.command(&Invocation::new("cas", json!(["k1", [7, 8]])));
-        assert_eq!(compare, Command::new(["EVAL", COMPARE_AND_SET, "1", "k1", "7", "8"]));
+        assert_eq!(compare.words()[0], b"EVAL");
+        assert_eq!(compare.words()[2..], *Command::new(["1", "k1", "7", "8"]).words());
         let write = Invocation::new("write", json!(["k1", 7]));
         assert_eq!(mapping.command(&write), standard.command(&write));
         assert_eq!(mapping.greeting(), None);

@@ -6,7 +6,7 @@ use crate::{
     history::Invocation,
     outcome::Completion,
 };
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 pub(super) fn command(accounts: &[&str], operation: &Invocation) -> Option<Command> {
     let value = &operation.value;
@@ -37,7 +37,7 @@ pub(super) fn completion(accounts: &[&str], operation: &Invocation, reply: &Repl
             operation.value.clone()
         }
         ("read", Reply::Array(replies)) if replies.len() == accounts.len() => {
-            let balance = |(account, reply): (&&str, &Reply)| Some(((*account).to_owned(), json!(number(reply)?)));
+            let balance = |(account, reply): (&&str, &Reply)| Some(((*account).to_owned(), number(reply)?));
             Value::Object(accounts.iter().zip(replies).map(balance).collect::<Option<Map<_, _>>>()?)
         }
         _ => return None,

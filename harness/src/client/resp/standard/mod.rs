@@ -6,6 +6,8 @@ mod object;
 mod transaction;
 mod value;
 
+pub(crate) use value::{number, word};
+
 use super::{Command, Reply, RespMapping};
 use crate::{
     client::{DataType, ReadConsistency},

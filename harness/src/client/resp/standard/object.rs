@@ -4,6 +4,7 @@ use super::value::{element, elements, is_ok, number, word};
 use crate::{
     client::{Command, DataType, Reply},
     history::Invocation,
+    number::unquoted,
     outcome::Completion,
 };
 use serde_json::json;
@@ -37,14 +38,21 @@ pub(super) fn completion(data: DataType, operation: &Invocation, reply: &Reply) 
     let result = match (data, operation.f.as_str(), reply) {
         (DataType::Register, "read", _) | (DataType::Queue, "dequeue", _) => json!([key, element(reply)?]),
         (DataType::Register, "write", _) if is_ok(reply) => value.clone(),
-        (DataType::Register, "cas", _) => {
+        // A server that answers `OK` has not said what it found.
+        (DataType::Register, "cas", _) if !is_ok(reply) => {
             let found = element(reply)?;
             if found != argument[0] {
                 return Some(Completion::mismatch(value.clone(), found));
             }
+            // Servers compare bytes, so it is open what one does that has found `5.0` in place of `5`.
+            if matches!(reply, Reply::Bulk(bytes) if *bytes != word(&found).as_bytes()) {
+                return None;
+            }
             value.clone()
         }
-        (DataType::Counter, "add-and-get", Reply::Integer(sum)) => json!([key, [argument, sum]]),
+        (DataType::Counter, "add-and-get", Reply::Integer(_) | Reply::Bulk(_)) => {
+            json!([key, [argument, element(reply)?]])
+        }
         (DataType::Counter, "read", _) => json!([key, number(reply)?]),
         // Every element is added once, so the reply 0 ("already present") is unexpected.
         (DataType::Set, "add", Reply::Integer(1)) => value.clone(),
@@ -52,6 +60,10 @@ pub(super) fn completion(data: DataType, operation: &Invocation, reply: &Reply) 
         // The reply to `RPUSH` is the new length of the queue.
         (DataType::Queue, "enqueue", Reply::Integer(1..)) => value.clone(),
         (DataType::UniqueIds, "generate", Reply::Integer(id)) => json!(id),
+        (DataType::UniqueIds, "generate", Reply::Bulk(id)) => {
+            let id = json!(id.escape_ascii().to_string());
+            unquoted(&id).unwrap_or(id)
+        }
         _ => return None,
     };
     Some(Completion::ok(result))

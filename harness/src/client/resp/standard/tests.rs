@@ -12,6 +12,10 @@ fn ok() -> Reply {
     Reply::Simple("OK".to_owned())
 }
 
+fn error() -> Reply {
+    Reply::Error(super::super::ErrorReply::parse("ERR syntax error".to_owned()))
+}
+
 fn bulk(text: &str) -> Reply {
     Reply::Bulk(text.into())
 }
@@ -71,6 +75,16 @@ fn replies_are_read_with_the_type_of_the_data() {
         (DataType::Register, "read", json!(["k1", null]), bulk("7"), json!(["k1", 7])),
         // A value that no operation wrote is kept, so that the checker can report it.
         (DataType::Register, "read", json!(["k1", null]), bulk("seven"), json!(["k1", "seven"])),
+        (DataType::Register, "read", json!(["k1", null]), list(&["7"]), json!(["k1", [7]])),
+        (DataType::Counter, "read", json!(["k1", null]), bulk("x"), json!(["k1", "x"])),
+        (DataType::Set, "read", json!(["k1", null]), bulk("7"), json!(["k1", 7])),
+        (DataType::Set, "read", json!(["k1", null]), Reply::Array(vec![Reply::Nil]), json!(["k1", [null]])),
+        (ACCOUNTS, "read", Value::Null, list(&["1", "much"]), json!({"a0": 1, "a1": "much"})),
+        // A number counts by its value.
+        (DataType::Register, "read", json!(["k1", null]), bulk("7.0"), json!(["k1", 7])),
+        (DataType::Register, "read", json!(["k1", null]), Reply::Integer(7), json!(["k1", 7])),
+        (DataType::Counter, "add-and-get", json!(["k1", 1]), bulk("7"), json!(["k1", [1, 7]])),
+        (DataType::UniqueIds, "generate", Value::Null, bulk("1e3"), json!("1e3")),
         (DataType::Register, "write", json!(["k1", 7]), ok(), json!(["k1", 7])),
         (DataType::Register, "cas", json!(["k1", [7, 8]]), bulk("7"), json!(["k1", [7, 8]])),
         (DataType::Counter, "read", json!(["k1", null]), Reply::Nil, json!(["k1", 0])),
@@ -113,7 +127,7 @@ fn each_step_of_a_transaction_has_its_reply() {
     let completion = |replies: &[Reply]| mapping(DataType::ListAppend).completion(&txn, &Reply::Array(replies.into()));
     let result = json!([["append", "k1", 7], ["r", "k2", []]]);
     assert_eq!(completion(&[Reply::Integer(3), list(&[])]), Completion::ok(result));
-    for replies in [vec![Reply::Integer(3)], vec![Reply::Integer(0), list(&[])], vec![Reply::Integer(3), Reply::Nil]] {
+    for replies in [vec![Reply::Integer(3)], vec![Reply::Integer(0), list(&[])], vec![Reply::Integer(3), error()]] {
         assert_eq!(completion(&replies).event_type(), EventType::Info, "{replies:?}");
     }
 }
@@ -135,27 +149,20 @@ fn a_failed_comparison_returns_what_it_found() {
 fn a_reply_that_does_not_fit_is_an_unknown_outcome() {
     let transfer = json!({"from": "a0", "to": "a1", "amount": 3});
     for (data, f, value, reply) in [
-        (DataType::Register, "read", json!(["k1", null]), Reply::Integer(7)),
         (DataType::Register, "write", json!(["k1", 7]), Reply::Nil),
         (DataType::Register, "cas", json!(["k1", [7, 8]]), ok()),
-        (DataType::Counter, "read", json!(["k1", null]), Reply::Integer(7)),
-        (DataType::Counter, "read", json!(["k1", null]), bulk("x")),
-        (DataType::Counter, "add-and-get", json!(["k1", 1]), bulk("7")),
+        (DataType::Register, "cas", json!(["k1", [7, 8]]), bulk("7.0")),
+        (DataType::Counter, "add-and-get", json!(["k1", 1]), Reply::Nil),
+        (DataType::Set, "read", json!(["k1", null]), Reply::Array(vec![error()])),
         (DataType::Set, "add", json!(["k1", 7]), Reply::Integer(0)),
-        (DataType::Set, "read", json!(["k1", null]), Reply::Array(vec![Reply::Nil])),
         (DataType::Queue, "enqueue", json!(["k1", 7]), Reply::Integer(0)),
-        (DataType::Queue, "dequeue", json!(["k1", null]), Reply::Integer(7)),
-        (DataType::UniqueIds, "generate", Value::Null, bulk("3")),
         (DataType::Lock, "acquire", json!(["k1", null]), Reply::Integer(1)),
         (DataType::Lock, "release", json!(["k1", null]), Reply::Integer(2)),
         (DataType::Lock, "draw", json!(["k1", null]), Reply::Nil),
         (DataType::Lock, "append", json!(["k1", "7/0"]), Reply::Integer(0)),
-        (DataType::Lock, "read", json!(["k1", null]), Reply::Nil),
         (ACCOUNTS, "transfer", transfer.clone(), Reply::Array(vec![Reply::Integer(1)])),
         (ACCOUNTS, "transfer", transfer, Reply::Nil),
         (ACCOUNTS, "read", Value::Null, list(&["1"])),
-        (ACCOUNTS, "read", Value::Null, list(&["1", "much"])),
-        (DataType::ListAppend, "txn", json!([["r", "k1", null]]), Reply::Nil),
         (DataType::RwRegister, "txn", json!([["w", "k1", 7]]), bulk("7")),
         (DataType::RegisterGroup, "read", json!([["r", "k1", null], ["r", "k2", null]]), list(&["7"])),
     ] {
