@@ -1,6 +1,7 @@
 //! End-to-end tests of the program, with real clusters, faults and exit codes.
 
 mod aftermath;
+mod answers;
 mod bad_input;
 mod bench;
 mod bugs;

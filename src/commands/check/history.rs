@@ -1,19 +1,22 @@
 //! Checks a history of any system with the chosen model.
 
-use super::{Limits, Served, fitting::fitting, history_file, usable};
+use super::{Limits, confirmed, fitting::fitting, history_file, is_served, usable};
 use crate::{
     cli::CheckOptions,
     registry::{self, models},
 };
 use harness::{
     checker::{
-        CheckResult, Checker, Record, Verdict,
-        judge::{UNFIT, ask},
+        CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Verdict,
+        judge::{NOT_JUDGED, UNFIT, ask},
+        objects::ObjectKind,
     },
+    history::Operation,
+    number::unquoted,
     store::{Notation, read_any_history},
 };
 use serde_json::Value;
-use std::path::Path;
+use std::{path::Path, sync::Arc};
 
 /// The default model.
 const USUAL: &str = "cas-register";
@@ -35,8 +38,23 @@ impl Model {
     pub fn of(options: &CheckOptions) -> Result<Model, String> {
         let name = models().find("model", options.model.as_deref().unwrap_or(USUAL))?;
         let initial = initial(&options.initial)?;
+        let initial = unquoted(&initial).filter(|_| !has_texts(name)).unwrap_or(initial);
         let checker = registry::checker_of(name, initial.clone())?;
         Ok(Model { name, is_chosen: options.model.is_some(), initial, checker })
+    }
+}
+
+/// Returns whether the values of a model are texts, so that `"5"` is not a number.
+fn has_texts(model: &str) -> bool {
+    model == ObjectKind::Kv.name()
+}
+
+/// Replaces texts such as `"5"` with their numbers, as clients do in a test.
+fn unquote(operation: &mut Operation) {
+    for value in [&mut operation.input, &mut operation.output].into_iter().chain(&mut operation.found) {
+        if let Some(unquoted) = unquoted(value) {
+            *value = Arc::new(unquoted);
+        }
     }
 }
 
@@ -52,27 +70,37 @@ fn initial(text: &str) -> Result<Value, String> {
 
 /// Checks the history in a file or in the folder of a run.
 pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, String> {
-    let recorded = read_any_history(&history_file(path), &model.initial, limits.memory);
+    let mut recorded = read_any_history(&history_file(path), &model.initial, limits.memory);
     if let Some(result) = usable(path, &recorded, limits)? {
         return Ok(result);
     }
-    let served = Served::by(&recorded.operations);
+    if !has_texts(model.name) {
+        recorded.operations.iter_mut().for_each(unquote);
+    }
+    let served = is_served(&recorded.operations);
     let record = Record {
         operations: recorded.operations,
         event_count: recorded.events,
         end: recorded.end,
         ..Record::default()
     };
-    let result = ask(model.checker.as_ref(), &record, limits.budget);
+    let mut result = ask(model.checker.as_ref(), &record, limits.budget);
+    let other = || fitting(&record.operations).filter(|other| *other != model.name);
     // If operations do not fit the model, the user has probably chosen a wrong one. This is reported as an error, and
     // not as an unknown verdict.
     if result.verdict == Verdict::Unknown && result.counts.contains_key(UNFIT) {
         let (path, name, why) = (path.display(), model.name, &result.summary);
-        let other = fitting(&record.operations).filter(|other| *other != name);
-        let other = other.map(|other| format!("; --model {other} may fit")).unwrap_or_default();
+        let other = other().map(|other| format!("; --model {other} may fit")).unwrap_or_default();
         return Err(format!("{path}: --model {name} does not fit: {why}{other}"));
     }
+    if result.violations.iter().any(|violation| violation.property == IMPOSSIBLE_VALUE)
+        && let Some(other) = other().filter(|other| !model.name.starts_with(other))
+    {
+        eprintln!("note: {}: if --model {} is a mistake, --model {other} may fit", path.display(), model.name);
+    }
+    // The user may have recorded a history without reads on purpose.
+    result.counts.remove(NOT_JUDGED);
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);
-    Ok(served.confirm(path, result))
+    Ok(confirmed(result, served))
 }

@@ -17,7 +17,7 @@ use crate::{
 use harness::{
     checker::{
         Budget, CheckResult, Verdict,
-        judge::{NOT_JUDGED, is_judged, is_trouble},
+        judge::{is_judged, is_trouble},
     },
     history::{Operation, Outcome},
     memory::free_bytes,
@@ -124,42 +124,18 @@ fn usable(path: &Path, recorded: &Recorded, limits: Limits) -> Result<Option<Che
     }
 }
 
-/// Whether any operation of a history succeeded.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Served {
-    /// At least one operation succeeded.
-    Yes,
-    /// No operation is known to have succeeded, but some have an unknown outcome.
-    Unknown,
-    /// All operations failed, or there are none.
-    No,
+/// Returns whether any operation of a history succeeded.
+fn is_served(operations: &[Operation]) -> bool {
+    operations.iter().any(|operation| operation.outcome == Outcome::Ok)
 }
 
-impl Served {
-    fn by(operations: &[Operation]) -> Served {
-        let is = |outcome| operations.iter().any(|operation| operation.outcome == outcome);
-        match (is(Outcome::Ok), is(Outcome::Info)) {
-            (true, _) => Served::Yes,
-            (false, true) => Served::Unknown,
-            (false, false) => Served::No,
+/// Returns the result, but marks a valid one as not judged if no operation succeeded.
+fn confirmed(result: CheckResult, is_served: bool) -> CheckResult {
+    match result.verdict {
+        Verdict::Valid if !is_served => {
+            CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned())
         }
-    }
-
-    /// Returns the result, but marks a valid one as not judged if no operation can have succeeded. Otherwise the result
-    /// counts as judged even if the checker found nothing to judge, because the user may have recorded such a history
-    /// on purpose.
-    fn confirm(self, path: &Path, mut result: CheckResult) -> CheckResult {
-        match (result.verdict, self) {
-            (Verdict::Valid, Served::No) => {
-                return CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned());
-            }
-            (Verdict::Valid, Served::Unknown) => {
-                eprintln!("note: {}: no operation is known to have succeeded; this shows little", path.display());
-            }
-            _ => {}
-        }
-        result.counts.remove(NOT_JUDGED);
-        result
+        _ => result,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Checks a run of this program again with the checkers of its workload.
 
-use super::{Limits, Served, usable};
+use super::{Limits, confirmed, is_served, usable};
 use crate::registry;
 use harness::{
     checker::{self, CheckResult, Verdict, Violation, judge::is_judged},
@@ -23,14 +23,17 @@ pub fn judge(path: &Path, limits: Limits) -> Result<CheckResult, String> {
     if let Some(result) = usable(path, &recorded, limits)? {
         return Ok(result);
     }
-    let served = Served::by(&recorded.operations);
+    let served = is_served(&recorded.operations);
     let record = record_of(&run, &test, recorded).map_err(refuse)?;
     let (verdict, results) = checker::judge(&record, &workload.checkers(), limits.budget);
-    Ok(served.confirm(path, joined(verdict, results)))
+    Ok(confirmed(joined(verdict, results), served))
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.
 fn joined(verdict: Verdict, results: BTreeMap<String, CheckResult>) -> CheckResult {
+    if verdict == Verdict::Valid && results.iter().all(|(name, result)| name == "record" || !is_judged(result)) {
+        return CheckResult::not_judged("no checker had anything to judge: this proves nothing".to_owned());
+    }
     let mut speaking: Vec<_> = results.iter().filter(|(_, result)| result.verdict == verdict).collect();
     if speaking.len() > 1 {
         speaking.retain(|(name, result)| *name != "record" && is_judged(result));
