@@ -257,9 +257,23 @@ impl<'a, M: Model> Shrinker<'a, M> {
         } else {
             some.extend(others.take(count));
         }
+        if self.model.avoids(&self.entries[accused].op).is_some() {
+            some.extend(self.alibis(all));
+        }
         self.open(&mut some, all);
         self.close(&mut some);
         Some(some)
+    }
+
+    /// Returns the first operation that saw the state of each overwrite that never returns. Without it, the overwrite
+    /// could come at any later time, and excuse an operation that avoids a state.
+    fn alibis(&self, all: &BTreeSet<usize>) -> Vec<usize> {
+        let is_adrift = |entry: &&Entry<M::Op>| entry.ret == NEVER && self.model.kind(&entry.op) == OpKind::Overwrite;
+        let mut unseen = first_calls(self.model, all.iter().map(|&i| &self.entries[i]).filter(is_adrift));
+        let mut is_first = |entry: &Entry<M::Op>| {
+            entry.ret <= self.at && self.model.needs(&entry.op).is_some_and(|state| unseen.remove(&state).is_some())
+        };
+        all.iter().copied().filter(|&i| is_first(&self.entries[i])).collect()
     }
 
     /// Adds the operations that set the states which these operations needed or avoided: for each, the last one that was
