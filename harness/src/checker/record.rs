@@ -1,6 +1,6 @@
 //! The record of a run, which the checkers judge.
 
-use crate::history::{Fault, Operation, Outcome, trace::TraceEvent};
+use crate::history::{Fault, MISMATCH, Operation, Outcome, trace::TraceEvent};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ fn shows_data(operation: &Operation) -> bool {
     match (operation.outcome, operation.f.as_str()) {
         (Outcome::Ok, "txn") => operation.input.as_array().is_some_and(|steps| steps.iter().any(is_read)),
         (Outcome::Ok, f) => !UPDATES.contains(&f),
-        (Outcome::Fail, _) => operation.found.is_some(),
+        (Outcome::Fail, _) => operation.found.is_some() || operation.error.as_deref() == Some(MISMATCH),
         (Outcome::Info, _) => false,
     }
 }

@@ -9,14 +9,11 @@ use harness::{
     checker::{
         CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
-        objects::ObjectKind,
     },
-    history::Operation,
-    number::unquoted,
     store::{Notation, read_any_history},
 };
 use serde_json::Value;
-use std::{path::Path, sync::Arc};
+use std::path::Path;
 
 /// The default model.
 const USUAL: &str = "cas-register";
@@ -38,23 +35,8 @@ impl Model {
     pub fn of(options: &CheckOptions) -> Result<Model, String> {
         let name = models().find("model", options.model.as_deref().unwrap_or(USUAL))?;
         let initial = initial(&options.initial)?;
-        let initial = unquoted(&initial).filter(|_| !has_texts(name)).unwrap_or(initial);
         let checker = registry::checker_of(name, initial.clone())?;
         Ok(Model { name, is_chosen: options.model.is_some(), initial, checker })
-    }
-}
-
-/// Returns whether the values of a model are texts, so that `"5"` is not a number.
-fn has_texts(model: &str) -> bool {
-    model == ObjectKind::Kv.name()
-}
-
-/// Replaces texts such as `"5"` with their numbers, as clients do in a test.
-fn unquote(operation: &mut Operation) {
-    for value in [&mut operation.input, &mut operation.output].into_iter().chain(&mut operation.found) {
-        if let Some(unquoted) = unquoted(value) {
-            *value = Arc::new(unquoted);
-        }
     }
 }
 
@@ -70,12 +52,9 @@ fn initial(text: &str) -> Result<Value, String> {
 
 /// Checks the history in a file or in the folder of a run.
 pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, String> {
-    let mut recorded = read_any_history(&history_file(path), &model.initial, limits.memory);
+    let recorded = read_any_history(&history_file(path), &model.initial, limits.memory);
     if let Some(result) = usable(path, &recorded, limits)? {
         return Ok(result);
-    }
-    if !has_texts(model.name) {
-        recorded.operations.iter_mut().for_each(unquote);
     }
     let served = is_served(&recorded.operations);
     let record = Record {
