@@ -106,7 +106,7 @@ async fn half_of_the_clients_ask_their_home_first_every_time() {
     // home for every call.
     for (process, expected) in [(4, 1), (3, 3)] {
         asked.lock().unwrap().clear();
-        let mut client = RespClient::new(nodes.clone(), process, if process == 4 { 5 } else { 3 });
+        let mut client = RespClient::new(nodes.clone(), process, if process == 4 { 5 } else { 2 });
         for _ in 0..3 {
             assert!(is_seven(&client.call(&get(), LONG).await));
         }

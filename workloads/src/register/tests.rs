@@ -166,7 +166,7 @@ fn a_key_with_many_unknown_outcomes_is_given_up() {
         if f != READ {
             *lost.entry(value[0].as_str().expect("a key").to_string()).or_default() += 1;
         }
-        let timeout = Completion::error(value, &harness::outcome::CallError::Timeout);
+        let timeout = Completion::error(value, &CallError::Timeout);
         generator.complete(&event(&invocation, timeout, number));
     }
     assert!(lost.len() > 50);
