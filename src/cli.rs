@@ -174,7 +174,7 @@ pub struct TestOptions {
     /// How long clients work while faults are injected [default: 20s, and longer if another system needs it for its fail-overs]
     #[arg(long, value_name = "DURATION")]
     pub time_limit: Option<Span>,
-    /// How long a client waits for an answer; after that, the outcome counts as unknown
+    /// How long a client waits for an answer; after that, the outcome counts as unknown [default: 1s, or a tenth of the time that a fail-over of another system may take]
     #[arg(long, value_name = "DURATION")]
     pub operation_timeout: Option<Span>,
     /// The average time between the starts of two faults of the same nemesis [default: 1500ms; for other systems, faults wait for fail-overs and for recovery]

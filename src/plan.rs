@@ -139,7 +139,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
         time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
-        operation_timeout_ms: ms("--operation-timeout", settings.operation_timeout)?,
+        operation_timeout_ms: ms("--operation-timeout", Some(times.operation_timeout))?,
         nemesis_interval_ms: ms("--nemesis-interval", Some(times.nemesis_interval))?,
         nemesis_duration_ms: duration,
         pacing: times.pacing,
@@ -305,7 +305,8 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     let system = test.system_file.as_ref().map_or(test.system.clone(), |file| file.path.display().to_string());
     // Faults that are given a time do not follow the system.
     let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
-    let usual_recovery = times::recovery((!is_own(test)).then(|| test.fail_over()));
+    let fail_over = (!is_own(test)).then(|| test.fail_over());
+    let unless_usual = |usual: Duration, ms: u64| unless(usual.as_millis() == ms.into(), ms);
     let settings = [
         ("system", system),
         ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
@@ -320,8 +321,8 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
         ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
         ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
         ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
-        ("operation_timeout", time(test.operation_timeout_ms)),
-        ("recovery", unless(u128::from(test.recovery_ms) == usual_recovery.as_millis(), test.recovery_ms)),
+        ("operation_timeout", unless_usual(times::operation_timeout(fail_over), test.operation_timeout_ms)),
+        ("recovery", unless_usual(times::recovery(fail_over), test.recovery_ms)),
         ("election_timeout", SpanRange(election_min, election_max).to_string()),
         ("heartbeat", time(test.heartbeat_ms)),
         ("snapshot_bytes", test.snapshot_bytes.map(|bytes| ByteSize(bytes).to_string()).unwrap_or_default()),

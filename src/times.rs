@@ -8,6 +8,7 @@ use std::time::Duration;
 /// The defaults for the own store. No other system gets less.
 pub const TIME_LIMIT: Duration = Duration::from_secs(20);
 const NEMESIS_INTERVAL: Duration = Duration::from_millis(1500);
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(1);
 const RECOVERY: Duration = Duration::from_secs(10);
 /// The number of intervals that should fit into a time limit that the user has chosen.
 const INTERVALS_MIN: u32 = 4;
@@ -17,6 +18,7 @@ const INTERVALS_MIN: u32 = 4;
 pub struct Times {
     pub time_limit: Span,
     pub nemesis_interval: Span,
+    pub operation_timeout: Span,
     pub recovery: Span,
     pub pacing: Option<Pacing>,
 }
@@ -36,10 +38,16 @@ impl Times {
         Times {
             time_limit: settings.time_limit.unwrap_or(Span(TIME_LIMIT)),
             nemesis_interval: settings.nemesis_interval.unwrap_or(Span(interval.max(NEMESIS_INTERVAL))),
+            operation_timeout: settings.operation_timeout.unwrap_or(Span(operation_timeout(fail_over))),
             recovery: settings.recovery.unwrap_or(Span(recovery(fail_over))),
             pacing: is_paced.then_some(if settings.time_limit.is_some() { Pacing::Limited } else { Pacing::Open }),
         }
     }
+}
+
+/// Returns the default of `--operation-timeout`.
+pub fn operation_timeout(fail_over: Option<Duration>) -> Duration {
+    OPERATION_TIMEOUT.max(fail_over.unwrap_or_default() / 10)
 }
 
 /// Returns the default of `--recovery`. The first election after the faults may fail.
@@ -55,20 +63,21 @@ mod tests {
     fn times(words: &str, fail_over: Option<u64>) -> (String, Option<Pacing>) {
         let settings = config::complete(&TestOptions::parse(words).expect("options")).expect("settings");
         let times = Times::of(&settings, fail_over.map(Duration::from_secs));
-        (format!("{} {} {}", times.time_limit, times.nemesis_interval, times.recovery), times.pacing)
+        let Times { time_limit, nemesis_interval, operation_timeout, recovery, pacing } = times;
+        (format!("{time_limit} {nemesis_interval} {operation_timeout} {recovery}"), pacing)
     }
 
     #[test]
     fn only_times_that_the_user_has_not_chosen_follow_the_system() {
         for (words, fail_over, expected, pacing) in [
-            ("", None, "20s 1s500ms 10s", None),
-            ("", Some(3), "20s 1s500ms 10s", Some(Pacing::Open)),
-            ("", Some(20), "20s 10s 40s", Some(Pacing::Open)),
-            ("--nodes 1", Some(20), "20s 1s500ms 40s", Some(Pacing::Open)),
-            ("--time-limit 12s --recovery 2s", Some(20), "12s 3s 2s", Some(Pacing::Limited)),
-            ("--nemesis-interval 4s", Some(20), "20s 4s 40s", None),
-            ("--nemesis-duration 4s", Some(20), "20s 1s500ms 40s", None),
-            ("--nemesis none", Some(20), "20s 1s500ms 40s", None),
+            ("", None, "20s 1s500ms 1s 10s", None),
+            ("", Some(3), "20s 1s500ms 1s 10s", Some(Pacing::Open)),
+            ("", Some(20), "20s 10s 2s 40s", Some(Pacing::Open)),
+            ("--nodes 1", Some(20), "20s 1s500ms 2s 40s", Some(Pacing::Open)),
+            ("--time-limit 12s --recovery 2s", Some(20), "12s 3s 2s 2s", Some(Pacing::Limited)),
+            ("--nemesis-interval 4s", Some(20), "20s 4s 2s 40s", None),
+            ("--nemesis-duration 4s", Some(20), "20s 1s500ms 2s 40s", None),
+            ("--nemesis none", Some(20), "20s 1s500ms 2s 40s", None),
         ] {
             assert_eq!(times(words, fail_over), (expected.to_owned(), pacing), "{words}");
         }

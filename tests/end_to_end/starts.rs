@@ -34,6 +34,15 @@ fn a_leader_that_is_no_node_is_quoted() {
 }
 
 #[test]
+fn a_client_that_never_answers_is_started_only_until_the_limit() {
+    let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
+    let system = system.replace("client.py", "import sys\n", "import sys\n\nopen('starts', 'a').write('x')\n");
+    let system = system.replace("client.py", ", flush=True", ", file=sys.stderr");
+    assert!(system.test(OPTIONS, 3).contains("the client program gave no answer to `init`"));
+    assert_eq!(std::fs::read_to_string(system.folder().join("starts")).expect("a file"), "x");
+}
+
+#[test]
 fn a_daemon_is_not_accused_whether_it_detaches_before_or_after_it_is_ready() {
     for delay in ["0", "0.5"] {
         let server = format!("if os.fork():\n    time.sleep({delay})\n    os._exit(0)\nserve(in_memory())");

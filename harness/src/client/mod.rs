@@ -25,10 +25,10 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 pub trait Client: Send {
     /// Performs an operation at most once. If the timeout expires after the request was sent, the outcome is unknown.
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer>;
-    /// Does what has to precede the next operation without being a part of it, such as the start of a program. If that
-    /// fails, the operation reports it.
-    fn prepare(&mut self) -> BoxFuture<'_, ()> {
-        Box::pin(async {})
+    /// Does what has to precede the next operation without being a part of it, such as the start of a program. Returns
+    /// whether that has succeeded. If not, the operation reports why.
+    fn prepare(&mut self) -> BoxFuture<'_, bool> {
+        Box::pin(async { true })
     }
     /// Returns whether the client turns to another node by itself when its node is unavailable.
     fn moves_on(&self) -> bool {

@@ -56,6 +56,7 @@ pub(crate) use clock::clock_warning;
 pub(crate) use corrupt::UNEXPLAINED;
 pub use family::{FAMILIES, Family, are_all, usual_families};
 pub use kind::{Aim, Aims, FaultKind};
+pub(crate) use need::are_named;
 pub use need::{Need, refusal, refusal_of_schedule, suitable};
 pub(crate) use paced::{PacedRun, run_paced};
 pub use parameter::{Domain, Parameter, Parameters, Value};

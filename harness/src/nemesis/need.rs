@@ -1,7 +1,7 @@
 //! The requirements of faults for the system under test, besides processes that can be started and signalled. The
 //! runner refuses a fault whose requirement is not met before it starts anything.
 
-use super::{Aim, Family, FaultKind, PlannedFault, Target, Wait, usual_families};
+use super::{Aim, Family, FaultKind, PlannedFault, Target, Wait, are_all, usual_families};
 use crate::{
     clock,
     net::grudge::Shape,
@@ -70,6 +70,12 @@ impl Need {
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
     let is_met = |kind: &&FaultKind| kind.needs.is_met(system, system.needs_sandbox(), false);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
+}
+
+/// Returns whether the user has named each nemesis of a test, and not chosen `all` or `swarm`.
+pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
+    let has_all_suitable = suitable(system).iter().all(|family| test.nemesis.iter().any(|name| name == family.name));
+    !(test.swarm || are_all(&test.nemesis) || has_all_suitable)
 }
 
 /// Returns whether this system can have faults of a kind in this test.

@@ -5,7 +5,7 @@
 //! The faults are reported with the times that they had in the end. So their schedule is an ordinary one.
 
 use super::{
-    FAMILIES, PlannedFault, Sink,
+    FAMILIES, PlannedFault, Sink, are_named,
     run::{NemesisContext, POLL_NS},
     step::{Purpose, Step, steps},
 };
@@ -45,7 +45,7 @@ pub(crate) async fn run_paced(
 ) -> Vec<Fault> {
     let families = FAMILIES.iter().map(|family| {
         let faults: Vec<_> = plan.iter().filter(|fault| fault.kind.family().name == family.name).collect();
-        steps(&faults, cluster.test(), cluster.system().names_leader())
+        steps(&faults, cluster.test(), cluster.system().names_leader(), are_named(cluster.test(), cluster.system()))
     });
     let families: Vec<Vec<Step>> = families.filter(|steps| !steps.is_empty()).collect();
     let pacer = &Pacer {

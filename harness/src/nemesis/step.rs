@@ -1,6 +1,6 @@
 //! Turns the drawn faults of a family into the steps of a [paced run](super::paced). This module is pure.
 
-use super::{Aim, Aims, PlannedFault, Target, are_all};
+use super::{Aim, Aims, PlannedFault, Target};
 use crate::{
     net::grudge::Shape,
     test::{Pacing, Test},
@@ -35,13 +35,15 @@ pub(super) enum Purpose {
     Turn,
 }
 
-/// Returns the steps for the faults of one family, which are in the order of their start.
-pub(super) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool) -> Vec<Step> {
+/// Returns the steps for the faults of one family, which are in the order of their start. `are_named` is false for the
+/// nemeses of `all` or a swarm.
+pub(super) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, are_named: bool) -> Vec<Step> {
     let Some(family) = faults.first().map(|fault| fault.kind.family().name) else { return Vec::new() };
     let wants_fail_over = test.nodes > 1 && FAIL_OVER_NEMESES.contains(&family);
-    let (turns, turn_ns) = if wants_fail_over && !names_leader { turns(family, test) } else { (Vec::new(), 0) };
+    let (turns, turn_ns) =
+        if wants_fail_over && !names_leader { turns(family, test, are_named) } else { (Vec::new(), 0) };
     let required = match test.pacing {
-        Some(Pacing::Open) if !are_named(test) => turns.len().max(1),
+        Some(Pacing::Open) if !are_named => turns.len().max(1),
         Some(Pacing::Open) if wants_fail_over && names_leader => 2 * AT_LEADER.len(),
         Some(Pacing::Open) => turns.len() + 2,
         _ => 0,
@@ -74,10 +76,6 @@ pub(super) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool) -
     faults.iter().enumerate().map(step).collect()
 }
 
-fn are_named(test: &Test) -> bool {
-    !test.swarm && !are_all(&test.nemesis)
-}
-
 fn removes_leader(fault: &PlannedFault) -> bool {
     let family = fault.kind.family().name;
     (FAIL_OVER_NEMESES.contains(&family) || family == "power")
@@ -86,11 +84,11 @@ fn removes_leader(fault: &PlannedFault) -> bool {
 
 /// Returns the nodes that a family hits in turn, and for how long, in ns. The nemeses of `all` or a swarm share the nodes.
 /// There are no turns if they would take all of a fixed time limit without a fail-over for each nemesis.
-fn turns(family: &str, test: &Test) -> (Vec<String>, u64) {
+fn turns(family: &str, test: &Test, are_named: bool) -> (Vec<String>, u64) {
     let families: Vec<&str> =
         FAIL_OVER_NEMESES.into_iter().filter(|name| test.nemesis.iter().any(|nemesis| nemesis == name)).collect();
     let (position, sharing) = match families.iter().position(|name| *name == family) {
-        Some(position) if !are_named(test) => (position, families.len()),
+        Some(position) if !are_named => (position, families.len()),
         _ => (0, 1),
     };
     let count = test.nodes.div_ceil(sharing);
@@ -125,7 +123,7 @@ mod tests {
     }
 
     fn steps_of(test: &Test, names_leader: bool) -> Vec<Step> {
-        steps(&plan(test).iter().collect::<Vec<_>>(), test, names_leader)
+        steps(&plan(test).iter().collect::<Vec<_>>(), test, names_leader, true)
     }
 
     #[test]

@@ -195,8 +195,7 @@ impl Clients {
         let start = Instant::now();
         let mut preparing = client.prepare();
         // A client that is ready at once has not started anything, even if the machine was slow just then.
-        if poll_fn(|context| Poll::Ready(preparing.as_mut().poll(context).is_pending())).await {
-            preparing.await;
+        if poll_fn(|context| Poll::Ready(preparing.as_mut().poll(context).is_pending())).await && preparing.await {
             self.counts.start_ms.fetch_max(start.elapsed().as_millis() as u64, Ordering::Relaxed);
         }
     }

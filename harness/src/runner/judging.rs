@@ -53,6 +53,8 @@ pub(super) struct Facts {
     pub(super) faults: Vec<Fault>,
     /// Whether the faults come from a schedule, and not from the test's nemeses.
     pub(super) are_scheduled: bool,
+    /// Whether the user has named each nemesis.
+    pub(super) are_named: bool,
     /// `None` if the system does not report its leader.
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
@@ -83,7 +85,11 @@ pub(super) fn checkers(workload: &dyn Workload, test: &Test) -> Vec<Box<dyn Chec
 /// Judges a run. This can take long, so it must not be called on an async thread.
 pub(super) fn judge(mut facts: Facts) -> Results {
     let (traces, safety) = traces(&facts.sources, facts.has_trace, &mut facts.warnings);
-    let record = gather(&mut facts, traces);
+    let mut record = gather(&mut facts, traces);
+    if facts.sources.test.clients.is_some_and(|clients| clients.are_nodes_assumed) {
+        // No proof may name a node that perhaps did not answer.
+        record.operations.iter_mut().for_each(|operation| operation.node = None);
+    }
     let mut results = checker::judge(&record, &facts.checkers, Budget::default()).1;
     let (processes, network) = (
         processes(&facts.exits, facts.clock, facts.trouble.as_deref()),
@@ -100,7 +106,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let verdict = verdict.max(processes.verdict).max(network.verdict).max(half);
     results.insert(PROCESSES.to_string(), processes);
     results.insert(NETWORK.to_string(), network);
-    let are_named = !facts.sources.test.swarm && !nemesis::are_all(&facts.sources.test.nemesis);
+    let are_named = facts.are_named;
     let needed = match (facts.are_scheduled, are_named) {
         // No other node can serve in place of one that is down.
         _ if !facts.has_links => Service::Ever,

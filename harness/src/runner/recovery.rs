@@ -42,15 +42,12 @@ pub async fn wait_for_service(
             let spec = ClientSpec { nodes: Arc::clone(nodes), homes, process, concurrency, data, reads };
             let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
             let (mut client, mut starting) = (new_client(), Duration::ZERO);
-            let mut last = String::from("there was no time to ask");
+            let mut last = String::new();
             for attempt in 0.. {
                 let begun = Instant::now();
-                client.prepare().await;
-                starting = starting.max(begun.elapsed());
-                let left = (limit + starting).saturating_sub(start.elapsed());
-                if left.is_zero() {
-                    break;
-                }
+                let (is_ready, took) = (client.prepare().await, begun.elapsed());
+                starting = if is_ready { starting.max(took) } else { starting };
+                let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
                 match serves(&mut *client, &operations(data, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err((error, outcome)) => {
@@ -60,7 +57,12 @@ pub async fn wait_for_service(
                         }
                     }
                 }
-                sleep(PAUSE.min(left)).await;
+                // A start that has failed would take as long again.
+                let next = start.elapsed() + if is_ready { Duration::ZERO } else { took };
+                if next >= limit + starting {
+                    break;
+                }
+                sleep(PAUSE).await;
             }
             last
         }

@@ -22,7 +22,13 @@ pub(super) async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let (nodes, homes) = (cluster.endpoints().into(), cluster.nodes().len());
         let served = wait_for_service(system, data, &nodes, homes, timeout, limit).await;
-        let sentence = |error| format!("the cluster, unharmed, did not serve within {}: {error}", Span(limit));
+        let sentence = |error: String| {
+            let option = if error.contains(": timeout") { "--operation-timeout" } else { "--recovery" };
+            format!(
+                "the cluster, unharmed, did not serve within {}: {error}; {option} can allow more time",
+                Span(limit)
+            )
+        };
         return served.map(drop).map_err(sentence).map_err(NotUp::System);
     }
     let leader = async {

@@ -1,12 +1,12 @@
 //! The complete procedure of a run, from its plan to its verdict.
 
+mod workload_phase;
+
 use super::{
     Clients, Clock, Counts, Observer, Phase, RunEvent,
     clients::told,
     comeback::{self, Shortfalls},
     disks,
-    early::Early,
-    exit::PROCESSES,
     fail_over::Leaders,
     folder::{Folders, deleted},
     judging::{self, Facts, Sources},
@@ -14,17 +14,17 @@ use super::{
     offered::offered,
     recovery::wait_for_service,
     setup::{NotUp, await_cluster},
-    watch::{FaultLog, Watchers, watch},
+    watch::{FaultLog, Watchers},
 };
 use crate::{
     checker::{Aftermath, Results, Verdict, judge::message},
     client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
     future::join_all,
-    generator::{Generator, Stagger, TimeLimit},
+    generator::Generator,
     history::{Fault, Outcome, ProcessId},
     machine::{self, Mend},
-    nemesis::{self, PacedRun, PlannedFault, Schedule},
+    nemesis::{self, PlannedFault, Schedule},
     net::{ProxyCost, measure_cost},
     span::Span,
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
@@ -37,9 +37,8 @@ use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
-    convert::Infallible,
     fs,
-    future::{Future, pending, poll_fn},
+    future::{Future, poll_fn},
     io,
     panic::{AssertUnwindSafe, catch_unwind},
     path::PathBuf,
@@ -54,8 +53,6 @@ use tokio::{
     time::sleep,
 };
 
-/// The time limit of a workload that ends when its faults do, in ns.
-const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
 /// The maximum time that an interrupted run waits for its faults to be healed, and then for the cluster to serve again.
 const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 
@@ -252,11 +249,6 @@ pub fn summary(test: &Test) -> String {
     format!("{system} · {workload} · {nemesis} · {nodes} nodes · {clients} clients · {limit}{more}")
 }
 
-/// The minimum time between two searches for a violation, and the factor by which that time must exceed the duration of
-/// a search.
-const EARLY_INTERVAL: Duration = Duration::from_millis(500);
-const EARLY_PAUSE: u32 = 10;
-
 /// The data that all phases of a run use.
 struct TestRun<'a> {
     test: &'a Test,
@@ -291,34 +283,6 @@ struct Worked {
     core: Core,
     /// The time at which the faults began to be healed.
     healing: Instant,
-}
-
-/// The parts of a run that its paced faults need.
-struct Pace<'a> {
-    life: &'a TestRun<'a>,
-    log: &'a FaultLog<'a>,
-    counts: &'a Counts,
-    is_finished: flag::Sender<bool>,
-}
-
-impl PacedRun for Pace<'_> {
-    fn served(&self) -> u64 {
-        self.counts.read().0
-    }
-
-    fn timed(&self, fault: &PlannedFault) {
-        self.log.plan(fault);
-        // If the harness is killed, the test must still be long enough to replay its schedule.
-        let start_ms = fault.start_ns / 1_000_000;
-        if start_ms >= self.life.test.time_limit_ms {
-            let time_limit_ms = (self.log.last_start() / 1_000_000) + self.life.test.fail_over().as_millis() as u64;
-            self.life.revise(&Test { time_limit_ms, ..self.life.test.clone() });
-        }
-    }
-
-    fn finish(&self) {
-        self.is_finished.send_replace(true);
-    }
 }
 
 /// The nodes that must serve after the faults have been healed.
@@ -387,6 +351,7 @@ impl TestRun<'_> {
             has_links: self.system.has_links(),
             faults: progress.faults,
             are_scheduled: plan != nemesis::plan_for(&**self.system, self.test),
+            are_named: nemesis::are_named(self.test, &**self.system),
             leaders: self.system.names_leader().then_some(leaders),
             exits,
             clock,
@@ -520,113 +485,6 @@ impl TestRun<'_> {
             client
         });
         Ok(join_all(prepared).await)
-    }
-
-    /// Runs clients under faults until the time limit, and then heals the faults.
-    async fn work(
-        &self,
-        (clients, first_clients): (&Arc<Clients>, Vec<Box<dyn Client>>),
-        plan: &[PlannedFault],
-        log: &FaultLog<'_>,
-        progress: &mut Progress,
-    ) -> Result<Worked, RunError> {
-        self.watchers.phase(Phase::Workload);
-        let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
-        let limit = if self.test.pacing == Some(Pacing::Open) { UNLIMITED_NS } else { planned };
-        let mut generator = self.workload.generator(self.test);
-        if let Some(rate) = self.test.rate {
-            generator = Box::new(Stagger::new(generator, rate, self.test.seed));
-        }
-        let generator = Box::new(TimeLimit::new(generator, limit));
-
-        let (stop, stopped) = flag::channel(false);
-        let (end_early, ended_early) = flag::channel(false);
-        let work = async {
-            let worked = clients.run_with(first_clients, generator, 0, &ended_early).await;
-            // Stop the clients before the faults, so that all their operations take place under faults.
-            self.watchers.phase(Phase::Heal);
-            stop.send_replace(true);
-            (worked, Instant::now())
-        };
-        let over = stopped.clone();
-        let end = async {
-            tokio::select! {
-                () = tokio::time::sleep_until(clock.instant(limit).into()) => limit,
-                () = told(&ended_early) => clock.now().min(limit),
-                () = told(&over) => clock.now().min(limit),
-            }
-        };
-        let (is_finished, finished) = flag::channel(false);
-        let pace = Pace { life: self, log, counts: &clients.counts, is_finished };
-        let early = async {
-            let time_over = tokio::time::sleep_until(clock.instant(planned).into());
-            tokio::select! {
-                _ = async { tokio::join!(time_over, told(&finished)) }, if limit > planned => {}
-                () = told(&self.interrupt) => {}
-                found = self.find_violation(clients) => {
-                    let now = clock.now() as f64 / 1e9;
-                    self.watchers.warn(format!("the workload was stopped after {now:.1} s because of a violation: {found}"));
-                }
-            }
-            end_early.send_replace(true);
-            pending::<Infallible>().await
-        };
-        let (cluster, epoch) = (self.cluster, clock.instant(0));
-        let injected = async {
-            match self.test.pacing {
-                Some(_) => nemesis::run_paced(plan, cluster, epoch, stopped, log, &pace).await,
-                None => nemesis::run(plan.to_vec(), cluster, epoch, stopped, log).await,
-            }
-        };
-        let hurt = async {
-            tokio::select! {
-                faults = injected => faults,
-                // A node may take long to start again.
-                () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
-            }
-        };
-        let ((worked, healing), faults, end) = tokio::select! {
-            all = async { tokio::join!(work, hurt, end) } => all,
-            never = watch(self.cluster, &clients.counts, clock, log) => match never {},
-            never = early => match never {},
-            gone = self.folders.gone() => return Err(gone),
-        };
-        (progress.faults, progress.workload_end) = (faults, Some(end));
-        let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
-        let core = self.core(log.core());
-        Ok(Worked { generator, next_process, core, healing })
-    }
-
-    /// Waits until the events so far show a violation, and describes it. Without `--fail-fast`, waits forever.
-    async fn find_violation(&self, clients: &Clients) -> String {
-        if !self.test.fail_fast {
-            pending::<Infallible>().await;
-        }
-        let new_search = || Early::new(self.test, self.run, &*self.workload, &**self.system);
-        let (mut pause, mut early) = (EARLY_INTERVAL, new_search());
-        loop {
-            sleep(pause).await;
-            let begun = Instant::now();
-            let now = clients.clock.epoch() + clients.clock.now();
-            let operations = clients.history.so_far();
-            let looked = spawn_blocking(move || {
-                let found = early.look(now, operations);
-                (early, found)
-            });
-            early = match looked.await {
-                Ok((_, Some(found))) => return found,
-                Ok((early, None)) => early,
-                // The search panicked, so its state cannot be used any more.
-                Err(_) => new_search(),
-            };
-            // A violation that the history or the traces show explains more than the end of a node, so they come first.
-            if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
-                return format!("{PROCESSES}: {}", exit.summary());
-            }
-            // Each search takes longer as the run grows. The pause grows with it, so that the searches take only a
-            // small share of the time.
-            pause = EARLY_INTERVAL.max(begun.elapsed() * EARLY_PAUSE);
-        }
     }
 
     fn core(&self, chosen: Option<Vec<String>>) -> Core {

@@ -33,6 +33,7 @@ use harness::{
     {
         checker::{Violation, Witness, judge::is_gate},
         store::RunDir,
+        test::Test,
     },
 };
 use moment::Moment;
@@ -152,8 +153,9 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
     };
     let logs: Vec<NodeLog> = run.lanes.iter().filter_map(|lane| log(&lane.node)).collect();
     let Run { faults, lanes, operations, .. } = run;
+    let fail_over = run.test.as_ref().map_or_else(|| Test::example().fail_over(), Test::fail_over);
     let are_nodes_assumed = run.test.as_ref().and_then(|test| test.clients).is_some_and(|it| it.are_nodes_assumed);
-    explain(&Records { nodes: &nodes, faults, lanes, logs: &logs, operations, are_nodes_assumed })
+    explain(&Records { nodes: &nodes, faults, lanes, logs: &logs, operations, are_nodes_assumed, fail_over })
 }
 
 /// Returns the commands that show more about a violation at this time.

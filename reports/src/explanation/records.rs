@@ -10,9 +10,7 @@ use harness::{
     history::{Effect, Fault, Operation},
 };
 use serde::Serialize;
-
-/// A fault that ended longer ago, in ns, explains a violation only if it restarted the node.
-const RECENTLY: u64 = 2_000_000_000;
+use std::time::Duration;
 
 /// The records from which a run is explained.
 #[derive(Clone, Copy)]
@@ -28,6 +26,8 @@ pub struct Records<'a> {
     pub operations: &'a [Operation],
     /// Whether the operations name the nodes that their clients were to use, which may not have answered.
     pub are_nodes_assumed: bool,
+    /// How long a fail-over may take.
+    pub fail_over: Duration,
 }
 
 /// The state of a node at a moment.
@@ -117,6 +117,8 @@ impl<'a> Records<'a> {
     /// Returns the faults that may explain what a node did in a period, the likeliest first: those in force before those
     /// that had ended, and those that hit the node, or damaged data, before those that hit only `others`.
     pub fn suspects(&self, node: Option<&str>, others: &[&str], (start, end): (u64, u64)) -> Vec<&'a Fault> {
+        // A fault that ended longer ago explains a violation only if it restarted the node.
+        let recently = (self.fail_over * 2 / 3).as_nanos() as u64;
         let rank = |fault: &Fault| {
             let hits = |node: &str| effect(fault, node).is_some();
             let (hits_node, hits_others) = (node.is_some_and(hits), others.iter().copied().any(hits));
@@ -131,8 +133,8 @@ impl<'a> Records<'a> {
                 (0, ..) if damages => 6,
                 (0, _, true) => 5,
                 (0, ..) => 4,
-                (..=RECENTLY, true, _) => 3,
-                (..=RECENTLY, _, true) => 2,
+                (_, true, _) if since <= recently => 3,
+                (_, _, true) if since <= recently => 2,
                 _ => u8::from(is_restart && fault.nemesis != "pause"),
             }
         };

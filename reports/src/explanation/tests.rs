@@ -30,7 +30,15 @@ impl Run {
         let log = |(node, events): &(&str, Vec<_>)| NodeLog::new(node, 0, &moments, events.iter().map(event));
         let (nodes, logs) = (["n1", "n2", "n3"].map(str::to_owned), self.traces.iter().map(log).collect::<Vec<_>>());
         let Run { faults, lanes, .. } = self;
-        let records = Records { nodes: &nodes, faults, lanes, logs: &logs, operations: &[], are_nodes_assumed: false };
+        let records = Records {
+            nodes: &nodes,
+            faults,
+            lanes,
+            logs: &logs,
+            operations: &[],
+            are_nodes_assumed: false,
+            fail_over: std::time::Duration::from_secs(3),
+        };
         ExplainedViolation::new(&records, "linearizability", violation, None)
     }
 }

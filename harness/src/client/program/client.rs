@@ -120,7 +120,7 @@ impl Client for ProgramClient {
         })
     }
 
-    fn prepare(&mut self) -> BoxFuture<'_, ()> {
+    fn prepare(&mut self) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             self.program = self.program.take().and_then(Program::if_running);
             if self.program.is_none() && self.start_error.is_none() {
@@ -129,6 +129,7 @@ impl Client for ProgramClient {
                     Err(error) => self.start_error = Some(error),
                 }
             }
+            self.program.is_some()
         })
     }
 

@@ -54,6 +54,8 @@ struct Node {
     control: SocketAddr,
     values: Values,
     log: Log,
+    /// How long a client of the node may take to start.
+    client_start_limit: Duration,
 }
 
 impl DescribedSystem {
@@ -70,10 +72,6 @@ impl DescribedSystem {
             binaries: &test.binaries,
             is_first: test.node_names().first() == Some(&node.name),
         }
-    }
-
-    fn fail_over_time(&self) -> Duration {
-        self.description.node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit)
     }
 
     /// Returns a node that was started.
@@ -103,9 +101,10 @@ impl System for DescribedSystem {
     fn command(&self, test: &Test, node: &NodeSpec) -> Command {
         let start = self.start(test, node);
         let (name, values, log) = (node.name.clone(), start.values.clone(), Log::of(&node.data));
+        let client_start_limit = Duration::from_millis(test.recovery_ms).max(2 * self.fail_over(test));
         let mut nodes = self.nodes();
         nodes.retain(|known| known.name != name);
-        nodes.push(Node { name, control: node.control, values, log });
+        nodes.push(Node { name, control: node.control, values, log, client_start_limit });
         start.main()
     }
 
@@ -148,7 +147,7 @@ impl System for DescribedSystem {
                 let node = self.node(|node| node.name == *home).expect("clients use nodes that were started");
                 let (program, arguments) = command.words(&node.values, &self.folder);
                 let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
-                Box::new(ProgramClient::new(command, spec).with_start_limit(2 * self.fail_over_time()))
+                Box::new(ProgramClient::new(command, spec).with_start_limit(node.client_start_limit))
             }
             Access::Protocol(Protocol::Redis, port) => redis::client(*port, spec, mapping),
         }
@@ -165,7 +164,7 @@ impl System for DescribedSystem {
     }
 
     fn fail_over(&self, _: &Test) -> Duration {
-        self.fail_over_time()
+        self.description.node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit)
     }
 
     fn states_fail_over(&self) -> bool {
