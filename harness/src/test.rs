@@ -110,7 +110,7 @@ pub struct Test {
     pub replay_of: Option<PathBuf>,
     /// The machine's kernel and processors.
     pub host: String,
-    /// What the run has observed of its clients; `None` before their end.
+    /// The runner sets this after the final reads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ObservedClients>,
 }

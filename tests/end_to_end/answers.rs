@@ -1,5 +1,5 @@
-//! What the answers of a system mean: failed comparisons, values that cannot exist, numbers, and errors. Each verdict of
-//! `test` must also be that of `check`.
+//! Tests how the checkers judge failed comparisons, values that cannot exist, numbers, and errors. `test` and `check` must
+//! give the same verdict.
 
 use super::small_system::SmallSystem;
 

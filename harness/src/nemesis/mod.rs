@@ -2,10 +2,11 @@
 //!
 //! The faults of a run are known before it starts, as data: drawn from the seed ([`plan`]) or read from a file
 //! ([`Schedule`]). Targets that depend on the current leader are determined when the fault begins ([`run`]), from a
-//! random number that is part of the plan. Unless the user has chosen them, the times of the faults of other systems follow
-//! what the cluster does (`paced.rs`). Each [`FaultKind`] has its own file, which defines what the fault does, how it is
+//! random number that is part of the plan. Each [`FaultKind`] has its own file, which defines what the fault does, how it is
 //! undone, and what counts as evidence that it took effect. The table [`FAMILIES`] is the only place that lists the
 //! kinds.
+//!
+//! For other systems than the own store, `paced.rs` times the faults during the run, unless the user has set their times.
 
 mod at_rest;
 mod clients;

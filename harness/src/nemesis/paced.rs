@@ -180,7 +180,7 @@ impl Pacer<'_> {
         is_met()
     }
 
-    /// Returns how long to wait for a fail-over. If nobody has said how long one takes, the assumption may be too short.
+    /// Returns how long to wait for a fail-over. If the system file lacks `fail_over`, the default may be too short.
     fn patience_ns(&self) -> u64 {
         let cluster = self.context.cluster;
         cluster.test().fail_over().as_nanos() as u64 * if cluster.system().states_fail_over() { 1 } else { 2 }

@@ -3,7 +3,7 @@
 //! A client leaves a node after an unknown outcome, and when the node is unavailable. So that no node is left without
 //! clients, one client stays at each node, if there are enough of them and the system does not redirect them anyway.
 
-use super::Clock;
+use super::{Clock, watch::lock};
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency},
     generator::{Generator, Invocation, Next},
@@ -98,7 +98,7 @@ impl Counts {
     }
 
     pub(super) fn first_successes(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
-        self.first_successes.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.first_successes)
     }
 }
 

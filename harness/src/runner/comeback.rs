@@ -23,7 +23,7 @@ use tokio::sync::watch;
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
 
-/// What has not come back, in sentences.
+/// Sentences that name the nodes and keys that the final reads could not read.
 #[derive(Debug, Default)]
 pub(super) struct Shortfalls {
     /// Those that fail the recovery limit.

@@ -1,7 +1,7 @@
 //! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
 //! new operation, so that no key is left out in silence.
 
-use super::{Clients, clients::told};
+use super::{Clients, clients::told, watch::lock};
 use crate::{
     client::home,
     future::join_all,
@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::{
     collections::{BTreeSet, VecDeque},
     io,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
 use tokio::{sync::watch, time::sleep};
@@ -139,10 +139,6 @@ impl<'a> FinalReads<'a> {
         *next = process + 1;
         process
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the keys of an operation. One without any concerns all data, whose key is the empty text.

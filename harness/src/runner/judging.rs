@@ -62,7 +62,7 @@ pub(super) struct Facts {
     pub(super) scans: Scans,
     pub(super) workload_end: u64,
     pub(super) not_recovered: Option<String>,
-    /// What the verdict has to mention, although it is no failure.
+    /// Sentences for the verdict line that do not change the exit code.
     pub(super) remarks: Vec<String>,
     pub(super) aftermath: Option<Aftermath>,
     pub(super) proxies: Option<ProxyCost>,

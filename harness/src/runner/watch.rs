@@ -32,7 +32,7 @@ const SCAN_SHARE: u32 = 100;
 /// The maximum time that an event may stay in the history's buffer.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -1,5 +1,5 @@
-//! What the rest of a history demands of each state. An operation that [avoids](Model::avoids) a state is content with
-//! any overwrite, so the search has many choices for it. This knowledge excludes most of them.
+//! Lets the search look ahead at the states that later operations need. Any overwrite satisfies an operation that
+//! [avoids](Model::avoids) a state, so the search has many choices for it. Looking ahead excludes most of them.
 
 use crate::checker::objects::{Entry, Model};
 use rustc_hash::FxHashMap;

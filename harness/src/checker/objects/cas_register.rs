@@ -18,7 +18,7 @@ use serde_json::Value;
 pub struct ValueId(u32);
 
 impl ValueId {
-    /// What a compare-and-set found if it is only known that this was not the expected value. No register holds it.
+    /// Stands for the value that a failed compare-and-set met, if the client did not report it. No register holds it.
     pub const OTHER: ValueId = ValueId(u32::MAX);
 
     /// Returns the number. Values are numbered from 0 without gaps.
