@@ -56,7 +56,9 @@ fn data_that_cannot_be_read_again_fails_and_a_read_that_fails_once_does_not() {
 #[test]
 fn a_kind_of_operation_that_never_succeeds_proves_nothing() {
     let server = "usual = in_memory()\nserve(lambda it: error(12, 'syntax') if it['type'] == 'cas' else usual(it))";
-    let said = SmallSystem::new(server).test("--nemesis none --time-limit 3s --rate 200", 4);
+    let system = SmallSystem::new(server);
+    let said = system.test("--nemesis none --time-limit 3s --rate 200", 4);
+    assert!(system.run("check latest", 4).contains("no `cas` succeeded"));
     assert!(said.contains("PROVED NOTHING no `cas` succeeded") && said.contains("error 12: syntax"), "{said}");
 }
 

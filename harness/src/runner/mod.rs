@@ -36,4 +36,5 @@ pub use messages::MessageLine;
 pub use offered::offered;
 pub use record::record_of;
 pub use recovery::wait_for_service;
+pub use shown::never_succeeded;
 pub use test_run::{OR_MORE, RunError, run, summary};

@@ -48,7 +48,7 @@ pub(super) fn untested(nemeses: &[String], needed: Service, record: &Record) -> 
 
 /// Returns a sentence for each kind of operation that never succeeded, and whether it was tried often enough to say that the
 /// run has proved nothing.
-pub(super) fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
+pub fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
     let mut kinds: BTreeMap<(&str, bool), Vec<&Operation>> = BTreeMap::new();
     for operation in &record.operations {
         let is_reading_transaction = operation.f == "txn" && operation.only_reads();

@@ -4,7 +4,7 @@ use super::{Limits, confirmed, is_served, usable};
 use crate::registry;
 use harness::{
     checker::{self, CheckResult, Verdict, Violation, judge::is_judged},
-    runner::record_of,
+    runner::{never_succeeded, record_of},
     store::{RunDir, read_history},
     test::Test,
 };
@@ -26,7 +26,11 @@ pub fn judge(path: &Path, limits: Limits) -> Result<CheckResult, String> {
     let served = is_served(&recorded.operations);
     let record = record_of(&run, &test, recorded).map_err(refuse)?;
     let (verdict, results) = checker::judge(&record, &workload.checkers(), limits.budget);
-    Ok(confirmed(joined(verdict, results), served))
+    let untested = never_succeeded(&record).into_iter().find(|(_, is_decisive)| *is_decisive);
+    Ok(match untested.filter(|_| served && verdict == Verdict::Valid) {
+        Some((sentence, _)) => CheckResult::not_judged(sentence),
+        None => confirmed(joined(verdict, results), served),
+    })
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.
