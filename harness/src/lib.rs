@@ -1,30 +1,23 @@
 //! The test harness: it runs a replicated system, injects faults, and checks whether the system keeps its guarantees.
 
-pub mod checker;
 pub mod client;
 pub mod clock;
 pub mod cluster;
 pub mod disk;
 pub mod future;
 pub mod generator;
-pub mod history;
 pub mod machine;
-pub mod memory;
 mod nearest;
 pub mod nemesis;
 pub mod net;
-pub mod number;
 pub mod outcome;
-pub mod parallel;
 pub mod program;
 pub mod runner;
-pub mod seed;
 pub mod shell;
 pub mod shrink;
 pub mod span;
 pub mod statistics;
 pub mod store;
-pub mod synthetic;
 pub mod system;
 pub mod test;
 mod threads;
@@ -33,3 +26,4 @@ pub mod workload;
 pub mod world;
 
 pub use nearest::nearest;
+pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};

@@ -1,16 +1,11 @@
 //! The files of a run. This module defines all their names.
 
 mod directory;
-mod export;
 mod history;
-mod known;
-mod reader;
 
 pub use directory::{replace_json, reserve, save_json};
-pub use export::export;
-pub use history::{HistoryError, HistoryWriter, Recorded, read_events, read_history};
-pub use known::{KnownHistory, known_histories};
-pub use reader::{Notation, is_transaction, read_any_history, read_text};
+pub use history::HistoryWriter;
+pub use whitewater_checker::reader::*;
 
 use std::path::{Path, PathBuf};
 

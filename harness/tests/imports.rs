@@ -8,7 +8,8 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "future machine memory nearest number parallel program seed shell span statistics threads view";
+const HELPERS: &str =
+    "exit future machine memory nearest number parallel program seed shell span statistics threads view";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -23,7 +24,6 @@ const HARNESS: &[(&str, &str)] = &[
     ("checker", "history test"),
     ("client", "history outcome"),
     ("store", "checker history outcome test"),
-    ("synthetic", "history"),
     ("world", "clock disk history net store test"),
     ("system", "client disk history outcome test"),
     ("cluster", "client clock disk history net store system test world"),
@@ -31,6 +31,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("nemesis", "clock cluster disk history net system test world"),
     ("shrink", "checker nemesis test"),
     ("runner", "checker client cluster disk generator history nemesis net outcome store system test workload world"),
+    ("series", "checker nemesis runner shrink store system test workload"),
 ];
 
 /// The modules of the node, each with those that it may import.

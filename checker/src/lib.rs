@@ -1,0 +1,128 @@
+//! Checks what the clients of a concurrent system saw: for linearizability, for the isolation of transactions, and for
+//! other guarantees. A violation comes with its proof.
+//!
+//! To check an object of your own, define its state and its step function:
+//!
+//! ```
+//! use std::time::Duration;
+//! use whitewater_checker::{Budget, Call, Specification, Verdict, check};
+//!
+//! /// Hands out the numbers 0, 1, 2, ..., as many as a client asks for. The answer is the first of them.
+//! struct Tickets;
+//!
+//! impl Specification for Tickets {
+//!     type State = u32;
+//!     type Input = u32;
+//!     type Output = u32;
+//!
+//!     fn initial(&self) -> u32 {
+//!         0
+//!     }
+//!
+//!     fn step(&self, next: &u32, count: &u32, first: Option<&u32>) -> Option<u32> {
+//!         first.is_none_or(|first| first == next).then_some(next + count)
+//!     }
+//! }
+//!
+//! let ms = Duration::from_millis;
+//! let mut history = vec![
+//!     Call::unanswered(1, ms(0), 2),          // Client 1 asks for two tickets, and its request times out.
+//!     Call::answered(2, ms(1)..ms(4), 1, 2),  // Client 2 asks for one, and gets the number 2.
+//! ];
+//! assert_eq!(check(&Tickets, &history, Budget::default()).verdict, Verdict::Valid);
+//!
+//! history.push(Call::answered(3, ms(5)..ms(6), 1, 0));
+//! let result = check(&Tickets, &history, Budget::default());
+//! assert_eq!(result.verdict, Verdict::Invalid);
+//! println!("{}", result.violations[0].explanation.join("\n"));
+//! ```
+//!
+//! Registers, sets, counters, queues, locks and transactions have their own checkers, which are faster and give shorter
+//! proofs. A [`Checker`] is a function from a [`Record`] to a [`Verdict`]: it does not access a cluster, a clock or
+//! files. [`reader`] reads the operations of a record from the files of Jepsen and others.
+//!
+//! The modules, in reading order. Each imports only those above it:
+//! - [`history`]: events, the operations that they form, and the traces of Raft nodes.
+//! - `record`: what the checkers judge.
+//! - `witness`, `verdict`: the result of a checker, and the evidence for it.
+//! - `text`, `values`, `keyed`: how operations are read, and how explanations name what is in them.
+//! - `impossible`: the violation of an answer that no object of its kind can give.
+//! - [`objects`]: sequential specifications, with which histories are compared.
+//! - [`linearizability`]: the search for an order of the operations on each object.
+//! - [`transactions`]: the search for cycles of dependencies between transactions.
+//! - `invariants`: properties that are checked without a search, such as that no element is lost.
+//! - [`raft_safety`]: the properties of Raft, checked against the traces of the nodes.
+//! - `service`: when and how well clients were served, and what the run exercised.
+//! - `results`: the contents of `results.json`.
+//! - [`judge`](mod@judge): runs all checkers and combines their verdicts.
+//! - [`reader`], [`synthetic`]: histories from files, and generated ones.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+pub mod history;
+mod impossible;
+mod invariants;
+pub mod judge;
+mod keyed;
+pub mod linearizability;
+pub mod memory;
+pub mod number;
+pub mod objects;
+pub mod parallel;
+pub mod raft_safety;
+pub mod reader;
+mod record;
+mod results;
+pub mod seed;
+mod service;
+pub mod synthetic;
+mod text;
+pub mod transactions;
+mod values;
+mod verdict;
+mod witness;
+
+pub use impossible::IMPOSSIBLE_VALUE;
+pub use invariants::{
+    Bank, FifoQueue, LongFork, RecordCheck, SessionGuarantees, Sessions, SetFull, TotalQueue, UniqueIds,
+};
+pub use judge::judge;
+pub use linearizability::{Call, Linearizability, Specification, check};
+pub use raft_safety::{RaftSafety, parse};
+pub use record::{NodeTrace, Record};
+pub use results::{Aftermath, Results};
+pub use service::{
+    Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, Performance, Recovery, SURVIVAL, Situation,
+    Staleness, Stats, availability, coverage, outlived, performance, standstills, stats,
+};
+pub use transactions::Transactions;
+pub use verdict::{CheckResult, Verdict, Violation};
+pub use witness::{
+    DeadEnd, Impossible, Precedence, Witness, WitnessEdge, WitnessEvent, WitnessOperation, WitnessOrder,
+};
+
+/// The limits of a checker. If it reaches one of them, its verdict is [`Verdict::Unknown`].
+#[derive(Clone, Copy, Debug)]
+pub struct Budget {
+    /// The number of search steps; a search takes 10⁶ to 10⁷ of them per second. Steps are counted, rather than time,
+    /// so that a verdict does not depend on the speed of the machine.
+    pub steps: u64,
+    /// The memory for configurations that the search has visited, in bytes.
+    pub bytes: usize,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Budget { steps: 50_000_000, bytes: 1 << 30 }
+    }
+}
+
+/// A check of one property, or of a family of related properties.
+pub trait Checker: Send + Sync {
+    /// Returns the name of the checker on the command line and in `results.json`.
+    fn name(&self) -> &'static str;
+    /// Describes the checked property in one sentence.
+    fn summary(&self) -> &'static str {
+        ""
+    }
+    fn check(&self, record: &Record, budget: Budget) -> CheckResult;
+}

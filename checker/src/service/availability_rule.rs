@@ -1,0 +1,130 @@
+//! Checks that clients are served while a majority of the nodes is healthy.
+//!
+//! Raft promises service while a majority of the nodes is alive and connected, provided that broadcast time ≪ election
+//! timeout ≪ mean time between failures (section 5.6 of the paper). It does not promise how long it takes until a
+//! leader serves. The system under test states that time; by default it is ten election timeouts, because randomised
+//! timeouts rarely need more than two or three rounds.
+//!
+//! It must be the same majority during all that time. If a different node fails every second, there always is some
+//! majority, but each leader may fail before it has served a request. No implementation could prevent that.
+
+use super::availability::{gaps, is_served, nanos, served_times};
+use super::majority::{NODES_MAX, Stretch, covered, healthy_stretches};
+use crate::history::Operation;
+use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, verdict::VIOLATIONS_MAX};
+use std::collections::BTreeMap;
+
+pub const NAME: &str = "availability";
+
+/// The rule that a healthy majority serves clients. A violation concerns liveness: the system was still safe.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AvailabilityRule;
+
+/// An interval in which clients tried operations, but none was served.
+struct Outage {
+    gap: (u64, u64),
+    stretch: Stretch,
+    attempts: usize,
+}
+
+/// Returns the outage in this gap, if clients tried for longer than `limit` in the part of the gap that lies within the
+/// healthy interval.
+///
+/// A gap without operations shows no outage, and neither does a gap with a single short attempt. So the outage lasts
+/// from the first to the last operation that was not served, or that took longer than `limit`.
+fn outage(record: &Record, gap: (u64, u64), stretch: Stretch, limit: u64) -> Option<Outage> {
+    let (from, to) = (gap.0.max(stretch.from), gap.1.min(stretch.to));
+    if to.saturating_sub(from) <= limit {
+        return None;
+    }
+    let end = |operation: &Operation| operation.end_time.unwrap_or(u64::MAX);
+    let vain: Vec<&Operation> = (record.operations.iter())
+        .filter(|operation| operation.call_time < to && end(operation) > from)
+        .filter(|operation| !is_served(operation) || end(operation) - operation.call_time > limit)
+        .collect();
+    let first = vain.iter().map(|operation| operation.call_time.max(from)).min()?;
+    let last = vain.iter().map(|operation| end(operation).min(to)).max()?;
+    // The client of the node that serves again may still have been starting.
+    (last - first > limit + nanos(record.client_start)).then_some(Outage {
+        gap: (first, last),
+        stretch,
+        attempts: vain.len(),
+    })
+}
+
+impl Checker for AvailabilityRule {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        let limit = nanos(record.fail_over);
+        if limit == 0 || record.nodes.is_empty() || record.nodes.len() > NODES_MAX {
+            let summary = format!("the rule needs the time that a fail-over may take, and 1 to {NODES_MAX} nodes");
+            return CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() };
+        }
+        let end = record.end_of_workload();
+        let served = served_times(record);
+        let stretches: Vec<Stretch> =
+            healthy_stretches(record, 0, end).into_iter().filter(|stretch| stretch.to - stretch.from > limit).collect();
+        let outages: Vec<Outage> = gaps(&served, 0, end)
+            .filter_map(|gap| {
+                let all = stretches.iter().filter_map(|stretch| outage(record, gap, *stretch, limit));
+                all.max_by_key(|outage| outage.gap.1 - outage.gap.0)
+            })
+            .collect();
+        let healthy = covered(&stretches, 0, end);
+        let longest = outages.iter().map(|outage| outage.gap.1 - outage.gap.0).max().unwrap_or(0);
+        let counts = BTreeMap::from([
+            ("outages".to_owned(), outages.len() as u64),
+            ("longest_outage_ms".to_owned(), longest / 1_000_000),
+            ("healthy_majority_ms".to_owned(), healthy / 1_000_000),
+        ]);
+        let violations: Vec<Violation> = outages.iter().map(|outage| accuse(record, outage, limit)).collect();
+        let (verdict, summary) = match violations.first() {
+            Some(first) => (Verdict::Invalid, first.summary.clone()),
+            None => {
+                let (healthy, limit) = (seconds(healthy), seconds(limit));
+                let summary = format!("no outage of {limit} or more in the {healthy} in which a majority was healthy");
+                (Verdict::Valid, summary)
+            }
+        };
+        let nothing = format!("no majority of the nodes stayed healthy for longer than {}", seconds(limit));
+        CheckResult { verdict, summary, violations: violations.into_iter().take(VIOLATIONS_MAX).collect(), counts }
+            .not_judged_unless(healthy > 0, &nothing)
+    }
+}
+
+/// Formats a time in seconds: `3 s`, `16.32 s`.
+fn seconds(ns: u64) -> String {
+    format!("{} s", (ns as f64 / 1e7).round() / 1e2)
+}
+
+fn accuse(record: &Record, outage: &Outage, limit: u64) -> Violation {
+    let (from, to) = outage.gap;
+    let members = record.nodes.iter().enumerate().filter(|(node, _)| outage.stretch.nodes >> node & 1 == 1);
+    let members: Vec<&str> = members.map(|(_, name)| name.as_str()).collect();
+    let members = members.join(", ");
+    let (from, to, length) = (seconds(from), seconds(to), seconds(to - from));
+    Violation {
+        property: "Availability".into(),
+        summary: format!(
+            "no operation succeeded from {from} to {to} ({length}), although {members} were alive and connected all that time"
+        ),
+        explanation: vec![
+            format!(
+                "From {} to {} no fault touched {members} or the links between them, and they are a majority of {} nodes.",
+                seconds(outage.stretch.from),
+                seconds(outage.stretch.to),
+                record.nodes.len()
+            ),
+            format!("{} operations were tried from {from} to {to}, and none succeeded.", outage.attempts),
+            format!(
+                "A fail-over of this system may take {}; after that, operations should succeed again.",
+                seconds(limit)
+            ),
+        ],
+        time: Some(outage.gap.0),
+        witness: Witness::None,
+    }
+}

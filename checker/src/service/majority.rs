@@ -1,0 +1,102 @@
+//! Determines when a majority of the nodes was up and connected.
+
+use super::standstill::standstills;
+use crate::Record;
+use crate::history::Fault;
+use std::collections::BTreeMap;
+
+/// The maximum number of nodes for which majorities are enumerated: each node doubles the number of sets.
+pub const NODES_MAX: usize = 16;
+
+/// An interval during which a smallest possible majority of the nodes was up and connected in both directions without
+/// interruption. `nodes` has a bit for each node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stretch {
+    pub nodes: u32,
+    pub from: u64,
+    pub to: u64,
+}
+
+/// Returns the longest healthy intervals of each smallest majority. Larger sets are healthy only while all their
+/// subsets are, so they need no check. While the machine stands still, no set is healthy.
+pub fn healthy_stretches(record: &Record, from: u64, to: u64) -> Vec<Stretch> {
+    let count = record.nodes.len();
+    if count == 0 || count > NODES_MAX {
+        return Vec::new();
+    }
+    let standstills = standstills(record);
+    let edges = record.faults.iter().flat_map(|fault| [fault.started, fault.healed]).flatten();
+    let edges = edges.chain(standstills.iter().flat_map(|(from, to)| [*from, *to]));
+    let mut moments: Vec<u64> = edges.filter(|at| (from..to).contains(at)).chain([from, to]).collect();
+    moments.sort_unstable();
+    moments.dedup();
+    let majority = u32::try_from(count / 2 + 1).unwrap_or(u32::MAX);
+    let sets: Vec<u32> = (0..1u32 << count).filter(|set| set.count_ones() == majority).collect();
+    let mut stretches: Vec<Stretch> = Vec::new();
+    let mut running: BTreeMap<u32, u64> = BTreeMap::new();
+    for pair in moments.windows(2) {
+        let (peers, is_still) =
+            (peers(record, pair[0]), standstills.iter().any(|(from, to)| (*from..*to).contains(&pair[0])));
+        for &set in &sets {
+            let whole =
+                !is_still && (0..count).filter(|node| set >> node & 1 == 1).all(|node| peers[node] & set == set);
+            if whole {
+                running.entry(set).or_insert(pair[0]);
+            } else if let Some(since) = running.remove(&set) {
+                stretches.push(Stretch { nodes: set, from: since, to: pair[0] });
+            }
+        }
+    }
+    stretches.extend(running.into_iter().map(|(nodes, from)| Stretch { nodes, from, to }));
+    stretches.sort_by_key(|stretch| (stretch.from, stretch.to, stretch.nodes));
+    stretches
+}
+
+/// Returns, for each node, the nodes with which it can exchange messages just after `time`, including itself, as bits.
+/// A node that is down has none.
+fn peers(record: &Record, time: u64) -> Vec<u32> {
+    let count = record.nodes.len();
+    let position = |name: &String| record.nodes.iter().position(|node| node == name);
+    let mut peers = vec![(1u32 << count) - 1; count];
+    for fault in record.faults.iter().filter(|fault| is_in_force(fault, time)) {
+        // A link fault lists the links on which no service can be demanded. Any other fault that stops no node, such as
+        // a slow disk, may have the same effect. While it is in force, no service is demanded of the nodes that it
+        // names, or of any node if it names none.
+        let is_vague = fault.nodes_down.is_empty() && fault.links_cut.is_empty() && fault.links.is_empty();
+        let down: Vec<usize> = match (is_vague, fault.nodes.is_empty()) {
+            (true, true) => (0..count).collect(),
+            (true, false) => fault.nodes.iter().filter_map(position).collect(),
+            (false, _) => fault.nodes_down.iter().filter_map(position).collect(),
+        };
+        for node in down {
+            peers[node] = 0;
+        }
+        for link in fault.links_cut.iter().chain(&fault.links_impaired) {
+            if let (Some(from), Some(to)) = (position(&link.from), position(&link.to)) {
+                // If a link works in only one direction, the leader does not hear its followers, or they do not hear
+                // the leader.
+                peers[from] &= !(1 << to);
+                peers[to] &= !(1 << from);
+            }
+        }
+    }
+    peers
+}
+
+fn is_in_force(fault: &Fault, time: u64) -> bool {
+    fault.started.is_some_and(|started| started <= time) && fault.healed.is_none_or(|healed| healed > time)
+}
+
+/// Returns how much of `from..to` the intervals cover, in ns. They must be sorted by start.
+pub fn covered(stretches: &[Stretch], from: u64, to: u64) -> u64 {
+    let (mut sum, mut reached) = (0, from);
+    for stretch in stretches {
+        let begin = stretch.from.max(reached);
+        let end = stretch.to.min(to);
+        if end > begin {
+            sum += end - begin;
+            reached = end;
+        }
+    }
+    sum
+}

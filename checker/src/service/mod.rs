@@ -1,0 +1,27 @@
+//! Checkers and measurements of the service: when and how fast the system served clients, how old the values were that
+//! they read, how often leaders were elected, and which situations occurred.
+
+mod availability;
+mod availability_rule;
+mod coverage;
+mod elections;
+mod majority;
+mod performance;
+mod staleness;
+mod standstill;
+mod stats;
+mod survival;
+
+pub use availability::{Availability, AvailabilityWindow, Gap, Recovery, availability};
+pub use availability_rule::AvailabilityRule;
+pub use coverage::SURVIVAL;
+pub use coverage::{Situation, coverage};
+pub use elections::ElectionsRule;
+pub use performance::{Performance, performance};
+pub use staleness::Staleness;
+pub use standstill::standstills;
+pub use stats::{Stats, stats};
+pub use survival::outlived;
+
+/// The names of the checkers that enforce a gate: a system that misses it is safe, but not good enough.
+pub const GATES: [&str; 2] = [availability_rule::NAME, elections::NAME];

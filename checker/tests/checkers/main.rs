@@ -1,0 +1,8 @@
+//! Tests of the checkers through their public interface.
+
+mod guarantees;
+mod linearizability;
+mod raft;
+mod recorded_histories;
+mod rules;
+mod transactions;
