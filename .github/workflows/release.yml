@@ -1,0 +1,61 @@
+# Publishes a release for each tag such as v0.1.0. Started by hand, it builds and tries the archives, and publishes nothing.
+name: release
+on:
+  push:
+    tags: ["v[0-9]*"]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  archive:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The program needs the glibc of the machine that built it, or a newer one. These have the oldest.
+        machine: [ubuntu-22.04, ubuntu-22.04-arm]
+    runs-on: ${{ matrix.machine }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/archive dist
+      - name: Unpack the archive
+        working-directory: dist
+        run: |
+          sha256sum --check ./*.sha256
+          mkdir "$RUNNER_TEMP/unpacked" "$RUNNER_TEMP/empty"
+          tar -xzf ./*.tar.gz --strip-components=1 -C "$RUNNER_TEMP/unpacked"
+          echo "$RUNNER_TEMP/unpacked/bin" >> "$GITHUB_PATH"
+      - name: Compare the version with the tag
+        if: github.event_name == 'push'
+        run: diff <(whitewater --version) <(echo "whitewater ${GITHUB_REF_NAME#v}")
+      - run: .ci/allow-sandbox
+      - name: Try the program without a sandbox, and with one
+        working-directory: ${{ runner.temp }}/empty
+        run: |
+          whitewater test --nemesis partition
+          whitewater doctor
+          whitewater init
+          whitewater test --system mykv.toml --nodes 3 --nemesis none --time-limit 5s
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.machine }}
+          path: dist/
+          if-no-files-found: error
+
+  publish:
+    needs: archive
+    if: github.event_name == 'push'
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          path: dist
+          merge-multiple: true
+      - env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --generate-notes
