@@ -5,6 +5,9 @@ on:
     branches: [main]
   pull_request:
 
+permissions:
+  contents: read
+
 jobs:
   gate:
     runs-on: ubuntu-latest
@@ -17,6 +20,8 @@ jobs:
             ~/.cargo/registry
             target
           key: cargo-${{ hashFiles('Cargo.lock') }}
+      # Some tests need a sandbox, and .ci/run changes no setting of the machine.
+      - run: .ci/allow-sandbox
       - run: .ci/run
 
   # Each nemesis alone and all together, for a minute each, with new seeds. Any exit code but 0 fails the job.
@@ -29,11 +34,9 @@ jobs:
         part: [1, 2, 3, 4, 5]
     steps:
       - uses: actions/checkout@v4
-      - run: >-
-          cargo run --release -- test-all --workload register --times 4 --time-limit 16s --jobs 2
-          --seed ${{ github.run_number }}000 --slice ${{ matrix.part }}/5
-      - uses: actions/upload-artifact@v4
-        if: failure()
+      - uses: ./
         with:
-          name: runs-${{ matrix.part }}
-          path: runs/
+          arguments: >-
+            test-all --workload register --times 4 --time-limit 16s --jobs 2
+            --seed ${{ github.run_number }}000 --slice ${{ matrix.part }}/5
+          artifact: runs-${{ matrix.part }}
