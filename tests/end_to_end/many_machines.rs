@@ -22,8 +22,8 @@ fn between<'a>(example: &'a str, start: &str, end: &str) -> &'a str {
 fn three_engines_test_a_slice_each_and_the_results_are_merged() {
     let folder = tempfile::tempdir().unwrap();
     let here = |command: &mut Command| command.current_dir(folder.path()).env_remove("CARGO").output().unwrap();
-    let plan = "plan --slices 3 --workload register,counter,set --nemesis none --nodes 3 --time-limit 2s --rate 100";
-    let output = here(whitewater().args(plan.split(' ')));
+    let tests = "--workload register,counter,set --nemesis none --nodes 3 --time-limit 2s --rate 100";
+    let output = here(whitewater().args(["plan", "--slices", "3"]).args(tests.split(' ')));
     assert_eq!(stdout(&output).lines().count(), 3, "{}", stderr(&output));
     fs::write(folder.path().join("plan.txt"), &output.stdout).unwrap();
 
@@ -33,7 +33,9 @@ fn three_engines_test_a_slice_each_and_the_results_are_merged() {
     let sh = |script: &str, variable: &str, value: &str| -> Output {
         here(Command::new("sh").args(["-c", script]).env(variable, value).env("PATH", &path))
     };
-    let github = format!("sed -n {}", between(GITHUB, "run: sed -n ", "\n")).replace("${{ matrix.slice }}", "1");
+    // The example for GitHub names its slice without a plan.
+    let slice = between(GITHUB, " --slice ", "/").replace("${{ matrix.slice }}", "1");
+    let github = format!("whitewater test-all {tests} --slice {slice}/3");
     let kubernetes = between(KUBERNETES, "command: [sh, -c, '", "']");
     thread::scope(|scope| {
         let slices = [
