@@ -1,9 +1,10 @@
-# Tests with the machines of a Kubernetes cluster. IMAGE is an image with the program `whitewater`. All machines share the
-# volume `whitewater`, which must contain the plan:
+# Tests with the machines of a Kubernetes cluster. IMAGE is an image with the program `whitewater`, and with the system to
+# test. All machines share the volume `whitewater`, which must contain the plan, and the file of a system of your own:
 #
 #   whitewater plan --slices 50 --times 10 > plan.txt
 #
 # When the job has ended, run `whitewater merge runs/test-all*` in this volume.
+# docs/release-gate.md explains the rights of this job, and what the machines must allow.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -17,14 +18,18 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # Whitewater does not talk to Kubernetes.
+      automountServiceAccountToken: false
+      # Whitewater needs no capability outside of its own user namespace, and a user other than root has none.
+      securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
       containers:
         - name: whitewater
           image: IMAGE
           workingDir: /results
           command: [sh, -c, 'sed -n "$((JOB_COMPLETION_INDEX + 1))p" plan.txt | sh']
-          # Other systems than Whitewater's own need namespaces, /dev/net/tun and /dev/fuse. For them, put the system into
-          # the image and its file into the volume, and add:
-          # securityContext: { privileged: true }
+          # A sandbox opens /dev/net/tun and /dev/fuse, creates namespaces and mounts /proc. No weaker setting of a pod
+          # allows the devices. Remove this line if you test only Whitewater's own store, which needs no sandbox.
+          securityContext: { privileged: true }
           resources:
             requests: { cpu: "2", memory: 2Gi }
           volumeMounts:
