@@ -9,16 +9,18 @@ use crate::{
     registry,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
-use harness::{checker::Budget, disk::FileSystem, nemesis::Targets, test::NetworkKind};
+use harness::{checker::Budget, disk::FileSystem, nemesis::Targets, shell, test::NetworkKind};
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
 use std::{ops::Not, path::PathBuf};
 
-/// Tests whether a replicated system keeps its promises under faults. Starts a cluster of Whitewater's own Raft key-value store, or of
+/// Tests whether a replicated system keeps its promises under faults.
+///
+/// Starts a cluster of Whitewater's own Raft key-value store, or of
 /// another system, on this machine, injects faults such as network partitions, and checks whether the answers that clients got are
 /// linearizable. Recorded histories can be checked, too.
 #[derive(Debug, Parser)]
-#[command(name = "whitewater", version, after_help = Exit::table(), max_term_width = 120)]
+#[command(name = "whitewater", version, after_long_help = Exit::table(), max_term_width = 120)]
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,
@@ -38,9 +40,10 @@ pub fn command() -> clap::Command {
     let models: String = registry::models().iter().map(|(name, summary)| format!("  {name:14}  {summary}\n")).collect();
     let models = format!("Models:\n{models}\n{}", Exit::table());
     let command = Cli::command().mut_subcommand("check", |check| check.after_help(models));
-    let command = command.mut_subcommand("test", |test| with_defaults(test).after_help(names.clone()));
+    let command =
+        command.mut_subcommand("test", |test| help::with_option_groups(with_defaults(test)).after_help(names.clone()));
     let several = |test| {
-        with_defaults(test)
+        let test = with_defaults(test)
             .mut_arg("workload", |option| option.help("The workloads to test, separated by commas [default: all]"))
             .mut_arg("nemesis", |option| {
                 option.help(
@@ -49,16 +52,17 @@ pub fn command() -> clap::Command {
             })
             .mut_arg("out", |option| option.help("Where to make the folder `test-all` for the results. Of each valid run, it keeps only the settings, the faults and the results [default: runs]"))
             .mut_arg("seed", |option| option.help("The seed of the first run; the next ones have the next numbers [default: random]"))
-            .after_help(names.clone())
+            .after_help(names.clone());
+        help::with_option_groups(test)
     };
     let command = command.mut_subcommand("test-all", several);
     help::with_groups(command.mut_subcommand("plan", |plan| several(plan).mut_arg("slice", |slice| slice.hide(true))))
 }
 
-/// Puts the options of a test in groups, and adds the default of each setting to the help text of its option.
+/// Adds the default of each setting to the help text of its option.
 fn with_defaults(test: clap::Command) -> clap::Command {
     let defaults = config::defaults().into_iter().filter(|(_, default)| default != "false");
-    defaults.fold(help::with_option_groups(test), |test, (setting, default)| {
+    defaults.fold(test, |test, (setting, default)| {
         test.mut_arg(setting, |option| {
             let help = option.get_help().map(ToString::to_string).unwrap_or_default();
             option.help(format!("{help} [default: {default}]"))
@@ -159,7 +163,7 @@ pub struct TestOptions {
     /// How the nodes are connected: through `proxies`, or in a `sandbox` in which each node has an IP address of its own [default: proxies, if the system can use them]
     #[arg(long, value_name = "KIND")]
     pub network: Option<NetworkKind>,
-    /// What a power failure may take from another system than `raft`: only what `ext4` can lose, or all that `posix` allows
+    /// What a power failure may take from another system than `raft`: only what `ext4` can lose, more with `ordered`, or all that `posix` allows
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
     /// The number of nodes
@@ -242,7 +246,7 @@ pub struct TestOptions {
 impl TestOptions {
     /// Parses options as they are written on the command line.
     pub fn parse(options: &str) -> Result<TestOptions, String> {
-        let words = ["whitewater", "test"].into_iter().chain(options.split_whitespace());
+        let words = ["whitewater".to_owned(), "test".to_owned()].into_iter().chain(shell::split(options));
         match Cli::try_parse_from(words).map(|cli| cli.command) {
             Ok(Command::Test(options)) => Ok(options.test),
             Ok(_) => Err(format!("`{options}` are no options of test")),
@@ -280,7 +284,8 @@ pub struct BaselineOptions {
 /// Options of `findings`.
 #[derive(Debug, Args)]
 pub struct FindingsOptions {
-    /// The cases to test, separated by commas [default: all]
+    /// The cases to test, separated by commas: redis, etcd-stale, zookeeper-stale, nats-2.9, redis-power, nats-power, etcd, zookeeper,
+    /// etcd-power; and only if named: etcd-3.5.1, etcd-3.5.1-power, etcd-pause, zookeeper-power [default: the first nine]
     #[arg(value_name = "NAMES", value_delimiter = ',')]
     pub name: Vec<String>,
     /// The number of runs of each case

@@ -10,9 +10,13 @@ pub struct Failure {
 }
 
 impl Failure {
+    pub fn new(exit: Exit, error: String) -> Failure {
+        Failure { exit, error: anyhow::Error::msg(error) }
+    }
+
     /// Creates an error for invalid arguments or an invalid file that the user named.
     pub fn bad_input(error: impl Into<String>) -> Failure {
-        Failure { exit: Exit::BadInput, error: anyhow::Error::msg(error.into()) }
+        Failure::new(Exit::BadInput, error.into())
     }
 
     /// Creates an error for a failure of the harness or the machine.

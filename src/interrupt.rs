@@ -79,5 +79,5 @@ pub fn remember_violation(exit: Exit) {
 /// Returns the outcome of a command that would have ended with `exit`: if there was a signal, [`Exit::Interrupted`],
 /// unless `exit` is worse.
 pub fn exit_of(exit: Exit) -> Exit {
-    if is_interrupted() && Exit::Interrupted.rank() < exit.rank() { Exit::Interrupted } else { exit }
+    if is_interrupted() { exit.max(Exit::Interrupted) } else { exit }
 }

@@ -19,7 +19,6 @@ macro_rules! eprintln {
 mod cli;
 mod commands;
 mod config;
-mod exit;
 mod failure;
 mod interrupt;
 mod out_of_memory;
@@ -35,6 +34,7 @@ mod times;
 mod toml_text;
 
 use failure::Failure;
+use harness::exit;
 
 #[doc(hidden)]
 pub use out_of_memory::Reporting;

@@ -99,7 +99,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     let times = Times::of(&settings, fail_over);
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
     if let Some(bug) = bugs.first()
-        && !is_own
+        && !(is_own || system.name() == registry::BLACK_BOX && system_file.is_none())
     {
         return Err(format!("--bug {bug}: only the system {} has bugs that can be switched on", registry::RAFT));
     }

@@ -10,7 +10,11 @@ use harness::{
     nemesis::{FAMILIES, Target},
     net::grudge::Shape,
     system::{
-        System, etcd::EtcdSystem, nats::NatsSystem, raft::RaftSystem, redis_sentinel::RedisSentinelSystem,
+        System,
+        etcd::EtcdSystem,
+        nats::NatsSystem,
+        raft::{BlackBoxSystem, RaftSystem},
+        redis_sentinel::RedisSentinelSystem,
         zookeeper::ZooKeeperSystem,
     },
     workload::Workload,
@@ -28,6 +32,7 @@ pub const SWARM: &str = "swarm";
 
 /// Whitewater's own system.
 pub const RAFT: &str = "raft";
+pub const BLACK_BOX: &str = "raft-black-box";
 
 /// Names that can be chosen, each with a summary.
 #[derive(Clone, Debug)]
@@ -36,6 +41,7 @@ pub struct Names(Cow<'static, [(&'static str, &'static str)]>);
 /// The systems under test.
 pub const SYSTEMS: Names = names(&[
     (RAFT, "Whitewater's own Raft key-value store"),
+    (BLACK_BOX, "the same, tested like any other program: in a sandbox, without its trace and its own faults"),
     ("etcd", "etcd (Debian's package etcd-server)"),
     ("redis-sentinel", "Redis with Sentinel, or Valkey (Debian's package redis-server)"),
     ("nats", "NATS JetStream (Debian's package nats-server)"),
@@ -235,6 +241,7 @@ impl Names {
 pub fn system(name: &str) -> Option<Arc<dyn System>> {
     match name {
         RAFT => Some(Arc::new(RaftSystem)),
+        BLACK_BOX => Some(Arc::new(BlackBoxSystem)),
         "etcd" => Some(Arc::new(EtcdSystem)),
         "redis-sentinel" => Some(Arc::new(RedisSentinelSystem)),
         "nats" => Some(Arc::new(NatsSystem)),

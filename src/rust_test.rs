@@ -17,7 +17,7 @@ use std::{
 
 const IS_PROGRAM: &str = "WHITEWATER_IS_THIS_PROGRAM";
 
-/// Runs a test with these options of `whitewater test`, separated by spaces. Relative paths begin at the folder of the
+/// Runs a test with these options of `whitewater test`, quoted as in a shell. Relative paths begin at the folder of the
 /// package.
 ///
 /// # Panics
@@ -26,7 +26,7 @@ const IS_PROGRAM: &str = "WHITEWATER_IS_THIS_PROGRAM";
 pub fn test(options: &str) {
     let test = || {
         let mut command = Command::new(env::current_exe()?);
-        command.arg("test").args(options.split_whitespace()).env(IS_PROGRAM, "1");
+        command.arg("test").args(harness::shell::split(options)).env(IS_PROGRAM, "1");
         // The command that repeats the test is not one of the package.
         command.env_remove("CARGO").output()
     };

@@ -28,7 +28,7 @@ pub struct Results {
     pub performance: Option<Performance>,
     pub faults: Vec<Fault>,
     /// The latency of messages with and without the proxies between the nodes, measured just before the run. `None` if
-    /// the measurement failed.
+    /// the measurement failed, or if the run had a sandbox.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxies: Option<ProxyCost>,
     /// How the cluster recovered after the faults. `None` if the run ended before that phase.

@@ -13,6 +13,11 @@ pub fn quote(word: impl AsRef<OsStr>) -> String {
     shlex::Quoter::new().allow_nul(true).quote(&word).expect("only a null byte is refused").into_owned()
 }
 
+/// Returns the arguments in a text, as a shell reads them. If a quote is not closed, only spaces have a meaning.
+pub fn split(text: &str) -> Vec<String> {
+    shlex::split(text).unwrap_or_else(|| text.split_whitespace().map(str::to_owned).collect())
+}
+
 /// Returns whether the beginning of a command ends outside of all quotes.
 pub fn is_complete(command: &str) -> bool {
     shlex::split(command).is_some()
@@ -29,6 +34,7 @@ mod tests {
         fn a_shell_reads_the_word_that_was_quoted(word in "[ -~\né]{0,8}") {
             let output = Command::new("sh").args(["-c", &format!("printf '<%s>' {}", quote(&word))]).output()?;
             prop_assert_eq!(String::from_utf8(output.stdout)?, format!("<{word}>"));
+            prop_assert_eq!(split(&quote(&word)), [word]);
         }
     }
 }

@@ -3,7 +3,7 @@
 mod directory;
 mod history;
 
-pub use directory::{replace_json, reserve, save_json};
+pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
 pub use whitewater_checker::reader::*;
 

@@ -8,8 +8,7 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str =
-    "exit future machine memory nearest number parallel program seed shell span statistics threads view";
+const HELPERS: &str = "future machine memory nearest number parallel program seed shell span statistics threads view";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -22,6 +21,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("outcome", "history"),
     ("net", "history"),
     ("checker", "history test"),
+    ("exit", "checker"),
     ("client", "history outcome"),
     ("store", "checker history outcome test"),
     ("world", "clock disk history net store test"),
@@ -29,9 +29,12 @@ const HARNESS: &[(&str, &str)] = &[
     ("cluster", "client clock disk history net store system test world"),
     ("workload", "checker client generator outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),
-    ("shrink", "checker nemesis test"),
-    ("runner", "checker client cluster disk generator history nemesis net outcome store system test workload world"),
-    ("series", "checker nemesis runner shrink store system test workload"),
+    ("shrink", "checker exit nemesis test"),
+    (
+        "runner",
+        "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
+    ),
+    ("series", "checker exit history nemesis shrink store test"),
 ];
 
 /// The modules of the node, each with those that it may import.

@@ -2,6 +2,7 @@
 
 use crate::paint::Ink;
 use harness::checker::{CheckResult, Results, Verdict, judge::is_judged};
+use harness::exit::Exit;
 
 /// The kind of a headline, which determines its colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,13 +31,13 @@ impl Headline {
     /// Returns the headline of a judged run. It depends on the exit code as well as on the verdict, because a valid
     /// history may prove nothing, or the cluster may not have recovered. Such a run must not look like a success.
     pub fn new(results: &Results) -> Headline {
-        let (word, sign, tone) = match (results.verdict, results.exit_code) {
-            (Verdict::Invalid, _) | (_, 1) => ("INVALID", "✗", Tone::Bad),
-            (_, 130) => ("INTERRUPTED", "‖", Tone::Doubt),
-            (_, 254 | 255) => ("NOT JUDGED", "!", Tone::Bad),
-            (_, 3) => ("GATE FAILED", "!", Tone::Doubt),
-            (_, 4) => ("PROVED NOTHING", "∅", Tone::Doubt),
-            (Verdict::Unknown, _) | (_, 2) => ("UNKNOWN", "?", Tone::Doubt),
+        let (word, sign, tone) = match (results.verdict, Exit::of(results)) {
+            (Verdict::Invalid, _) | (_, Exit::Violation) => ("INVALID", "✗", Tone::Bad),
+            (_, Exit::Interrupted) => ("INTERRUPTED", "‖", Tone::Doubt),
+            (_, Exit::BadInput | Exit::Trouble) => ("NOT JUDGED", "!", Tone::Bad),
+            (_, Exit::Gate) => ("GATE FAILED", "!", Tone::Doubt),
+            (_, Exit::Nothing) => ("PROVED NOTHING", "∅", Tone::Doubt),
+            (Verdict::Unknown, _) | (_, Exit::Unknown) => ("UNKNOWN", "?", Tone::Doubt),
             (Verdict::Valid, _) => ("VALID", "✓", Tone::Good),
         };
         let reason = match (results.reason.trim(), results.verdict) {

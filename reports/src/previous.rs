@@ -4,6 +4,7 @@ use crate::{
     run::Run,
     text::{count, duration, millis, percent},
 };
+use harness::exit::Exit;
 use harness::{checker::Results, store::RunDir, test::Test};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -46,7 +47,7 @@ impl Previous {
         names.into_iter().rev().take(RUNS_MAX).find_map(|name| {
             let dir = RunDir::new(folder.join(&name));
             let test: Test = read(&dir.test()).filter(|test| self::plan(test) == plan)?;
-            let results: Results = read(&dir.results()).filter(|results: &Results| results.exit_code == 0)?;
+            let results: Results = read(&dir.results()).filter(|results: &Results| Exit::of(results) == Exit::Valid)?;
             Some(Previous { name: name.to_string_lossy().into_owned(), test, results })
         })
     }

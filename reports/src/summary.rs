@@ -12,6 +12,7 @@ use crate::{
     wrap::{COLUMNS, beside, command, wrap},
 };
 use harness::checker::{Results, Violation, Witness};
+use harness::exit::Exit;
 use std::path::Path;
 
 /// The number of violations that are described in full. The report contains the others.
@@ -44,7 +45,7 @@ pub fn summary(results: &Results, directory: &Path) -> String {
     let gap = if "report  ".len() + report.chars().count() > COLUMNS { "\n" } else { "  " };
     text.line(&format!("report{gap}{report}"));
     let again = results.reproduce.trim();
-    if results.exit_code != 0 && !again.is_empty() {
+    if Exit::of(results) != Exit::Valid && !again.is_empty() {
         text.line(&format!("\nto reproduce it, run\n{}", command(again)));
     }
     let headline = Headline::new(results);

@@ -36,7 +36,7 @@ const COMMANDS: &[(&str, &[(&str, &str)])] = &[
     (
         "Check recorded histories",
         &[
-            ("check", "history.edn --model register"),
+            ("check", "history.edn --model cas-register"),
             ("export", "latest --out history.edn"),
             ("generate-history", "--ops 100000 --inject stale-read --out history.jsonl"),
         ],
@@ -77,20 +77,54 @@ const OPTIONS: &[(&str, &[&str])] = &[
     ("Settings and results", &["config", "out", "format"]),
 ];
 
+/// The commands that `-h` describes, each in one line. It only names the others.
+const BRIEF_COMMANDS: &[(&str, &str)] = &[
+    ("test", "Test a cluster under faults, and write a report"),
+    ("test-all", "Test each workload with each kind of fault"),
+    ("init", "Begin the description of a system of your own"),
+    ("explain", "Explain what a run has found"),
+    ("replay", "Repeat a run with the same faults"),
+    ("shrink", "Find the faults that cause a violation"),
+    ("check", "Check a recorded history, without a cluster"),
+    ("list", "List the workloads, nemeses, systems and other names"),
+    ("doctor", "Say which tests this machine supports"),
+];
+
+/// The options that `-h` shows for a test, each in one line.
+const BRIEF_OPTIONS: &[(&str, &str)] = &[
+    ("system", "raft, etcd, ..., or a file such as mykv.toml"),
+    ("workload", "What clients do, such as register or set"),
+    ("nemesis", "The faults, such as partition,kill or all"),
+    ("nodes", "The number of nodes"),
+    ("concurrency", "The number of clients"),
+    ("rate", "Operations per second; 0: no limit"),
+    ("time_limit", "How long clients work, such as 30s"),
+    ("seed", "The seed of all random choices"),
+    ("times", "The number of runs of each test"),
+    ("jobs", "The number of tests at a time"),
+    ("slices", "The number of machines"),
+];
+
 /// Puts the commands in groups, and adds an example to the help text of each.
 pub fn with_groups(command: clap::Command) -> clap::Command {
     let all = COMMANDS.iter().flat_map(|(_, commands)| *commands);
     let command = all.fold(command, |command, (name, example)| {
         command.mut_subcommand(name, |command| {
-            let rest = command.get_after_help().map(|rest| format!("\n\n{rest}")).unwrap_or_default();
-            let example = format!("Example:\n  whitewater {name} {example}");
-            command.after_help(format!("{}{rest}", example.trim_end()))
+            let example = format!("Example:\n  whitewater {name} {example}").trim_end().to_owned();
+            match command.get_after_help().map(|rest| format!("{example}\n\n{rest}")) {
+                Some(long) => command.after_help(example).after_long_help(long),
+                None => command.after_help(example),
+            }
         })
     });
+    let is_other = |name: &&str| BRIEF_COMMANDS.iter().all(|(brief, _)| brief != name);
+    let others: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).filter(is_other).collect();
+    let brief: String = BRIEF_COMMANDS.iter().map(|(name, about)| format!("  {name:10}{about}\n")).collect();
+    let brief = format!("{brief}{}", beside("  others:   ", &others.join(", ")));
     let groups = groups(&command);
-    command.help_template(format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{groups}{{options}}{{after-help}}"
-    ))
+    let command = command.before_help(brief).before_long_help(groups);
+    command
+        .help_template("{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}Options:\n{options}{after-help}")
 }
 
 fn groups(command: &clap::Command) -> String {
@@ -105,14 +139,20 @@ fn groups(command: &clap::Command) -> String {
         }
         text.push('\n');
     }
-    let _ = writeln!(text, "`whitewater help COMMAND` describes a command.\n\n{heading}Options:{heading:#}");
-    text
+    text + "`whitewater help COMMAND` describes a command."
 }
 
-/// Puts the options of `test`, `test-all` or `plan` in groups.
+/// Puts the options of `test`, `test-all` or `plan` in groups, and shortens `-h` to the most used ones.
 pub fn with_option_groups(test: clap::Command) -> clap::Command {
     test.mut_args(|option| {
         let group = OPTIONS.iter().find(|(_, options)| options.contains(&option.get_id().as_str()));
+        let brief =
+            BRIEF_OPTIONS.iter().find(|(name, _)| option.get_id() == name && option.get_help_heading().is_none());
+        let long = option.get_help().cloned().unwrap_or_default();
+        let option = match brief {
+            Some((_, brief)) => option.long_help(long).help(brief),
+            None => option.hide_short_help(true),
+        };
         match group {
             Some((group, _)) => option.help_heading(*group),
             None => option,

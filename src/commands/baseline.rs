@@ -6,7 +6,7 @@
 //! decide: one interval in twenty does not contain the true difference, and a gate must not fail that often.
 
 use super::{
-    carry_out::{enter_network, folder, keep, run_several, with_runtime},
+    carry_out::{enter_network, folder, results, series},
     compare::{Comparison, MeasuredRun, percent, read_runs},
     print,
 };
@@ -17,7 +17,7 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
     plan,
 };
-use harness::{checker::Results, nemesis::PlannedFault, store::RunDir, test::Test};
+use harness::series::{Keep, Outcome, Proposal, Strategy};
 use reports::wrap::beside;
 use serde_json::json;
 use std::{fmt, path::Path, str::FromStr};
@@ -26,7 +26,7 @@ use std::{fmt, path::Path, str::FromStr};
 const SIDES: [&str; 2] = ["old", "new"];
 const OLD: usize = 0;
 const NEW: usize = 1;
-const ROUNDS: u64 = 2;
+const ROUNDS: usize = 2;
 
 /// A percentage, written as `20%`.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -54,10 +54,15 @@ impl fmt::Display for Percent {
     }
 }
 
-type Plan = (Test, Vec<PlannedFault>);
-
-/// The runs of both sides so far.
-struct Runs {
+/// The strategy: a run of each side at the same time, with one seed after the other.
+struct Pairs<'a> {
+    options: &'a BaselineOptions,
+    /// The sides that run, each with its test.
+    sides: Vec<(usize, TestOptions)>,
+    seed: u64,
+    /// The numbers of runs that were proposed, and of those that have ended.
+    proposed: usize,
+    ended: usize,
     measured: [Vec<MeasuredRun>; 2],
     /// The worst outcome of a run of the new program.
     worst: Exit,
@@ -65,7 +70,7 @@ struct Runs {
 
 /// Runs both programs side by side, or only the new one if there are earlier runs, and prints the differences.
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
-    let BaselineOptions { baseline, times, max_slowdown } = &options.comparison;
+    let baseline = &options.comparison.baseline;
     let (first, _) = plan::plan(&options.test).map_err(Failure::bad_input)?;
     let earlier = match baseline.as_slice() {
         [folder] if Path::new(folder).is_dir() => Some(read_runs(Path::new(folder)).map_err(Failure::bad_input)?),
@@ -81,63 +86,55 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
         options.out = Some(out.join(SIDES[*side]));
     }
     let is_fair = earlier.is_none();
-    let mut runs = Runs { measured: [earlier.unwrap_or_default(), Vec::new()], worst: Exit::Valid };
-    let comparison = with_runtime(|runtime, interrupt| {
-        let mut round = 0;
-        loop {
-            for number in u64::from(*times) * round..u64::from(*times) * (round + 1) {
-                let pair = pair(&sides, first.seed.wrapping_add(number)).map_err(Failure::bad_input)?;
-                run_several(runtime, &interrupt, 2, pair.iter().map(|(_, plan)| plan.clone()), |position, ended| {
-                    let (side, (test, _)) = &pair[position];
-                    let ended = ended.map_err(|failure| match *side {
-                        OLD => Failure::bad_input(format!("--baseline {}: {failure}", baseline.join(","))),
-                        _ => failure,
-                    });
-                    runs.add(*side, test, ended?, baseline)
-                })?;
-            }
-            round += 1;
-            let comparison = Comparison::of(&runs.measured[OLD], &runs.measured[NEW]);
-            let is_slower = comparison.slowdowns(max_slowdown.share()).next().is_some();
-            if !is_slower || !is_fair || round == ROUNDS || *interrupt.borrow() {
-                return Ok(comparison);
+    let (options, format, measured) =
+        (&options.comparison, options.test.format, [earlier.unwrap_or_default(), Vec::new()]);
+    let mut pairs = Pairs { options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
+    series(Keep::FailuresAndResults, 2)?.run(&mut pairs)?;
+    conclude(&pairs.comparison(), options.max_slowdown, is_fair, pairs.worst, format).map(exit_of)
+}
+
+impl Pairs<'_> {
+    fn comparison(&self) -> Comparison {
+        Comparison::of(&self.measured[OLD], &self.measured[NEW])
+    }
+}
+
+impl Strategy for Pairs<'_> {
+    type Error = Failure;
+
+    fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        let (sides, times) = (self.sides.len(), self.options.times as usize);
+        let (pair, place) = (self.proposed / sides, self.proposed % sides);
+        if place == 0 && (self.ended < self.proposed || pair == ROUNDS * times) {
+            return Ok(None);
+        }
+        if place == 0 && pair > 0 && pair % times == 0 {
+            if sides == 1 || self.comparison().slowdowns(self.options.max_slowdown.share()).next().is_none() {
+                return Ok(None);
             }
             eprintln!("the new program seems to be slower: both run {times} times again");
         }
-    })?;
-    let exit = conclude(&comparison, *max_slowdown, is_fair, runs.worst, options.test.format)?;
-    Ok(exit_of(exit))
-}
+        self.proposed += 1;
+        let (side, test) = &self.sides[place];
+        let plan = plan::plan(&TestOptions { seed: Some(self.seed.wrapping_add(pair as u64)), ..test.clone() });
+        Ok(Some(Proposal::new(SIDES[*side], plan.map_err(Failure::bad_input)?)))
+    }
 
-/// Returns a run of each side with this seed.
-fn pair(sides: &[(usize, TestOptions)], seed: u64) -> Result<Vec<(usize, Plan)>, String> {
-    let run = |(side, options): &(usize, TestOptions)| -> Result<(usize, Plan), String> {
-        Ok((*side, plan::plan(&TestOptions { seed: Some(seed), ..options.clone() })?))
-    };
-    sides.iter().map(run).collect()
-}
-
-impl Runs {
-    fn add(
-        &mut self,
-        side: usize,
-        test: &Test,
-        (results, run): (Results, RunDir),
-        baseline: &[String],
-    ) -> Result<(), Failure> {
-        let exit = Exit::from_code(results.exit_code);
-        eprintln!("{}, seed {}: {}", SIDES[side], test.seed, reports::verdict_line(&results, run.path()));
-        keep(&run, exit);
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        self.ended += 1;
+        let side = if proposal.label == SIDES[OLD] { OLD } else { NEW };
+        let refuse = |why: &str| Failure::bad_input(format!("--baseline {}: {why}", self.options.baseline.join(",")));
+        let results =
+            results(outcome).map_err(|failure| if side == OLD { refuse(&outcome.reason) } else { failure })?;
         // Violations of the old program are no reason to refuse the new one.
         if side == NEW {
-            remember_violation(exit);
-            self.worst = worse(self.worst, exit);
+            remember_violation(outcome.exit);
+            self.worst = self.worst.max(outcome.exit);
         } else if results.stats.latency_ms.is_empty() && !is_interrupted() {
-            let baseline = baseline.join(",");
-            return Err(Failure::bad_input(format!("--baseline {baseline}: it served no client within --time-limit")));
+            return Err(refuse("it served no client within --time-limit"));
         }
-        let performance = results.performance.unwrap_or_default();
-        self.measured[side].push(MeasuredRun::new(test.clone(), results.stats.rate, &performance));
+        let performance = results.performance.clone().unwrap_or_default();
+        self.measured[side].push(MeasuredRun::new(proposal.test.clone(), results.stats.rate, &performance));
         Ok(())
     }
 }
@@ -160,7 +157,7 @@ fn conclude(
         (_, false) => Exit::Nothing,
         (_, true) => Exit::Valid,
     };
-    let exit = worse(worst, speed);
+    let exit = worst.max(speed);
     if !is_fair {
         for slowdown in &slowdowns {
             eprintln!("warning: {slowdown}; but the machine may have been faster during the earlier runs");
@@ -182,10 +179,6 @@ fn conclude(
         }
     }
     Ok(exit)
-}
-
-fn worse(first: Exit, second: Exit) -> Exit {
-    if second.rank() < first.rank() { second } else { first }
 }
 
 #[cfg(test)]

@@ -9,11 +9,13 @@ use crate::{
 };
 use harness::{
     checker::Results,
+    future::BoxFuture,
     machine::Mend,
     nemesis::PlannedFault,
     runner::{self, Observer, RunError},
+    series::{Ended, Host, Keep, Outcome, Series},
     shell::quote,
-    store::RunDir,
+    store::{RunDir, new_folder},
     test::{NetworkKind, Test},
     world::sandbox,
 };
@@ -30,7 +32,7 @@ use std::{
     thread,
     time::Duration,
 };
-use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
+use tokio::sync::watch;
 
 /// The stack of the drawing thread is as large as the usual limit for a main thread.
 const DRAWING_STACK_BYTES: usize = 8 << 20;
@@ -54,15 +56,7 @@ pub fn writable(test: &Test) -> Result<(), Failure> {
 
 /// Creates a new folder for many runs, such as `bugs`, or `bugs-2` if that exists.
 pub fn folder(out: &Path, name: &str) -> Result<PathBuf, Failure> {
-    let made = fs::create_dir_all(out).and_then(|()| {
-        let names = (1..).map(|number| if number == 1 { name.to_owned() } else { format!("{name}-{number}") });
-        let folders = names.map(|name| out.join(name));
-        let mut made = folders.map(|folder| fs::create_dir(&folder).map(|()| folder));
-        let is_taken =
-            |made: &io::Result<PathBuf>| made.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::AlreadyExists);
-        made.find(|made| !is_taken(made)).expect("one of the numbers is free")
-    });
-    made.map_err(|error| Failure::bad_input(format!("--out {}: {}", out.display(), Mend(&error))))
+    new_folder(out, name).map_err(|error| Failure::bad_input(format!("--out {}: {}", out.display(), Mend(&error))))
 }
 
 /// Executes an asynchronous function that runs tests. It receives a flag that becomes true when the user interrupts the
@@ -70,80 +64,61 @@ pub fn folder(out: &Path, name: &str) -> Result<PathBuf, Failure> {
 pub fn interruptible<F: Future<Output = Result<T, Failure>>, T>(
     runs: impl FnOnce(watch::Receiver<bool>) -> F,
 ) -> Result<T, Failure> {
-    with_runtime(|runtime, interrupt| runtime.block_on(async { runs(interrupt).await }))
-}
-
-/// Executes a function that runs tests on the given runtime from time to time. It receives a flag that becomes true
-/// when the user interrupts the program.
-pub fn with_runtime<T>(work: impl FnOnce(&Runtime, watch::Receiver<bool>) -> Result<T, Failure>) -> Result<T, Failure> {
     let interrupt = interrupt::listen()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::machine)?;
-    work(&runtime, interrupt)
+    runtime.block_on(async { runs(interrupt).await })
 }
 
-/// Runs a test with these faults and shows its progress.
-pub async fn carry_out(
-    test: Test,
-    plan: Vec<PlannedFault>,
-    interrupt: watch::Receiver<bool>,
-) -> Result<(Results, RunDir), Failure> {
-    let console: Arc<dyn Observer> = Arc::new(reports::Console::new());
-    observed(test, plan, &[console], interrupt).await
+/// Returns a series whose tests do not show their own progress.
+pub fn series(keep: Keep, jobs: u16) -> Result<Series, Failure> {
+    let mut series = Program { shows_tests: false }.series(keep)?;
+    series.jobs = Some(jobs.into());
+    Ok(series)
 }
 
-/// Runs a test without showing its progress, as one of many.
-pub async fn carry_out_quietly(
-    test: Test,
-    plan: Vec<PlannedFault>,
-    interrupt: watch::Receiver<bool>,
-) -> Result<(Results, RunDir), Failure> {
-    observed(test, plan, &[], interrupt).await
+/// Returns the results of an observed outcome, or why its test could not be run.
+pub fn results(outcome: &Outcome) -> Result<&Results, Failure> {
+    outcome.results.as_deref().ok_or_else(|| Failure::new(outcome.exit, outcome.reason.clone()))
 }
 
-async fn observed(
-    test: Test,
-    plan: Vec<PlannedFault>,
-    observers: &[Arc<dyn Observer>],
-    interrupt: watch::Receiver<bool>,
-) -> Result<(Results, RunDir), Failure> {
-    let system = system_file::system(&test).map_err(Failure::bad_input)?;
-    let workload =
-        registry::workload(&test.workload).ok_or_else(|| Failure::bad_input("the workload has no constructor"))?;
-    let results = runner::run(test, system, workload, plan, observers, interrupt).await;
-    results.map_err(|error| match error {
-        RunError::Refused(refusal) => Failure::bad_input(refusal),
-        error => Failure::trouble(error),
-    })
+/// This program as the host of tests.
+pub struct Program {
+    pub shows_tests: bool,
 }
 
-/// Runs plans, at most `jobs` at a time, and calls `tell` with the position and the outcome of each as soon as it has
-/// ended. After an interruption, no further plans are started.
-///
-/// # Errors
-/// If `tell` returns an error. The runs that are still in progress are then dropped.
-pub fn run_several(
-    runtime: &Runtime,
-    interrupt: &watch::Receiver<bool>,
-    jobs: u16,
-    plans: impl IntoIterator<Item = (Test, Vec<PlannedFault>)>,
-    mut tell: impl FnMut(usize, Result<(Results, RunDir), Failure>) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    let mut plans = plans.into_iter().enumerate();
-    runtime.block_on(async {
-        let mut running = JoinSet::new();
-        loop {
-            while running.len() < usize::from(jobs)
-                && !*interrupt.borrow()
-                && let Some((position, (test, faults))) = plans.next()
-            {
-                let interrupt = interrupt.clone();
-                running.spawn(async move { (position, carry_out_quietly(test, faults, interrupt).await) });
-            }
-            let Some(ended) = running.join_next().await else { return Ok(()) };
-            let (position, outcome) = ended.map_err(Failure::trouble)?;
-            tell(position, outcome)?;
-        }
-    })
+impl Program {
+    pub fn series(self, keep: Keep) -> Result<Series, Failure> {
+        Series::new(Arc::new(self), interrupt::listen()?, keep).map_err(Failure::machine)
+    }
+}
+
+impl Host for Program {
+    fn run(
+        &self,
+        test: Test,
+        faults: Vec<PlannedFault>,
+        interrupt: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, Ended> {
+        let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
+        Box::pin(async move {
+            let system = system_file::system(&test).map_err(|error| (Exit::BadInput, error))?;
+            let workload = registry::workload(&test.workload);
+            let workload = workload.ok_or_else(|| (Exit::BadInput, "the workload has no constructor".to_owned()))?;
+            let ended = runner::run(test, system, workload, faults, console.as_slice(), interrupt).await;
+            ended.map_err(|error| match error {
+                RunError::Refused(refusal) => (Exit::BadInput, refusal),
+                error => (Exit::Trouble, Failure::trouble(error).to_string()),
+            })
+        })
+    }
+
+    fn say(&self, line: &str) {
+        eprintln!("{line}");
+    }
+
+    fn render(&self, run: &RunDir) {
+        render(run);
+    }
 }
 
 /// Renders the report of a run. Errors are only printed as warnings, because they must not change the verdict.
@@ -152,16 +127,6 @@ pub fn render(run: &RunDir) {
         Some(Ok(rendered)) => rendered.warnings.iter().for_each(|warning| eprintln!("warning: {warning}")),
         Some(Err(failure)) => eprintln!("warning: the report was not rendered: {failure}"),
         None => eprintln!("the report is not finished; `whitewater report {}` renders it", quote(run.path())),
-    }
-}
-
-/// Renders the report of one of many runs. Of a valid run, only the plan, the schedule and the results are kept, so that
-/// it can be repeated and compared with others.
-pub fn keep(run: &RunDir, exit: Exit) {
-    if exit != Exit::Valid {
-        render(run);
-    } else if let Err(error) = run.keep_results() {
-        eprintln!("warning: {} was not tidied up: {error}", run.path().display());
     }
 }
 

@@ -2,24 +2,24 @@
 //! have none.
 
 use super::{
-    bugs::RunFinding,
-    carry_out::{enter_network, folder, render, run_several, with_runtime},
-    print, shrink,
+    carry_out::{enter_network, folder, render, results, series},
+    markdown, print, shrink,
 };
 use crate::{
     Failure,
     cli::{FindingsOptions, Format, ShrinkOptions, TestOptions},
     exit::Exit,
-    interrupt::is_interrupted,
+    interrupt::{exit_of, is_interrupted},
     plan, system_file,
 };
 use harness::{
     nearest,
+    series::{Keep, Outcome, Proposal},
     statistics::Median,
     test::{NetworkKind, Test},
 };
 use serde::{Deserialize, Serialize};
-use std::{fs, path::Path};
+use std::path::Path;
 
 const CASES: &str = include_str!("../findings.toml");
 
@@ -43,7 +43,7 @@ struct Row {
     case: Case,
     /// The system and its version.
     system: String,
-    runs: Vec<RunFinding>,
+    runs: Vec<Outcome>,
     /// The faults of the smallest schedule that shows the weakness.
     smallest: Option<String>,
     /// Why the case could not be tested.
@@ -66,8 +66,7 @@ pub fn run(options: &FindingsOptions) -> Result<Exit, Failure> {
         Format::Human => print(&table(&rows)),
         Format::Json => print(&serde_json::to_string(&rows).map_err(Failure::trouble)?),
     }
-    let worst = rows.iter().map(Row::exit).min_by_key(|exit| exit.rank()).unwrap_or(Exit::Nothing);
-    Ok(if worst != Exit::Violation && is_interrupted() { Exit::Interrupted } else { worst })
+    Ok(exit_of(rows.iter().map(Row::exit).max().unwrap_or(Exit::Nothing)))
 }
 
 fn cases() -> Vec<Case> {
@@ -95,34 +94,17 @@ impl Row {
             let mut test = TestOptions { seed: Some(seed), ..TestOptions::parse(&case.options)? };
             test.out = Some(out.to_owned());
             test.binary = Some(options.binary.clone()).filter(|binary| !binary.is_empty());
-            plan::plan(&test)
+            plan::plan(&test).map(|plan| Proposal::new(&case.name, plan))
         });
         let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(Failure::bad_input)?;
-        let system = name_and_version(&plans[0].0).map_err(Failure::bad_input)?;
-        let (mut runs, mut first) = (Vec::new(), None);
-        let tested = with_runtime(|runtime, interrupt| {
-            run_several(runtime, &interrupt, 1, plans, |position, ended| {
-                let (results, run) = ended?;
-                let seed = options.seed.wrapping_add(position as u64);
-                let mut one = RunFinding::new(seed, &results, false);
-                eprintln!("{}, seed {seed}: {}", case.name, one.phrase());
-                let is_first = one.symptom.is_some() && first.is_none();
-                if is_first || (case.weakness.is_none() && one.exit != Exit::Valid) {
-                    first = first.take().or(Some(run.path().to_owned()));
-                    render(&run);
-                    one.folder = Some(run.path().to_owned());
-                } else {
-                    let _removed = fs::remove_dir_all(run.path());
-                }
-                runs.push(one);
-                Ok(())
-            })
-        });
-        let obstacle = match tested {
+        let system = name_and_version(&plans[0].test).map_err(Failure::bad_input)?;
+        let keep = if case.weakness.is_some() { Keep::FirstFinding } else { Keep::Failures };
+        let (runs, obstacle) = match series(keep, 1)?.run_all(plans, &mut |outcome| results(outcome).map(drop)) {
             // The system is not installed, for example. The other cases can still be tested.
-            Err(failure) if failure.exit == Exit::BadInput => Some(failure.to_string()),
-            tested => tested.map(|()| None)?,
+            Err(failure) if failure.exit == Exit::BadInput => (Vec::new(), Some(failure.to_string())),
+            runs => (runs?, None),
         };
+        let first = runs.iter().find_map(|run| run.folder.clone());
         let smallest = match first.filter(|_| case.weakness.is_some() && !is_interrupted()) {
             Some(run) => {
                 let shrink = ShrinkOptions {
@@ -150,7 +132,7 @@ impl Row {
 
     /// Returns [`Exit::Valid`] if the weakness was found, or if a system without one passed every run.
     fn exit(&self) -> Exit {
-        let worst = self.runs.iter().map(|run| run.exit).min_by_key(|exit| exit.rank());
+        let worst = self.runs.iter().map(|run| run.exit).max();
         match (&self.case.weakness, self.found()) {
             (Some(_), 0) => Exit::Nothing,
             (Some(_), _) => Exit::Valid,
@@ -190,9 +172,7 @@ fn name_and_version(test: &Test) -> Result<String, String> {
 fn table(rows: &[Row]) -> String {
     const HEAD: [&str; 6] =
         ["system", "finding", "runs that show it", "median time to it", "smallest schedule", "command"];
-    let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
-    let head = line(&HEAD.map(str::to_owned)) + &line(&HEAD.map(|_| "---".to_owned()));
-    rows.iter().fold(head, |text, row| text + &line(&row.cells()))
+    markdown(HEAD, rows.iter().map(Row::cells))
 }
 
 #[cfg(test)]
@@ -204,6 +184,9 @@ mod tests {
         for case in cases() {
             let options = TestOptions::parse(&case.options).expect("options of test");
             let (test, _) = plan::plan(&options).expect("a plan");
+            let help =
+                crate::cli::command().find_subcommand_mut("findings").expect("a command").render_help().to_string();
+            assert!(help.contains(&case.name), "the help does not name {}", case.name);
             assert_ne!(test.system, "raft", "{}", case.name);
         }
         assert!(chosen(&["reddis".to_owned()]).expect_err("a typo").contains("did you mean `redis`?"));

@@ -1,7 +1,7 @@
 //! `whitewater replay`: repeats a run with the same plan and schedule, and counts how often the verdict is the same.
 
 use super::{
-    carry_out::{carry_out, enter_network, interruptible, render, writable},
+    carry_out::{Program, enter_network, results, writable},
     print,
 };
 use crate::{
@@ -13,9 +13,11 @@ use crate::{
     recorded::Recorded,
 };
 use harness::{
-    checker::{Results, Verdict},
+    checker::Results,
     nemesis::{PlannedFault, Targets},
+    series::{Keep, Proposal},
     shell::quote,
+    shrink::{RECOVERY, Symptom},
     test::Test,
 };
 use std::collections::BTreeSet;
@@ -26,35 +28,22 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     let (test, plan, recorded) = recorded(options).map_err(Failure::bad_input)?;
     writable(&test)?;
     enter_network(test.network)?;
-    let recorded = recorded.results().map(Finding::of);
-    let found: Vec<Finding> = interruptible(|interrupt| async move {
-        let mut found = Vec::new();
-        for number in 1..=options.times {
-            let (results, run) = carry_out(test.clone(), plan.clone(), interrupt.clone()).await?;
-            print(&format!("{number} of {}: {}", options.times, reports::verdict_line(&results, run.path())));
-            let finding = Finding::of(&results);
-            remember_violation(finding.exit);
-            render(&run);
-            found.push(finding);
-            if *interrupt.borrow() {
-                break;
-            }
-        }
-        Ok(found)
+    let mut series = Program { shows_tests: true }.series(Keep::All)?;
+    let (mut number, mut times) = (0, 0);
+    let proposals = vec![Proposal::new("replay", (test, plan)); options.times as usize];
+    let outcomes = series.run_all(proposals, &mut |outcome| {
+        let (results, folder) = (results(outcome)?, outcome.folder.clone().unwrap_or_default());
+        number += 1;
+        print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+        remember_violation(outcome.exit);
+        times += usize::from(recorded.results().is_ok_and(|before| is_again(results, before)));
+        Ok(())
     })?;
-    match recorded {
-        Ok(recorded) => {
-            let times = found.iter().filter(|found| found.is_again(&recorded)).count();
-            print(&format!(
-                "the recorded verdict, {}, came back in {times} of {} runs",
-                recorded.phrase(),
-                found.len()
-            ));
-        }
-        Err(missing) => print(&format!("there is no recorded verdict to compare with: {missing}")),
-    }
-    let exits = found.iter().map(|found| found.exit);
-    Ok(exit_of(exits.min_by_key(|exit| exit.rank()).unwrap_or(Exit::Trouble)))
+    print(&match recorded.results().map(phrase) {
+        Ok(verdict) => format!("the recorded verdict, {verdict}, came back in {times} of {} runs", outcomes.len()),
+        Err(missing) => format!("there is no recorded verdict to compare with: {missing}"),
+    });
+    Ok(exit_of(outcomes.iter().map(|outcome| outcome.exit).max().unwrap_or(Exit::Trouble)))
 }
 
 /// Returns the test and the faults to replay, and the recorded run.
@@ -75,53 +64,48 @@ fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorde
     Ok((test, plan, recorded))
 }
 
-/// The part of a run's outcome that is compared between runs.
-struct Finding {
-    exit: Exit,
-    verdict: Verdict,
-    /// The checker and the property of each violation.
-    violated: BTreeSet<(String, String)>,
+/// Returns the checker and the property of each violation.
+fn violated(results: &Results) -> BTreeSet<String> {
+    let symptoms = Symptom::all(results).into_iter().filter(|(symptom, _)| symptom.checker != RECOVERY);
+    symptoms.map(|(symptom, _)| symptom.to_string()).collect()
 }
 
-impl Finding {
-    fn of(results: &Results) -> Finding {
-        let invalid = results.checkers.iter().filter(|(_, result)| result.verdict == Verdict::Invalid);
-        let violated = invalid.flat_map(|(checker, result)| {
-            result.violations.iter().map(move |violation| (checker.clone(), violation.property.clone()))
-        });
-        Finding { exit: Exit::from_code(results.exit_code), verdict: results.verdict, violated: violated.collect() }
+/// Returns whether a run repeats an earlier one. Both must have the same exit code, and violations must have at least one
+/// property in common: one bug can violate many properties, and not always the same ones. If the earlier run was
+/// interrupted, its exit code says nothing about the system, so only the verdicts are compared.
+fn is_again(results: &Results, before: &Results) -> bool {
+    match Exit::of(before) {
+        Exit::Interrupted => results.verdict == before.verdict,
+        exit if exit != Exit::of(results) => false,
+        exit => exit != Exit::Violation || !violated(results).is_disjoint(&violated(before)),
     }
+}
 
-    /// Returns whether this finding repeats the earlier one. Both must have the same exit code, and violations must
-    /// have at least one property in common: one bug can violate many properties, and not always the same ones. If the
-    /// earlier run was interrupted, its exit code says nothing about the system, so only the verdicts are compared.
-    fn is_again(&self, before: &Finding) -> bool {
-        if before.exit == Exit::Interrupted {
-            return self.verdict == before.verdict;
-        }
-        self.exit == before.exit && (self.exit != Exit::Violation || !self.violated.is_disjoint(&before.violated))
-    }
-
-    /// Returns a short text, such as `invalid (raft-safety: Durability)` or `valid`.
-    fn phrase(&self) -> String {
-        let violated: Vec<String> =
-            self.violated.iter().map(|(checker, property)| format!("{checker}: {property}")).collect();
-        let code = self.exit.code();
-        match (violated.is_empty(), self.exit) {
-            (false, _) => format!("{} ({})", self.verdict, violated.join(", ")),
-            (true, Exit::Valid | Exit::Violation) => self.verdict.to_string(),
-            (true, exit) => format!("{} with exit code {code} ({})", self.verdict, exit.meaning()),
-        }
+/// Returns a short text, such as `invalid (raft-safety: Durability)` or `valid`.
+fn phrase(results: &Results) -> String {
+    let (verdict, violated) = (results.verdict, Vec::from_iter(violated(results)).join(", "));
+    match Exit::of(results) {
+        _ if !violated.is_empty() => format!("{verdict} ({violated})"),
+        Exit::Valid | Exit::Violation => verdict.to_string(),
+        exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use harness::checker::{CheckResult, Verdict, Violation};
 
-    fn finding(exit: Exit, verdict: Verdict, violated: &[&str]) -> Finding {
-        let violated = violated.iter().map(|property| ("raft-safety".to_owned(), (*property).to_owned()));
-        Finding { exit, verdict, violated: violated.collect() }
+    fn finding(exit: Exit, verdict: Verdict, violated: &[&str]) -> Results {
+        let violation = |property: &&str| Violation::shown(property, ("", ""), String::new(), vec![], vec![]);
+        let result =
+            CheckResult { verdict, violations: violated.iter().map(violation).collect(), ..CheckResult::default() };
+        Results {
+            exit_code: exit.into(),
+            verdict,
+            checkers: [("raft-safety".to_owned(), result)].into(),
+            ..Results::default()
+        }
     }
 
     #[test]
@@ -129,11 +113,11 @@ mod tests {
         let violation = |violated: &[&str]| finding(Exit::Violation, Verdict::Invalid, violated);
         let valid = finding(Exit::Valid, Verdict::Valid, &[]);
         let recorded = violation(&["Durability", "Log Matching"]);
-        assert!(violation(&["Log Matching", "Election Safety"]).is_again(&recorded));
-        assert!(!violation(&["Election Safety"]).is_again(&recorded) && !valid.is_again(&recorded));
-        assert!(valid.is_again(&valid) && !recorded.is_again(&valid));
+        assert!(is_again(&violation(&["Log Matching", "Election Safety"]), &recorded));
+        assert!(!is_again(&violation(&["Election Safety"]), &recorded) && !is_again(&valid, &recorded));
+        assert!(is_again(&valid, &valid) && !is_again(&recorded, &valid));
         let gate = finding(Exit::Gate, Verdict::Valid, &[]);
-        assert!(!gate.is_again(&valid) && !valid.is_again(&gate));
-        assert!(valid.is_again(&finding(Exit::Interrupted, Verdict::Valid, &[])));
+        assert!(!is_again(&gate, &valid) && !is_again(&valid, &gate));
+        assert!(is_again(&valid, &finding(Exit::Interrupted, Verdict::Valid, &[])));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     baseline,
-    carry_out::{carry_out, enter_network, interruptible, render, writable},
+    carry_out::{Program, enter_network, interruptible, render, writable},
     print,
 };
 use crate::{
@@ -12,6 +12,7 @@ use crate::{
     interrupt::{exit_of, remember_violation},
     plan,
 };
+use harness::series::Host as _;
 
 /// Runs a test, prints the verdict, and renders the report. With `--baseline`, runs it several times with both programs.
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
@@ -22,14 +23,15 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let (test, plan) = plan::plan(options).map_err(Failure::bad_input)?;
     writable(&test)?;
     enter_network(test.network)?;
-    let (results, run) = interruptible(|interrupt| carry_out(test, plan, interrupt))?;
+    let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
+    let (results, run) = ended.map_err(|(exit, reason)| Failure::new(exit, reason))?;
     // The verdict is printed first, because rendering the report takes a while.
     match options.format {
         Format::Human => print(&reports::summary(&results, run.path())),
         Format::Json => print(&serde_json::to_string(&results).map_err(Failure::trouble)?),
     }
-    let exit = Exit::from_code(results.exit_code);
+    let exit = Exit::of(&results);
     remember_violation(exit);
     render(&run);
-    Ok(if exit == Exit::Trouble { exit } else { exit_of(exit) })
+    Ok(exit_of(exit))
 }

@@ -1,7 +1,11 @@
 //! The help text, the completions of the shell, and the manual pages.
 
 use super::{stderr, stdout, whitewater};
-use std::{fs, process::Command};
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    process::{Command, Stdio},
+};
 
 #[test]
 fn help_shows_the_most_used_commands_and_options_first() {
@@ -25,6 +29,38 @@ fn help_shows_the_most_used_commands_and_options_first() {
         &help(&["test-all"]),
         &[&["\nOptions:\n", "--slice", "\nFaults:\n"], &["Example:\n  whitewater test-all "][..]].concat(),
     );
+}
+
+#[test]
+fn the_short_help_fits_one_screen() {
+    for (command, needed) in [(&[][..], "generate-history"), (&["test"], "--nemesis <"), (&["test-all"], "--jobs <")] {
+        let text = stdout(&whitewater().args(command).arg("-h").env("COLUMNS", "80").output().unwrap());
+        let fits = text.lines().count() <= 24 && text.lines().all(|line| line.chars().count() <= 80);
+        assert!(fits && text.contains(needed), "{text}");
+    }
+}
+
+/// A unit test parses all examples. Those that need no earlier run, other program or fixed port are also started here.
+#[test]
+fn the_examples_in_the_help_work() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/history.edn"), folder.path().join("history.edn")).unwrap();
+    fs::create_dir_all(folder.path().join(".local/share/bash-completion/completions")).unwrap();
+    for command in "test test-all bugs init plan check generate-history list config completions man".split(' ') {
+        let help = stdout(&whitewater().args([command, "-h"]).output().unwrap());
+        let example = help.split_once("Example:\n  whitewater ").and_then(|(_, rest)| rest.lines().next()).unwrap();
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("exec \"$0\" {example}"), env!("CARGO_BIN_EXE_whitewater")]);
+        shell.current_dir(&folder).env("HOME", folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let mut running = shell.spawn().unwrap();
+        // A command has accepted its options when it reports any progress.
+        let first = BufReader::new(running.stderr.take().unwrap()).lines().next().transpose().unwrap();
+        if first.is_some() {
+            running.kill().unwrap();
+        }
+        let is_done = matches!(running.wait().unwrap().code(), Some(0 | 1));
+        assert!(first.as_ref().map_or(is_done, |line| !line.starts_with("error")), "{example}: {first:?}");
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@
 mod connection;
 mod data;
 pub mod grpc;
+pub(crate) mod http;
 pub mod program;
 pub mod resp;
 pub mod versioned;

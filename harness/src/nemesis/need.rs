@@ -41,9 +41,11 @@ impl Need {
             Need::Disk => "nodes whose disk can be made to fail",
             Need::Power => "nodes that can lose what they have not synced",
             Need::CrashPoints => "nodes that can be made to die at a named step",
-            Need::ServedDisk => "another system than Whitewater's own, in a sandbox",
+            Need::ServedDisk => {
+                "a disk that Whitewater serves: any system in a sandbox has one, except `raft`; try `raft-black-box`"
+            }
             Need::DataFiles => "a system whose data files are known",
-            Need::UnknownFiles => "another system than Whitewater's own, whose files `disk` damages",
+            Need::UnknownFiles => "another system than `raft`, whose files `disk` damages; try `raft-black-box`",
         }
     }
 

@@ -7,17 +7,11 @@ use super::{
     reservation::{Reservation, Reservations},
     wait::{ConditionWatcher, Stage},
 };
-use crate::{
-    cluster::Cluster,
-    future::{BoxFuture, join_all},
-    history::Fault,
-    world::ProcessState,
-};
+use crate::{cluster::Cluster, future::join_all, history::Fault, world::ProcessState};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
     collections::BTreeSet,
-    future::poll_fn,
     sync::OnceLock,
-    task::Poll,
     time::{Duration, Instant},
 };
 use tokio::sync::{Mutex, mpsc, watch};
@@ -74,19 +68,8 @@ pub async fn run_requested(
     sink: &dyn Sink,
 ) {
     let context = &NemesisContext::new(0, cluster, cluster.now(), stop, sink);
-    let mut faults: Vec<BoxFuture<'_, Fault>> = Vec::new();
-    poll_fn(|task| {
-        let is_closed = loop {
-            match requests.poll_recv(task) {
-                Poll::Ready(Some(planned)) => faults.push(Box::pin(context.live_from_now(planned))),
-                Poll::Ready(None) => break true,
-                Poll::Pending => break false,
-            }
-        };
-        faults.retain_mut(|fault| fault.as_mut().poll(task).is_pending());
-        if is_closed && faults.is_empty() { Poll::Ready(()) } else { Poll::Pending }
-    })
-    .await;
+    let requests = stream::poll_fn(|task| requests.poll_recv(task));
+    requests.for_each_concurrent(None, |planned| context.live_from_now(planned).map(drop)).await;
 }
 
 /// The state that the faults of a run share.

@@ -13,15 +13,15 @@ use crate::{
     test::ObservedClients,
     workload::Workload,
 };
+use futures_util::future::poll_immediate;
 use std::{
     collections::BTreeMap,
-    future::{pending, poll_fn},
+    future::pending,
     io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
-    task::Poll,
     time::{Duration, Instant},
 };
 use tokio::{sync::watch, task::JoinSet, time::sleep};
@@ -195,7 +195,7 @@ impl Clients {
         let start = Instant::now();
         let mut preparing = client.prepare();
         // A client that is ready at once has not started anything, even if the machine was slow just then.
-        if poll_fn(|context| Poll::Ready(preparing.as_mut().poll(context).is_pending())).await && preparing.await {
+        if poll_immediate(&mut preparing).await.is_none() && preparing.await {
             self.counts.start_ms.fetch_max(start.elapsed().as_millis() as u64, Ordering::Relaxed);
         }
     }

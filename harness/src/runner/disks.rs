@@ -6,6 +6,7 @@ use crate::{
     checker::Results,
     cluster::{Cluster, stop::Stop},
     disk::refusal,
+    exit::Exit,
     history::{Fault, Operation, Outcome},
 };
 use std::time::Duration;
@@ -119,7 +120,7 @@ pub(super) fn name_file_system(cluster: &Cluster, results: &mut Results) {
     for violation in results.checkers.values_mut().flat_map(|result| &mut result.violations) {
         violation.explanation.push(sentence.clone());
     }
-    if [1, 3].contains(&results.exit_code) {
+    if [Exit::Violation, Exit::Gate].contains(&Exit::of(results)) {
         results.reason += &format!(" (file system: {name})");
     }
 }

@@ -1,10 +1,13 @@
 //! The exit code of a run and the reason for it.
 
-use crate::checker::{
-    CheckResult, Verdict, Violation,
-    judge::{is_gate, is_judged, is_trouble},
+use crate::{
+    checker::{
+        CheckResult, Verdict, Violation,
+        judge::{is_gate, is_judged, is_trouble},
+    },
+    exit::Exit,
 };
-use std::collections::BTreeMap;
+use std::{cmp::Reverse, collections::BTreeMap};
 
 /// The name of the result of checking the harness's own record. A failure is an error of the harness, not of the
 /// system.
@@ -37,42 +40,30 @@ pub struct Findings<'a> {
     pub trouble: Option<&'a str>,
 }
 
-/// Returns the documented exit code of a run, and the reason in one sentence. A violation always has precedence. After
-/// that the order is: failure of the harness or the machine (255), interruption (130), invalid record (255), 2, 3, 4,
-/// 0.
+/// Returns the documented exit code of a run, and the reason in one sentence. The worst finding decides.
 pub fn exit_code(findings: &Findings<'_>) -> (i32, String) {
     let found = |verdict, names: &dyn Fn(&str) -> bool| {
         let mut results = findings.checkers.iter();
         results.find(|(name, result)| result.verdict == verdict && names(name)).map(|(name, result)| said(name, result))
     };
-    if let Some(reason) = first_violation(findings.checkers) {
-        return (1, reason);
-    }
-    if let Some(trouble) = findings.trouble {
-        return (255, format!("{trouble}; nothing was violated until then"));
-    }
-    if findings.interrupted {
-        return (130, "interrupted; nothing was violated until then".to_string());
-    }
-    if let Some(reason) = found(Verdict::Invalid, &|name| name == RECORD) {
-        return (255, reason);
-    }
-    if let Some((name, result)) = findings.checkers.iter().find(|(_, result)| is_trouble(result)) {
-        return (255, said(name, result));
-    }
-    if let Some(reason) = found(Verdict::Unknown, &|_| true) {
-        return (2, reason);
-    }
-    if let Some(reason) = findings.not_recovered {
-        return (3, reason.to_string());
-    }
-    if let Some(reason) = found(Verdict::Invalid, &is_gate) {
-        return (3, reason);
-    }
-    match lack(findings) {
-        Some(reason) => (4, reason),
-        None => (0, approval(findings.checkers)),
-    }
+    let until_then = |cause: &str| format!("{cause}; nothing was violated until then");
+    let interruption = findings.trouble.map_or("interrupted".to_owned(), |trouble| format!("interrupted; {trouble}"));
+    let broken = findings.checkers.iter().find(|(_, result)| is_trouble(result));
+    let reasons = [
+        (Exit::Violation, first_violation(findings.checkers)),
+        (Exit::Interrupted, findings.interrupted.then(|| until_then(&interruption))),
+        (Exit::Trouble, findings.trouble.map(until_then)),
+        (Exit::Trouble, found(Verdict::Invalid, &|name| name == RECORD)),
+        (Exit::Trouble, broken.map(|(name, result)| said(name, result))),
+        (Exit::Unknown, found(Verdict::Unknown, &|_| true)),
+        (Exit::Gate, findings.not_recovered.map(str::to_owned)),
+        (Exit::Gate, found(Verdict::Invalid, &is_gate)),
+        (Exit::Nothing, lack(findings)),
+    ];
+    let reasons = reasons.into_iter().filter_map(|(exit, reason)| Some((exit, reason?)));
+    let worst = reasons.min_by_key(|(exit, _)| Reverse(*exit));
+    let (exit, reason) = worst.unwrap_or_else(|| (Exit::Valid, approval(findings.checkers)));
+    (exit.into(), reason)
 }
 
 /// Returns the reason for exit code 0, with the names of the checkers that had nothing to judge.
@@ -179,7 +170,7 @@ mod tests {
             (1, Situation { verdicts: &[("raft", Invalid)], ..good }),
             (1, Situation { verdicts: &[("processes", Invalid)], ..good }),
             (1, all),
-            (255, Situation { verdicts: &record, ..all }),
+            (130, Situation { verdicts: &record, ..all }),
             (255, Situation { trouble: true, ..good }),
             (130, Situation { verdicts: &record, trouble: false, ..all }),
             (255, Situation { verdicts: &record, interrupted: false, trouble: false, ..all }),

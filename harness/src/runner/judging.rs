@@ -14,6 +14,7 @@ use crate::{
         self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Results,
         Situation, Verdict, Violation, Witness, raft_safety,
     },
+    exit::Exit,
     history::{Fault, Link, Outcome},
     nemesis::{self, UNEXPLAINED},
     net::ProxyCost,
@@ -26,9 +27,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// The width of the time windows in which availability is computed.
 const AVAILABILITY_WINDOW: Duration = Duration::from_millis(500);
-
-const VALID: i32 = 0;
-const PROVED_NOTHING: i32 = 4;
 
 /// The comment on violations in runs whose faults exceeded what the system promises to tolerate.
 const BEYOND: &str = "beyond the contract: losses are expected";
@@ -129,7 +127,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
-    let (exit_code, reason) = qualify((exit_code, reason), &record, &coverage, &mut facts);
+    let (exit, reason) = qualify((Exit::from_code(exit_code), reason), &record, &coverage, &mut facts);
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }
@@ -146,7 +144,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     Results {
         version: 1,
         verdict,
-        exit_code,
+        exit_code: exit.into(),
         reason,
         checkers: results,
         stats,
@@ -163,13 +161,18 @@ pub(super) fn judge(mut facts: Facts) -> Results {
 }
 
 /// Adds what a run has not tested to its exit code and the reason for it. If something else went wrong, these are warnings.
-fn qualify((code, reason): (i32, String), record: &Record, coverage: &[Situation], facts: &mut Facts) -> (i32, String) {
+fn qualify(
+    (code, reason): (Exit, String),
+    record: &Record,
+    coverage: &[Situation],
+    facts: &mut Facts,
+) -> (Exit, String) {
     if !record.operations.iter().any(|operation| operation.outcome == Outcome::Ok) {
         return (code, reason);
     }
     let mut gaps = never_succeeded(record);
     gaps.extend(unused_disks(record).into_iter().chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
-    if ![VALID, PROVED_NOTHING].contains(&code) {
+    if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
         return (code, reason);
     }
@@ -180,8 +183,8 @@ fn qualify((code, reason): (i32, String), record: &Record, coverage: &[Situation
     let Some(&(_, is_decisive)) = gaps.first() else { return (code, reason) };
     let gaps = gaps.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>().join("; ");
     match code {
-        VALID if is_decisive => (PROVED_NOTHING, gaps),
-        VALID => (VALID, format!("{reason}; but {gaps}")),
+        Exit::Valid if is_decisive => (Exit::Nothing, gaps),
+        Exit::Valid => (Exit::Valid, format!("{reason}; but {gaps}")),
         _ => (code, format!("{reason}; {gaps}")),
     }
 }

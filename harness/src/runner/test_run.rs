@@ -20,6 +20,7 @@ use crate::{
     checker::{Aftermath, Results, Verdict, judge::message},
     client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
+    exit::Exit,
     future::join_all,
     generator::Generator,
     history::{Fault, Outcome, ProcessId},
@@ -33,18 +34,15 @@ use crate::{
     workload::Workload,
     world::{UnexpectedExit, WorldError},
 };
+use futures_util::FutureExt as _;
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use std::{
     collections::BTreeMap,
-    fs,
-    future::{Future, poll_fn},
-    io,
-    panic::{AssertUnwindSafe, catch_unwind},
+    fs, io,
+    panic::AssertUnwindSafe,
     path::PathBuf,
-    pin::pin,
     sync::Arc,
-    task::Poll,
     time::{Duration, Instant, SystemTime},
 };
 use tokio::{
@@ -60,10 +58,6 @@ const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 const RESULTS_BYTES: usize = 256 << 10;
 /// A disk with less free space than this, in bytes, counts as full.
 const DISK_FREE_MIN: u64 = 1 << 20;
-/// The exit codes of a run with a violation, of an interrupted one, and of one in which the harness or the machine failed.
-const VIOLATION: i32 = 1;
-const INTERRUPTED: i32 = 130;
-const TROUBLE: i32 = 255;
 
 /// The reason why a run has no results, or results for only a part of it. Except for [`RunError::Refused`], it is a
 /// failure of the harness or the machine.
@@ -219,7 +213,7 @@ fn never_begun(test: &Test, run: &RunDir) -> Result<Results, RunError> {
     let results = Results {
         version: 1,
         verdict: Verdict::Unknown,
-        exit_code: INTERRUPTED,
+        exit_code: Exit::Interrupted.into(),
         reason: "interrupted while the nodes started; nothing was tested".to_owned(),
         reproduce: test.reproduce.clone(),
         ..Results::default()
@@ -380,8 +374,9 @@ impl TestRun<'_> {
             // The verdict can still be printed.
             let unsaved = format!("the verdict was not saved: {error}");
             self.watchers.warn(unsaved.clone());
-            if results.exit_code != VIOLATION {
-                (results.exit_code, results.reason) = (TROUBLE, format!("{unsaved}; nothing was violated"));
+            if Exit::of(&results) < Exit::Trouble {
+                (results.exit_code, results.reason) =
+                    (Exit::Trouble.into(), format!("{unsaved}; nothing was violated"));
             }
             results.warnings.push(unsaved);
         }
@@ -576,10 +571,6 @@ fn ended_from_outside(exits: &[UnexpectedExit]) -> Option<String> {
 
 /// Awaits a future and converts a panic into an error.
 async fn unless_panic<T>(work: impl Future<Output = Result<T, RunError>>) -> Result<T, RunError> {
-    let mut work = pin!(work);
-    poll_fn(|context| {
-        let polled = catch_unwind(AssertUnwindSafe(|| work.as_mut().poll(context)));
-        polled.unwrap_or_else(|panic| Poll::Ready(Err(RunError::Panic(message(panic.as_ref())))))
-    })
-    .await
+    let worked = AssertUnwindSafe(work).catch_unwind().await;
+    worked.unwrap_or_else(|panic| Err(RunError::Panic(message(panic.as_ref()))))
 }

@@ -2,14 +2,13 @@
 
 use super::{Scenario, Tempo};
 use crate::{
-    checker::{Results, Verdict, Witness},
+    checker::{Results, Verdict, Witness, judge::is_gate},
+    exit::Exit,
     statistics::Rate,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt, time::Duration};
 
-/// The exit code of a run without a safety violation in which the cluster did not recover or missed a limit.
-const GATE: i32 = 3;
 /// The name that stands for a checker if the healed cluster did not serve again.
 pub const RECOVERY: &str = "recovery";
 
@@ -31,6 +30,11 @@ impl fmt::Display for Symptom {
 }
 
 impl Symptom {
+    /// Returns whether this is a violation of safety, and not a missed limit such as that of the availability.
+    pub fn is_safety(&self) -> bool {
+        !is_gate(&self.checker) && self.checker != RECOVERY
+    }
+
     /// Returns the symptoms in the results of a run, each with the time at which it was first seen, in ns since the
     /// start of the workload, if that is known. Violations that clients saw come before those found in the nodes'
     /// traces, because they are more informative. If a run failed with the exit code for a missed limit but no checker
@@ -49,7 +53,7 @@ impl Symptom {
                 None => all.push((symptom, violation.time)),
             }
         }
-        if all.is_empty() && results.exit_code == GATE {
+        if all.is_empty() && Exit::of(results) == Exit::Gate {
             all.push((Symptom { checker: RECOVERY.to_owned(), property: "Recovery".to_owned() }, None));
         }
         all

@@ -22,19 +22,8 @@ impl RunDir {
     /// # Errors
     /// If the directory cannot be created.
     pub fn create(test: &Test, now: SystemTime) -> io::Result<RunDir> {
-        fs::create_dir_all(&test.out)?;
-        let name = run_name(test, now);
-        for number in 1.. {
-            let name = if number == 1 { name.clone() } else { format!("{name}-{number}") };
-            let path = test.out.join(name);
-            match fs::create_dir(&path) {
-                // The nodes run in their own directories, so the path must be absolute.
-                Ok(()) => return Ok(RunDir::new(fs::canonicalize(path)?)),
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(error),
-            }
-        }
-        unreachable!("one of the numbers is free")
+        // The nodes run in their own directories, so the path must be absolute.
+        fs::canonicalize(new_folder(&test.out, &run_name(test, now))?).map(RunDir::new)
     }
 
     /// Creates or replaces the symbolic link `latest`, which is next to this directory and refers to it.
@@ -84,6 +73,22 @@ impl RunDir {
         }
         Ok(())
     }
+}
+
+/// Creates a folder with this name, or with `-2`, `-3`, ... after it if the name is taken.
+///
+/// # Errors
+/// If the folder or its parent cannot be created.
+pub fn new_folder(parent: &Path, name: &str) -> io::Result<PathBuf> {
+    fs::create_dir_all(parent)?;
+    for number in 1.. {
+        let path = parent.join(if number == 1 { name.to_owned() } else { format!("{name}-{number}") });
+        match fs::create_dir(&path) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            made => return made.map(|()| path),
+        }
+    }
+    unreachable!("one of the numbers is free")
 }
 
 /// Replaces a file atomically by a value as JSON. A reader finds either the old or the new value, also after a crash of

@@ -61,13 +61,18 @@ pub async fn serve(listener: TcpListener, source: Source) {
 async fn answer(stream: &mut TcpStream, source: &Source) -> io::Result<()> {
     let mut head = Vec::new();
     let (status, body) = loop {
-        let end = head.windows(4).position(|bytes| bytes == b"\r\n\r\n");
-        if end.unwrap_or(head.len()) > HEAD_BYTES_MAX {
-            let body = format!("a request's line and headers may have {HEAD_BYTES_MAX} bytes\n");
-            break ("431 Request Header Fields Too Large", body);
-        }
-        if let Some(end) = end {
-            break respond(&head[..end], source).await;
+        let mut headers = [httparse::EMPTY_HEADER; 100];
+        let mut request = httparse::Request::new(&mut headers);
+        match request.parse(&head[..head.len().min(HEAD_BYTES_MAX)]) {
+            Ok(httparse::Status::Complete(_)) => break respond(request.method, request.path, source).await,
+            Ok(_) if head.len() < HEAD_BYTES_MAX => {}
+            Ok(_) | Err(httparse::Error::TooManyHeaders) => {
+                break ("431 Request Header Fields Too Large", "the request is too long\n".to_owned());
+            }
+            Err(httparse::Error::Version) => {
+                break ("505 HTTP Version Not Supported", "only HTTP/1.1 is spoken here\n".to_owned());
+            }
+            Err(_) => break ("400 Bad Request", "this is no request of HTTP/1.1\n".to_owned()),
         }
         if stream.read_buf(&mut head).await? == 0 {
             return Ok(());
@@ -95,20 +100,11 @@ async fn answer(stream: &mut TcpStream, source: &Source) -> io::Result<()> {
 const OK: &str = "200 OK";
 const METHOD: &str = "405 Method Not Allowed";
 
-/// Returns the response to a request with this first line and these headers.
-async fn respond(head: &[u8], source: &Source) -> Response {
-    let line = head.split(|byte| *byte == b'\r').next().unwrap_or_default();
-    let words: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();
-    let [method, target, version] = words[..] else {
-        return ("400 Bad Request", "this is no request of HTTP/1.1\n".to_owned());
-    };
-    if !version.starts_with(b"HTTP/1.") {
-        return ("505 HTTP Version Not Supported", "only HTTP/1.1 is spoken here\n".to_owned());
-    }
-    if target.split(|byte| *byte == b'?').next() != Some(b"/metrics") {
+async fn respond(method: Option<&str>, target: Option<&str>, source: &Source) -> Response {
+    if target.and_then(|target| target.split('?').next()) != Some("/metrics") {
         return ("404 Not Found", "there is nothing here but /metrics\n".to_owned());
     }
-    if !matches!(method, b"GET" | b"HEAD") {
+    if !matches!(method, Some("GET" | "HEAD")) {
         return (METHOD, "the metrics can only be read\n".to_owned());
     }
     match source.handle.ask(Input::Status).await.await {
@@ -233,7 +229,7 @@ mod tests {
             (&[b"GET /metrics/ HTTP/1.1\r\n\r\n"], "404 "),
             (&[b"POST /metrics HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc"], "405 "),
             (&[b"GET /metrics SMTP\r\n\r\n"], "505 "),
-            (&[b"\r\n\r\n"], "400 "),
+            (&[b"?\r\n\r\n"], "400 "),
             (&[b"GET  /metrics HTTP/1.1\r\n\r\n"], "400 "),
             (&[b"GET /metrics HTTP/1.1\r\nX: ", &long, b"\r\n\r\n"], "431 "),
             (&[b"GET /met", b"rics?name=x HTTP/1.0\r\n", b"\r", b"\n"], "200 "),

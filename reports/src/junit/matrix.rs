@@ -2,6 +2,7 @@
 
 use super::{error, failure, save, skipped};
 use crate::ReportError;
+use harness::exit::Exit;
 use quick_junit::{Report, TestCase, TestCaseStatus, TestSuite};
 use std::{path::Path, time::Duration};
 
@@ -47,11 +48,11 @@ pub fn write_all(runs: &[Ended], path: &Path) -> Result<(), ReportError> {
 }
 
 fn status(run: &Ended) -> TestCaseStatus {
-    match run.exit_code {
-        0 => TestCaseStatus::success(),
-        1 => failure("violation", &run.reason, &run.details),
-        3 | 4 => failure("gate", &run.reason, &run.details),
-        130 => skipped(&run.reason),
+    match Exit::from_code(run.exit_code.into()) {
+        Exit::Valid => TestCaseStatus::success(),
+        Exit::Violation => failure("violation", &run.reason, &run.details),
+        Exit::Gate | Exit::Nothing => failure("gate", &run.reason, &run.details),
+        Exit::Interrupted => skipped(&run.reason),
         _ => error(&run.reason, &run.details),
     }
 }

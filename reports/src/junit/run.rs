@@ -11,6 +11,7 @@ use harness::checker::{
     CheckResult, Results, Verdict,
     judge::{is_gate, is_judged},
 };
+use harness::exit::Exit;
 use quick_junit::{Report, TestCase, TestCaseStatus, TestSuite};
 use std::{path::Path, time::Duration};
 
@@ -51,8 +52,8 @@ fn add_cases(suite: &mut TestSuite, run: &Run, results: &Results) {
     }
     // The prefix distinguishes these cases from checkers. A checker judges the record, while a gate is a requirement on
     // the whole run.
-    add(suite, run, "gate: availability and recovery", gate(run, results, 3));
-    add(suite, run, "gate: evidence", gate(run, results, 4));
+    add(suite, run, "gate: availability and recovery", gate(run, results, Exit::Gate));
+    add(suite, run, "gate: evidence", gate(run, results, Exit::Nothing));
     if matches!(results.exit_code, 130 | 254 | 255) {
         add(suite, run, "run", error(&results.reason, &results.warnings.join("\n")));
     }
@@ -70,13 +71,15 @@ fn add(suite: &mut TestSuite, run: &Run, name: &str, status: TestCaseStatus) {
 
 /// Returns the status of the gate with this exit code. The exit code of a run is that of the first requirement that
 /// failed, so the gates after it were not judged.
-fn gate(run: &Run, results: &Results, code: i32) -> TestCaseStatus {
+fn gate(run: &Run, results: &Results, code: Exit) -> TestCaseStatus {
     let mut gates = results.checkers.iter().filter(|(name, _)| is_gate(name));
-    let had_nothing = code == 3 && results.aftermath.is_none() && !gates.any(|(_, result)| is_judged(result));
-    match (results.exit_code, code) {
+    let had_nothing = code == Exit::Gate && results.aftermath.is_none() && !gates.any(|(_, result)| is_judged(result));
+    match (Exit::of(results), code) {
         (exit_code, _) if exit_code == code => failure("gate", &results.reason, &reproduction(run)),
-        (0 | 4, 3) if had_nothing => skipped("not judged: nothing was demanded of the cluster"),
-        (0, _) | (4, 3) => TestCaseStatus::success(),
+        (Exit::Valid | Exit::Nothing, Exit::Gate) if had_nothing => {
+            skipped("not judged: nothing was demanded of the cluster")
+        }
+        (Exit::Valid, _) | (Exit::Nothing, Exit::Gate) => TestCaseStatus::success(),
         _ => skipped(&format!("not judged, because of what was found before: {}", results.reason)),
     }
 }

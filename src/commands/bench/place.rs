@@ -1,7 +1,7 @@
 //! The folder for the nodes' data during a measurement.
 
 use crate::Failure;
-use harness::store::RunDir;
+use harness::store::{RunDir, new_folder};
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -17,17 +17,8 @@ impl Place {
     /// Creates a new folder inside `data`.
     pub fn make(data: &Path) -> Result<Place, Failure> {
         let refuse = |error: io::Error| Failure::bad_input(format!("--data {}: {error}", data.display()));
-        fs::create_dir_all(data).map_err(refuse)?;
-        // A killed process leaves its folder behind, and its process id may be used again.
-        let mut number = 1;
-        let path = loop {
-            let path = data.join(format!("bench-{}-{number}", std::process::id()));
-            match fs::create_dir(&path) {
-                Ok(()) => break fs::canonicalize(path).map_err(refuse)?,
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
-                Err(error) => return Err(refuse(error)),
-            }
-        };
+        let path =
+            new_folder(data, &format!("bench-{}", std::process::id())).and_then(fs::canonicalize).map_err(refuse)?;
         let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
         let filesystem = filesystem(&mounts, &path).unwrap_or("an unknown file system").to_owned();
         if matches!(filesystem.as_str(), "tmpfs" | "ramfs") {

@@ -4,30 +4,27 @@
 mod row;
 
 use super::{
-    carry_out::{enter_network, folder, run_several, with_runtime},
+    carry_out::{enter_network, folder, results, series},
     print,
 };
 use crate::{
     Failure,
     cli::{BugsOptions, Format},
     exit::Exit,
-    interrupt::remember_violation,
+    interrupt::{exit_of, is_interrupted, remember_violation},
     recipe::{Recipe, recipes},
     recorded::Recorded,
     registry,
 };
 use harness::{
-    checker::Results,
-    nemesis::{PlannedFault, Targets},
-    store::RunDir,
-    test::Test,
+    nemesis::Targets,
+    series::{Keep, Outcome, Proposal, Series},
+    shrink::Symptom,
 };
-pub use row::RunFinding;
 use row::{Row, table};
-use std::{fs, path::Path};
-use tokio::{runtime::Runtime, sync::watch};
 
-/// Runs the recipes of the chosen bugs and prints the table.
+/// Runs the recipes of the chosen bugs and prints the table. Returns the worst exit code of the correct nodes, or
+/// [`Exit::Nothing`] if a bug was never found.
 pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
     let names = registry::bugs();
     let bugs: Vec<String> = match options.bug.as_slice() {
@@ -43,27 +40,24 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
     all.iter_mut().for_each(|recipe| recipe.options += &network);
     enter_network(options.network)?;
     let out = folder(&options.out, "bugs")?;
-    let rows = with_runtime(|runtime, interrupt| {
-        let runner = RecipeRunner { runtime, options, out: &out, interrupt };
-        let mut rows = Vec::<Row>::new();
-        for recipe in &all {
-            let with_bug = runner.run_recipe(recipe, true)?;
-            let replayed = runner.replay_kept_run(recipe, &with_bug)?;
-            // The runs without a bug depend only on the recipe, so bugs with the same recipe share them.
-            let like = rows.iter().find(|row| row.recipe.as_ref().is_some_and(|other| other.is_like(recipe)));
-            let correct = match like {
-                Some(row) => row.correct.clone(),
-                None => runner.run_recipe(recipe, false)?,
-            };
-            rows.push(Row { bug: recipe.bug.clone(), recipe: Some(recipe.clone()), with_bug, replayed, correct });
-            if *runner.interrupt.borrow() {
-                return Ok((rows, true));
-            }
-        }
-        Ok((rows, false))
-    });
-    let (mut rows, is_interrupted) = rows?;
-    if !is_interrupted && workloads.is_empty() {
+    let (mut series, mut rows) = (series(Keep::Nothing, options.jobs)?, Vec::<Row>::new());
+    for recipe in all.iter().take_while(|_| !is_interrupted()) {
+        recipe.save_schedule(&out).map_err(Failure::trouble)?;
+        let plans = |label: &str, has_bug| {
+            let seeds = (0..u64::from(options.times)).map(|number| options.seed.wrapping_add(number));
+            seeds.map(|seed| Ok(Proposal::new(label, recipe.plan(has_bug, seed, &out)?))).collect()
+        };
+        let mut run = |keep, plans| run_recipe(&mut series, recipe, keep, plans);
+        let with_bug = run(Keep::FirstFinding, plans(&recipe.bug, true))?;
+        let replayed = run(Keep::Nothing, replays(recipe, &with_bug, options.replays))?;
+        // The runs without a bug depend only on the recipe, so bugs with the same recipe share them.
+        let correct = match rows.iter().find(|row| row.recipe.as_ref().is_some_and(|other| other.is_like(recipe))) {
+            Some(row) => row.correct.clone(),
+            None => run(Keep::Failures, plans("the correct node", false))?,
+        };
+        rows.push(Row { bug: recipe.bug.clone(), recipe: Some(recipe.clone()), with_bug, replayed, correct });
+    }
+    if !is_interrupted() && workloads.is_empty() {
         let missing = bugs.into_iter().filter(|bug| !all.iter().any(|recipe| recipe.bug == *bug));
         rows.extend(missing.map(Row::without_recipe));
     }
@@ -75,95 +69,32 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
     if runs.any(|run| run.folder.is_some()) {
         eprintln!("the kept runs are in {}", out.display());
     }
-    Ok(exit(&rows, is_interrupted))
+    let correct = rows.iter().flat_map(|row| &row.correct).map(|outcome| outcome.exit);
+    let missed = rows.iter().filter(|row| row.recipe.is_some() && row.rate().shown == 0).map(|_| Exit::Nothing);
+    Ok(exit_of(correct.chain(missed).max().unwrap_or(Exit::Valid)))
 }
 
-/// Returns the worst exit code of the correct nodes' runs. If all of them were valid, returns [`Exit::Nothing`] if a
-/// bug with a recipe was never found. After an interruption, returns [`Exit::Interrupted`], unless a correct node
-/// violated a property.
-fn exit(rows: &[Row], is_interrupted: bool) -> Exit {
-    let correct = rows.iter().flat_map(|row| &row.correct).map(|found| found.exit);
-    let worst = correct.min_by_key(|exit| exit.rank()).unwrap_or(Exit::Valid);
-    let is_missed = |row: &Row| row.recipe.is_some() && row.rate().shown == 0;
-    match worst {
-        Exit::Violation => Exit::Violation,
-        _ if is_interrupted => Exit::Interrupted,
-        Exit::Valid if rows.iter().any(is_missed) => Exit::Nothing,
-        worst => worst,
-    }
+/// Returns the outcomes of the runs that were not interrupted.
+fn run_recipe(
+    series: &mut Series,
+    recipe: &Recipe,
+    keep: Keep,
+    plans: Result<Vec<Proposal>, String>,
+) -> Result<Vec<Outcome>, Failure> {
+    let (plans, wants_gate) = (plans.map_err(Failure::bad_input)?, recipe.gate);
+    let is_correct = plans.iter().all(|plan| plan.test.bugs.is_empty());
+    (series.keep, series.wanted) = (keep, Box::new(move |symptom: &Symptom| wants_gate || symptom.is_safety()));
+    let outcomes = series.run_all(plans, &mut |outcome| {
+        remember_violation(if is_correct { outcome.exit } else { Exit::Valid });
+        results(outcome).map(drop)
+    })?;
+    Ok(outcomes.into_iter().filter(|outcome| outcome.exit != Exit::Interrupted).collect())
 }
 
-/// Runs recipes and their replays.
-struct RecipeRunner<'a> {
-    runtime: &'a Runtime,
-    options: &'a BugsOptions,
-    out: &'a Path,
-    interrupt: watch::Receiver<bool>,
-}
-
-impl RecipeRunner<'_> {
-    /// Runs a recipe with successive seeds, several at a time. Returns the findings in the order of the seeds. After an
-    /// interruption, only completed runs are included.
-    fn run_recipe(&self, recipe: &Recipe, has_bug: bool) -> Result<Vec<RunFinding>, Failure> {
-        recipe.save_schedule(self.out).map_err(Failure::trouble)?;
-        let seeds = (0..u64::from(self.options.times)).map(|n| self.options.seed.wrapping_add(n));
-        let plans: Result<Vec<_>, String> = seeds.map(|seed| recipe.plan(has_bug, seed, self.out)).collect();
-        let (mut found, mut has_kept_run) = (Vec::new(), false);
-        self.run_plans(plans.map_err(Failure::bad_input)?, |position, results, run| {
-            let seed = self.options.seed.wrapping_add(position);
-            let mut one = RunFinding::new(seed, results, recipe.gate);
-            let name = if has_bug { recipe.bug.as_str() } else { "the correct node" };
-            eprintln!("{name}, seed {seed}: {}", one.phrase());
-            // Keeps the first run that shows the bug, and every run of a correct node that is not valid. Deletes the
-            // others.
-            let keep = if has_bug { one.symptom.is_some() && !has_kept_run } else { one.exit != Exit::Valid };
-            if keep {
-                (has_kept_run, one.folder) = (true, Some(run.path().to_owned()));
-            } else {
-                let _removed = fs::remove_dir_all(run.path());
-            }
-            if !has_bug {
-                remember_violation(one.exit);
-            }
-            found.push(one);
-        })?;
-        found.sort_by_key(|found| found.seed.wrapping_sub(self.options.seed));
-        Ok(found)
-    }
-
-    /// Replays the run whose folder was kept, and returns the findings.
-    fn replay_kept_run(&self, recipe: &Recipe, found: &[RunFinding]) -> Result<Vec<RunFinding>, Failure> {
-        let Some(folder) = found.iter().find_map(|found| found.folder.as_ref()) else { return Ok(Vec::new()) };
-        if self.options.replays == 0 {
-            return Ok(Vec::new());
-        }
-        let recorded = Recorded::read(folder, Some(self.out)).map_err(Failure::bad_input)?;
-        let faults = recorded.plan(Targets::Recorded).map_err(Failure::bad_input)?;
-        let plans = (0..self.options.replays).map(|_| (recorded.test.clone(), faults.clone())).collect();
-        let mut again = Vec::new();
-        let seed = recorded.test.seed;
-        self.run_plans(plans, |_, results, run| {
-            let one = RunFinding::new(seed, results, recipe.gate);
-            eprintln!("{}, seed {seed}, replayed: {}", recipe.bug, one.phrase());
-            let _removed = fs::remove_dir_all(run.path());
-            again.push(one);
-        })?;
-        Ok(again)
-    }
-
-    /// Runs plans, several at a time, and calls `observe` with the position and the results of each, until the user
-    /// interrupts.
-    fn run_plans(
-        &self,
-        plans: Vec<(Test, Vec<PlannedFault>)>,
-        mut observe: impl FnMut(u64, &Results, &RunDir),
-    ) -> Result<(), Failure> {
-        run_several(self.runtime, &self.interrupt, self.options.jobs, plans, |position, ended| {
-            let (results, run) = ended?;
-            if !*self.interrupt.borrow() {
-                observe(position as u64, &results, &run);
-            }
-            Ok(())
-        })
-    }
+/// Returns the replays of the run that was kept, if there is one.
+fn replays(recipe: &Recipe, found: &[Outcome], times: u32) -> Result<Vec<Proposal>, String> {
+    let kept = found.iter().find_map(|outcome| outcome.folder.as_ref()).filter(|_| times > 0);
+    let Some(recorded) = kept.map(|folder| Recorded::read(folder, None)).transpose()? else { return Ok(Vec::new()) };
+    let faults = recorded.plan(Targets::Recorded)?;
+    Ok(vec![Proposal::new(format!("{}, replayed", recipe.bug), (recorded.test, faults)); times as usize])
 }

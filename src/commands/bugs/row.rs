@@ -1,62 +1,13 @@
 //! A row of the table of bugs, and the table itself.
 
-use crate::{exit::Exit, plan, recipe::Recipe};
+use crate::{commands::markdown, plan, recipe::Recipe};
 use harness::{
-    checker::{Results, judge::is_gate},
-    shrink::{RECOVERY, Symptom},
+    series::Outcome,
     statistics::{Median, Rate},
     test::NetworkKind,
 };
 use serde::{Serialize, Serializer, ser::SerializeStruct};
-use std::{collections::BTreeMap, path::PathBuf};
-
-/// The symptom that one run showed, if any, and how the run ended.
-#[derive(Clone, Debug, Serialize)]
-pub struct RunFinding {
-    pub seed: u64,
-    /// The most conclusive symptom, if there is any.
-    pub symptom: Option<Symptom>,
-    /// The time at which the symptom was seen, in seconds since the start of the workload, if it is known.
-    pub time_s: Option<f64>,
-    /// The exit code of the run.
-    pub exit: Exit,
-    /// The reason for the exit code, as a sentence.
-    pub reason: String,
-    /// The command that repeats the run.
-    pub reproduce: String,
-    /// The folder of the run, if it is kept.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub folder: Option<PathBuf>,
-}
-
-impl RunFinding {
-    /// Creates the finding from the results of a run. Missed limits (exit code 3), such as that of the availability,
-    /// count as symptoms only if `wants_gate` is set.
-    pub fn new(seed: u64, results: &Results, wants_gate: bool) -> RunFinding {
-        let is_gate = |symptom: &Symptom| is_gate(&symptom.checker) || symptom.checker == RECOVERY;
-        let mut all = Symptom::all(results).into_iter().filter(|(symptom, _)| wants_gate || !is_gate(symptom));
-        let (symptom, time) = all.next().unzip();
-        RunFinding {
-            seed,
-            symptom,
-            time_s: time.flatten().map(|ns| ns as f64 / 1e9),
-            exit: Exit::from_code(results.exit_code),
-            reason: results.reason.clone(),
-            reproduce: results.reproduce.clone(),
-            folder: None,
-        }
-    }
-
-    /// Returns a short text, such as `raft-safety: Durability after 0.9 s` or `nothing found`.
-    pub fn phrase(&self) -> String {
-        match (&self.symptom, self.time_s) {
-            (Some(symptom), Some(time)) => format!("{symptom} after {time:.1} s"),
-            (Some(symptom), None) => symptom.to_string(),
-            (None, _) if self.exit == Exit::Valid => "nothing found".to_owned(),
-            (None, _) => format!("nothing found, but {}", self.reason),
-        }
-    }
-}
+use std::collections::BTreeMap;
 
 /// The findings for one bug.
 #[derive(Clone, Debug)]
@@ -65,11 +16,11 @@ pub struct Row {
     /// The recipe for finding the bug, or `None` if there is none yet.
     pub recipe: Option<Recipe>,
     /// The findings of the runs with the bug.
-    pub with_bug: Vec<RunFinding>,
+    pub with_bug: Vec<Outcome>,
     /// The findings of the replays of the first run that showed the bug.
-    pub replayed: Vec<RunFinding>,
+    pub replayed: Vec<Outcome>,
     /// The findings of the runs of correct nodes with the same recipe.
-    pub correct: Vec<RunFinding>,
+    pub correct: Vec<Outcome>,
 }
 
 impl Row {
@@ -102,7 +53,7 @@ impl Row {
 
     /// Returns how many replays showed a symptom that the bug had shown before.
     fn replays(&self) -> Rate {
-        let known = |found: &&RunFinding| self.with_bug.iter().any(|other| other.symptom == found.symptom);
+        let known = |found: &&Outcome| self.with_bug.iter().any(|other| other.symptom == found.symptom);
         let shown = self.replayed.iter().filter(|found| found.symptom.is_some()).filter(known).count();
         Rate { shown: shown as u32, trials: self.replayed.len() as u32 }
     }
@@ -169,7 +120,7 @@ impl Serialize for Row {
     }
 }
 
-fn rate(runs: &[RunFinding]) -> Rate {
+fn rate(runs: &[Outcome]) -> Rate {
     let shown = runs.iter().filter(|found| found.symptom.is_some()).count();
     Rate { shown: shown as u32, trials: runs.len() as u32 }
 }
@@ -184,9 +135,6 @@ fn share(rate: Rate) -> String {
 pub fn table(rows: &[Row]) -> String {
     const HEAD: [&str; 8] =
         ["bug", "nemesis", "found in", "median time to it", "seen by", "correct node", "replayed", "reproduce with"];
-    let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
-    let mut text = line(&HEAD.map(str::to_owned)) + &line(&HEAD.map(|_| "---".to_owned()));
-    text.extend(rows.iter().map(|row| line(&row.cells())));
     // Bugs with the same recipe share the runs of correct nodes, which must be counted only once.
     let mut controls: Vec<&Row> = Vec::new();
     for row in rows {
@@ -195,11 +143,10 @@ pub fn table(rows: &[Row]) -> String {
             controls.push(row);
         }
     }
-    let correct: Vec<RunFinding> = controls.iter().flat_map(|row| row.correct.clone()).collect();
+    let correct: Vec<Outcome> = controls.iter().flat_map(|row| row.correct.clone()).collect();
     let recipes = format!("all {} recipes", controls.len());
     let none = String::new;
-    text +=
-        &line(&["none (control)".to_owned(), recipes, share(rate(&correct)), none(), none(), none(), none(), none()]);
-    text += "\nIn brackets: 95 % intervals (Wilson's of the rate, of the median by the ranks of the values). (all): the least and the greatest of fewer than six values.\n";
-    text
+    let control = ["none (control)".to_owned(), recipes, share(rate(&correct)), none(), none(), none(), none(), none()];
+    markdown(HEAD, rows.iter().map(Row::cells).chain([control]))
+        + "\nIn brackets: 95 % intervals (Wilson's of the rate, of the median by the ranks of the values). (all): the least and the greatest of fewer than six values.\n"
 }

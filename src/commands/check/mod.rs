@@ -86,7 +86,7 @@ pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
     for error in judged.iter().filter_map(|judged| judged.result.as_ref().err()) {
         eprintln!("error: {error}");
     }
-    Ok(judged.iter().map(Judged::exit).min_by_key(|exit| exit.rank()).unwrap_or(Exit::Valid))
+    Ok(judged.iter().map(Judged::exit).max().unwrap_or(Exit::Valid))
 }
 
 /// Checks the files one after the other.

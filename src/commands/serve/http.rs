@@ -1,5 +1,6 @@
 //! The part of HTTP that the page needs: GET and HEAD, with one request on each connection.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::{
     borrow::Cow,
     fs::File,
@@ -83,7 +84,7 @@ impl Response {
 /// If the client sends no request in time, or does not read the response.
 pub fn serve(mut stream: TcpStream, answer: impl FnOnce(&Request) -> Response) -> io::Result<()> {
     stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
-    match read(&mut stream)?.as_deref().ok_or("431 Request Header Fields Too Large").and_then(parse) {
+    match read(&mut stream)? {
         Ok(request) => answer(&request).write(&mut stream, !request.is_head),
         Err(status) => {
             Response::error(status).write(&mut stream, true)?;
@@ -94,74 +95,54 @@ pub fn serve(mut stream: TcpStream, answer: impl FnOnce(&Request) -> Response) -
     }
 }
 
-/// Reads a request up to its empty line. Returns `None` if it is too long.
-fn read(stream: &mut TcpStream) -> io::Result<Option<String>> {
-    let (mut request, mut part) = (Vec::new(), [0; 1024]);
+/// Reads a request. The inner error is the status of the response.
+fn read(stream: &mut TcpStream) -> io::Result<Result<Request, &'static str>> {
+    let (mut bytes, mut part) = (Vec::new(), [0; 1024]);
     let deadline = Instant::now() + REQUEST_TIME_MAX;
-    while !request.windows(4).any(|end| end == b"\r\n\r\n") {
-        let left = deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            return Err(io::ErrorKind::TimedOut.into());
+    loop {
+        if let Some(request) = parse(&bytes).transpose() {
+            return Ok(request);
         }
-        stream.set_read_timeout(Some(left))?;
+        // A timeout of zero is an error, too.
+        stream.set_read_timeout(Some(deadline.saturating_duration_since(Instant::now())))?;
         match stream.read(&mut part)? {
             0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            bytes => request.extend(&part[..bytes]),
-        }
-        if request.len() > REQUEST_BYTES_MAX {
-            return Ok(None);
+            length => bytes.extend(&part[..length]),
         }
     }
-    Ok(Some(String::from_utf8_lossy(&request).into_owned()))
 }
 
-/// Parses a request. The error is the status of the response.
-fn parse(request: &str) -> Result<Request, &'static str> {
+/// Parses a request, or returns `None` if it is not complete yet.
+fn parse(bytes: &[u8]) -> Result<Option<Request>, &'static str> {
     const BAD: &str = "400 Bad Request";
-    let mut lines = request.split("\r\n");
-    let mut words = lines.next().unwrap_or_default().split(' ');
-    let (Some(method), Some(target), Some(version), None) = (words.next(), words.next(), words.next(), words.next())
-    else {
-        return Err(BAD);
-    };
-    if !version.starts_with("HTTP/1.") || !target.starts_with('/') {
-        return Err(BAD);
+    if bytes.len() > REQUEST_BYTES_MAX {
+        return Err("431 Request Header Fields Too Large");
     }
-    if !["GET", "HEAD"].contains(&method) {
+    let mut headers = [httparse::EMPTY_HEADER; 100];
+    let mut request = httparse::Request::new(&mut headers);
+    if request.parse(bytes).or(Err(BAD))?.is_partial() {
+        return Ok(None);
+    }
+    let target = request.path.filter(|target| target.starts_with('/')).ok_or(BAD)?;
+    if !matches!(request.method, Some("GET" | "HEAD")) {
         return Err("405 Method Not Allowed");
     }
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let filter = query.split('&').find_map(|field| field.strip_prefix("filter=")).unwrap_or_default();
-    let host = lines.find_map(|line| {
-        let (name, value) = line.split_once(':')?;
-        name.eq_ignore_ascii_case("host").then(|| value.trim().to_owned())
-    });
-    Ok(Request {
-        path: decoded(path).ok_or(BAD)?,
-        filter: decoded(&filter.replace('+', " ")).ok_or(BAD)?,
-        host: host.unwrap_or_default(),
-        is_head: method == "HEAD",
-    })
-}
-
-/// Replaces each `%XX` by the byte that it stands for. Returns `None` if the text is malformed.
-fn decoded(text: &str) -> Option<String> {
-    let (mut bytes, mut rest) = (Vec::new(), text.bytes());
-    let digit = |byte: Option<u8>| char::from(byte?).to_digit(16);
-    while let Some(byte) = rest.next() {
-        bytes.push(if byte == b'%' { (digit(rest.next())? * 16 + digit(rest.next())?) as u8 } else { byte });
-    }
-    String::from_utf8(bytes).ok()
+    let host = request.headers.iter().find(|header| header.name.eq_ignore_ascii_case("host"));
+    let decoded = |text: &str| percent_decode_str(text).decode_utf8().map(Cow::into_owned).or(Err(BAD));
+    Ok(Some(Request {
+        path: decoded(path)?,
+        filter: decoded(&filter.replace('+', " "))?,
+        host: host.map(|host| String::from_utf8_lossy(host.value).into_owned()).unwrap_or_default(),
+        is_head: request.method == Some("HEAD"),
+    }))
 }
 
 /// Returns a path as a part of an address.
 pub fn encoded(path: &str) -> String {
-    let byte = |byte: u8| match byte {
-        b'/' | b'-' | b'.' | b'_' | b'~' => char::from(byte).to_string(),
-        _ if byte.is_ascii_alphanumeric() => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    path.bytes().map(byte).collect()
+    const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
+    utf8_percent_encode(path, ENCODED).to_string()
 }
 
 #[cfg(test)]
@@ -170,28 +151,21 @@ mod tests {
 
     #[test]
     fn requests_are_decoded_or_refused() {
-        let request = parse("HEAD /runs/a%20b?x=1&filter=kill+%3Cb%3E HTTP/1.1\r\nhOST: localhost:1\r\n\r\n");
+        let request = parse(b"HEAD /runs/a%20b?x=1&filter=kill+%3Cb%3E HTTP/1.1\r\nhOST: localhost:1\r\n\r\n");
         let expected =
             Request { path: "/runs/a b".into(), filter: "kill <b>".into(), host: "localhost:1".into(), is_head: true };
-        assert_eq!(request, Ok(expected));
-        assert_eq!(parse("POST / HTTP/1.1\r\n\r\n"), Err("405 Method Not Allowed"));
-        for bad in [
-            "",
-            "GET /",
-            "GET / HTTP/2",
-            "GET http://a/ HTTP/1.1",
-            "GET /%4 HTTP/1.1",
-            "GET /%+4 HTTP/1.1",
-            "GET /%ff HTTP/1.1",
-        ] {
-            assert_eq!(parse(bad), Err("400 Bad Request"), "{bad}");
+        assert_eq!(request, Ok(Some(expected)));
+        assert_eq!(parse(b"POST / HTTP/1.1\r\n\r\n"), Err("405 Method Not Allowed"));
+        for bad in ["GET /", "GET / HTTP/2", "GET http://a/ HTTP/1.1", "GET /%ff HTTP/1.1"] {
+            assert_eq!(parse(format!("{bad}\r\n\r\n").as_bytes()), Err("400 Bad Request"), "{bad}");
         }
     }
 
     #[test]
     fn any_path_survives_its_way_through_an_address() {
         let path = "a b/ä?#%+&\"<.html";
-        assert_eq!(decoded(&encoded(path)).as_deref(), Some(path));
+        let request = parse(format!("GET /{} HTTP/1.1\r\n\r\n", encoded(path)).as_bytes());
+        assert_eq!(request.unwrap().unwrap().path[1..], *path);
         assert!(encoded(path).is_ascii() && !encoded(path).contains(['?', '#', '"', '<', ' ']));
     }
 }

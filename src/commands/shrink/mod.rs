@@ -1,11 +1,10 @@
 //! `whitewater shrink`: searches for the smallest schedule that still causes a run's violation.
 
-mod cost;
 mod outcome;
 mod trials;
 
 use super::{
-    carry_out::{enter_network, render, with_runtime, writable},
+    carry_out::{enter_network, render, writable},
     print,
 };
 use crate::{
@@ -18,19 +17,17 @@ use crate::{
     recorded::Recorded,
 };
 use harness::{
-    checker::{Results, judge::is_gate},
+    checker::Results,
     nearest,
     nemesis::{PlannedFault, Targets},
-    shrink::{self, RECOVERY, Scenario, Settings, Symptom, Tempo},
-    store::RunDir,
+    parallel,
+    series::JOBS_MAX,
+    shrink::{self, Ending, RECOVERY, Scenario, Settings, Symptom, Tempo},
+    store::{RunDir, new_folder},
     test::Test,
 };
 use outcome::ShrinkResult;
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{fs, io, path::Path, time::Duration};
 use trials::Trials;
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
@@ -54,8 +51,7 @@ pub fn run(options: &ShrinkOptions) -> Result<Exit, Failure> {
         Format::Human => print(&outcome.text()),
         Format::Json => print(&serde_json::to_string(&outcome).map_err(Failure::trouble)?),
     }
-    let is_gate = is_gate(&outcome.symptom.checker) || outcome.symptom.checker == RECOVERY;
-    let exit = if is_gate { Exit::Gate } else { Exit::Violation };
+    let exit = if outcome.symptom.is_safety() { Exit::Violation } else { Exit::Gate };
     remember_violation(exit);
     match run.filter(|_| !is_interrupted()) {
         Some(run) => {
@@ -83,7 +79,8 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     let starts = starts(&recorded, seen_ns).map_err(Failure::bad_input)?;
     writable(&recorded.test)?;
     enter_network(recorded.test.network)?;
-    let folder = folder(&recorded).map_err(Failure::trouble)?;
+    let name = format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display());
+    let folder = new_folder(&recorded.test.out, &name).map_err(Failure::trouble)?;
     let trials_folder = folder.join("trials");
     recorded.test.out.clone_from(&trials_folder);
     // The own store needs no longer to recover, unless it is broken. Others may need long to start or to catch up.
@@ -94,13 +91,10 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     let whole = &starts[starts.len() - 1];
     announce(&recorded.test, whole, &wanted);
     let jobs = jobs(options, &recorded.test);
-    let settings = Settings { budget, side_by_side: jobs.unwrap_or(cost::JOBS_MAX), seen_ns };
-    let (shrunk, failures, shown) = with_runtime(|runtime, interrupt| {
-        let mut trials = Trials::new(runtime, recorded.test.clone(), wanted, jobs, interrupt);
-        let shrunk = shrink::shrink(&starts, &trials.wanted.clone(), settings, &mut trials)?;
-        Ok((shrunk, trials.failures(), trials.into_shown()))
-    })?;
-    let Some(shrunk) = shrunk else {
+    let settings = Settings { budget, side_by_side: jobs.unwrap_or(JOBS_MAX), seen_ns };
+    let mut trials = Trials::new(recorded.test.clone(), wanted.clone(), jobs, budget)?;
+    let Some(mut shrunk) = shrink::shrink(&starts, &wanted, settings, &mut trials)? else {
+        let failures = trials.failures();
         fs::remove_dir_all(&folder).map_err(Failure::trouble)?;
         return Ok(Err(format!(
             "the violation did not come back within --budget {}: there is nothing to shrink; `replay` counts how often it does\n{failures}",
@@ -108,7 +102,11 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
         )));
     };
 
-    let run = shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
+    // The search takes any trial that does not begin for an interruption.
+    if shrunk.ending == Ending::Interrupted && !is_interrupted() {
+        shrunk.ending = Ending::Budget;
+    }
+    let run = trials.shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
     let run = run.map(|(_, run)| keep(run, &folder)).transpose().map_err(Failure::trouble)?;
     fs::remove_dir_all(&trials_folder).map_err(Failure::trouble)?;
     let outcome = ShrinkResult::new(&recorded.test, whole, shrunk, &folder, run.as_ref());
@@ -128,9 +126,8 @@ fn symptoms(folder: &Path, results: &Results, property: Option<&str>) -> Result<
             return Err(format!("--property {property}: the run does not show that it is violated{known}"));
         }
     }
-    let is_safety = |symptom: &Symptom| !is_gate(&symptom.checker) && symptom.checker != RECOVERY;
-    if all.iter().any(|(symptom, _)| is_safety(symptom)) {
-        all.retain(|(symptom, _)| is_safety(symptom));
+    if all.iter().any(|(symptom, _)| symptom.is_safety()) {
+        all.retain(|(symptom, _)| symptom.is_safety());
     }
     if all.is_empty() {
         let (folder, reason) = (folder.display(), &results.reason);
@@ -162,7 +159,7 @@ fn starts(recorded: &Recorded, seen_ns: Option<u64>) -> Result<Vec<Scenario>, St
 /// One of the own store is idle most of the time, unless its clients work at a high rate.
 fn jobs(options: &ShrinkOptions, test: &Test) -> Option<usize> {
     let each = if test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
-    let usual = plan::is_own(test).then(|| cost::JOBS_MAX.min(each * cost::processors()));
+    let usual = plan::is_own(test).then(|| JOBS_MAX.min(each * parallel::threads()));
     options.jobs.map(usize::from).or(usual)
 }
 
@@ -172,26 +169,10 @@ fn scenario(test: &Test, faults: Vec<PlannedFault>) -> Scenario {
     scenario.rounded()
 }
 
-/// Creates a new folder for the result, named after the run.
-fn folder(recorded: &Recorded) -> io::Result<PathBuf> {
-    let name = recorded.folder.file_name().unwrap_or_default().display();
-    fs::create_dir_all(&recorded.test.out)?;
-    for number in 1.. {
-        let suffix = if number == 1 { String::new() } else { format!("-{number}") };
-        let path = recorded.test.out.join(format!("{name}-shrunk{suffix}"));
-        match fs::create_dir(&path) {
-            Ok(()) => return Ok(path),
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(error),
-        }
-    }
-    unreachable!("one of the numbers is free")
-}
-
 /// Moves the folder of a trial to its final place.
-fn keep(run: &RunDir, folder: &Path) -> io::Result<RunDir> {
+fn keep(run: &Path, folder: &Path) -> io::Result<RunDir> {
     let kept = folder.join("run");
-    fs::rename(run.path(), &kept)?;
+    fs::rename(run, &kept)?;
     Ok(RunDir::new(kept))
 }
 

@@ -5,23 +5,14 @@ use crate::{
     plan, registry, system_file,
 };
 use harness::{
-    nemesis::{Family, PlannedFault, suitable},
+    nemesis::{Family, suitable},
     runner::offered,
+    series::Proposal,
     system::System,
-    test::Test,
 };
 use reports::text::plural;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{fmt, str::FromStr};
-
-/// One test of the matrix.
-#[derive(Clone, Debug)]
-pub struct Cell {
-    /// The nemeses as given on the command line, such as `kill`, `partition+kill` or `all`.
-    pub nemesis: String,
-    pub test: Test,
-    pub faults: Vec<PlannedFault>,
-}
 
 /// A part of the matrix: every `of`-th test, starting with the test `number`. Written as `2/5` or `slice:2/5`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,7 +71,7 @@ impl FromStr for Slice {
 ///
 /// # Errors
 /// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
-pub fn matrix(options: &TestAllOptions) -> Result<Vec<Cell>, String> {
+pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
     let any = plan::test(&TestOptions { workload: None, nemesis: None, ..options.test.clone() })?;
     let (first, system) = (any.seed, system_file::system(&any)?);
     // Without a choice, everything is tested that the system can have.
@@ -99,7 +90,8 @@ pub fn matrix(options: &TestAllOptions) -> Result<Vec<Cell>, String> {
             for nemesis in &nemeses {
                 let test = TestOptions { seed: Some(seed), ..options.test_of(workload, nemesis.as_deref()) };
                 let (test, faults) = plan::plan(&test)?;
-                cells.push(Cell { nemesis: nemesis.clone().unwrap_or_else(|| "schedule".to_owned()), test, faults });
+                let nemesis = nemesis.clone().unwrap_or_else(|| "schedule".to_owned());
+                cells.push(Proposal { label: format!("{nemesis}, {}", test.workload), nemesis, test, faults });
             }
         }
     }

@@ -6,7 +6,7 @@ mod record;
 mod table;
 
 use super::{
-    carry_out::{enter_network, folder, keep, run_several, with_runtime},
+    carry_out::{enter_network, folder, series},
     print,
 };
 use crate::{
@@ -15,12 +15,13 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, remember_violation},
 };
+use harness::series::{Keep, Outcome};
 pub use matrix::{Slice, matrix};
 use record::SliceLog;
 pub use record::SliceRecord;
 use reports::text::{duration, plural};
 use std::path::Path;
-use table::{TestResult, table};
+use table::{junit_case, table};
 
 /// Runs the tests of the matrix, or of a slice of it, and prints the table.
 pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
@@ -36,44 +37,32 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
     eprintln!("seed {} · {tests} of {} each, {} at a time", first.test.seed, duration(each), options.jobs);
 
     let mut log = SliceLog::create(&out, options.slice, total).map_err(Failure::machine)?;
-    let mut outcomes = Vec::new();
-    with_runtime(|runtime, interrupt| {
-        let plans = cells.iter().map(|cell| (cell.test.clone(), cell.faults.clone()));
-        run_several(runtime, &interrupt, options.jobs, plans, |position, ended| {
-            let cell = &cells[position];
-            let outcome = match ended {
-                Ok((results, run)) => {
-                    let exit = Exit::from_code(results.exit_code);
-                    remember_violation(exit);
-                    keep(&run, exit);
-                    TestResult::new(cell, &results, run.path().to_owned())
-                }
-                // If a test could not be run, the others are still run.
-                Err(failure) => TestResult::failed(cell, &failure),
-            };
-            eprintln!("{} of {}  {}", outcomes.len() + 1, cells.len(), outcome.line());
-            if let Err(error) = log.push(&outcome) {
-                eprintln!("warning: `merge` will not know this outcome: {error}");
-            }
-            outcomes.push((position, outcome));
-            Ok(())
-        })
+    let planned = cells.len();
+    // If a test could not be run, the others are still run. The options were valid, so the cause counts as trouble.
+    let counted = |outcome: &Outcome| match outcome.exit {
+        Exit::BadInput => Outcome { exit: Exit::Trouble, ..outcome.clone() },
+        _ => outcome.clone(),
+    };
+    let outcomes = series(Keep::FailuresAndResults, options.jobs)?.run_all(cells, &mut |outcome| {
+        remember_violation(outcome.exit);
+        if let Err(error) = log.push(&counted(outcome)) {
+            eprintln!("warning: `merge` will not know this outcome: {error}");
+        }
+        Ok(())
     })?;
-    outcomes.sort_by_key(|(position, _)| *position);
-    let outcomes: Vec<TestResult> = outcomes.into_iter().map(|(_, outcome)| outcome).collect();
-    conclude(&outcomes, cells.len(), &out.join("junit.xml"), options.test.format)
+    conclude(&Vec::from_iter(outcomes.iter().map(counted)), planned, &out.join("junit.xml"), options.test.format)
 }
 
 /// Writes the JUnit file of several tests, prints their table, and returns the worst outcome. If fewer tests than
 /// `planned` were run, that counts as an interruption.
-pub fn conclude(outcomes: &[TestResult], planned: usize, junit: &Path, format: Format) -> Result<Exit, Failure> {
-    let ended: Vec<_> = outcomes.iter().map(TestResult::ended).collect();
+pub fn conclude(outcomes: &[Outcome], planned: usize, junit: &Path, format: Format) -> Result<Exit, Failure> {
+    let ended: Vec<_> = outcomes.iter().map(junit_case).collect();
     reports::write_junit(&ended, junit).map_err(Failure::trouble)?;
     match format {
         Format::Human => print(&format!("{}\njunit   {}\n", table(outcomes, planned), junit.display())),
         Format::Json => print(&serde_json::to_string(outcomes).map_err(Failure::trouble)?),
     }
     let interrupted = (outcomes.len() < planned).then_some(Exit::Interrupted);
-    let worst = outcomes.iter().map(|outcome| outcome.exit).chain(interrupted).min_by_key(|exit| exit.rank());
+    let worst = outcomes.iter().map(|outcome| outcome.exit).chain(interrupted).max();
     Ok(exit_of(worst.unwrap_or(Exit::Nothing)))
 }

@@ -1,6 +1,7 @@
 //! The outcomes of a slice as a file, so that `merge` can combine those of several machines.
 
-use super::{Slice, table::TestResult};
+use super::Slice;
+use harness::series::Outcome;
 use serde::{Deserialize, Serialize};
 use std::{
     fs::{self, File},
@@ -28,7 +29,7 @@ impl SliceLog {
         Ok(log)
     }
 
-    pub fn push(&mut self, outcome: &TestResult) -> io::Result<()> {
+    pub fn push(&mut self, outcome: &Outcome) -> io::Result<()> {
         self.write(outcome)
     }
 
@@ -44,7 +45,7 @@ pub struct SliceRecord {
     pub slice: Slice,
     /// The number of tests in all slices together.
     pub tests: usize,
-    pub outcomes: Vec<TestResult>,
+    pub outcomes: Vec<Outcome>,
 }
 
 impl SliceRecord {
@@ -60,9 +61,9 @@ impl SliceRecord {
         let Heading { slice, tests, .. } = heading.map_err(|error| refuse(error.to_string()))?;
         // The last line may be incomplete.
         let outcomes = lines.filter_map(|line| serde_json::from_str(line).ok());
-        let here = |outcome: TestResult| {
+        let here = |outcome: Outcome| {
             let run = outcome.folder.as_ref().and_then(|run| Some(folder.join(run.file_name()?)));
-            TestResult { folder: run.filter(|run| run.is_dir()), ..outcome }
+            Outcome { folder: run.filter(|run| run.is_dir()), ..outcome }
         };
         Ok(SliceRecord { slice, tests, outcomes: outcomes.map(here).collect() })
     }

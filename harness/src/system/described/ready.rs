@@ -1,12 +1,10 @@
 //! How to see that a node is ready.
 
 use super::log::Log;
+use crate::client::http;
 use serde::Deserialize;
 use std::{fmt, io, net::IpAddr};
-use tokio::{
-    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-    net::TcpStream,
-};
+use tokio::net::TcpStream;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
@@ -57,15 +55,7 @@ impl Ready {
     pub async fn check(&self, host: IpAddr, log: &Log) -> io::Result<()> {
         match self {
             Ready::Tcp(port) => TcpStream::connect((host, *port)).await.map(drop),
-            Ready::Http(port, path) => {
-                let mut stream = BufReader::new(TcpStream::connect((host, *port)).await?);
-                let request = format!("GET {path} HTTP/1.1\r\nHost: {host}:{port}\r\nConnection: close\r\n\r\n");
-                stream.write_all(request.as_bytes()).await?;
-                let mut status = String::new();
-                stream.read_line(&mut status).await?;
-                let is_success = status.split(' ').nth(1).is_some_and(|code| code.starts_with('2'));
-                if is_success { Ok(()) } else { Err(io::Error::other(format!("GET {path}: {}", status.trim()))) }
-            }
+            Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
             Ready::Log(text) if log.contains(text)? => Ok(()),
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
         }
@@ -76,7 +66,10 @@ impl Ready {
 mod tests {
     use super::*;
     use std::path::Path;
-    use tokio::net::TcpListener;
+    use tokio::{
+        io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+        net::TcpListener,
+    };
 
     fn ready(text: &str) -> Result<Ready, String> {
         Ready::try_from(text.to_owned())

@@ -2,14 +2,13 @@
 //! also works when the server is cut off.
 
 use super::client::STREAM;
-use crate::{client::connect, system::NodeStatus};
+use crate::{client::http, system::NodeStatus};
 use serde_json::Value;
 use std::{
     io,
     net::SocketAddr,
     time::{Duration, UNIX_EPOCH},
 };
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(super) async fn ask(server: SocketAddr) -> io::Result<NodeStatus> {
     Ok(status(&report(server, "/jsz?streams=true").await?))
@@ -23,12 +22,7 @@ pub(super) async fn time(server: SocketAddr) -> io::Result<Duration> {
 }
 
 async fn report(server: SocketAddr, path: &str) -> io::Result<Value> {
-    let mut stream = connect(server).await?;
-    stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await?;
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await?;
-    let (_, body) = answer.split_once("\r\n\r\n").ok_or(io::ErrorKind::InvalidData)?;
-    Ok(serde_json::from_str(body)?)
+    Ok(serde_json::from_slice(&http::get(server, path, true).await?)?)
 }
 
 /// Returns the status of a server with regard to the stream. NATS does not report the term of the leader.

@@ -1,12 +1,14 @@
 //! The Raft key-value node of this project, as one of the systems under test. The harness uses only its command line
 //! and its client protocol.
 
+mod black_box;
 mod client;
 mod crash_point;
 mod data_files;
 mod inner_faults;
 mod message;
 
+pub use black_box::BlackBoxSystem;
 pub use crash_point::CRASH_POINTS;
 pub(crate) use crash_point::DRAWN_POINTS;
 

@@ -1,27 +1,20 @@
-//! The exit codes. They are a public interface: the help text and the README contain this table.
+//! The exit codes. They are a public interface: the help text and the manual contain this table.
 
+use crate::checker::Results;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::process::ExitCode;
 
-/// The outcome of the program, which determines its exit code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The outcome of a run or of the program, in the order of severity: of several, the greatest counts. So nothing hides a
+/// violation. [`Exit::meaning`] describes each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exit {
-    /// No violation was found, and all gates were met.
     Valid,
-    /// A property was violated.
-    Violation,
-    /// No violation was found, but a checker could not decide.
-    Unknown,
-    /// No violation was found, but a gate was missed.
-    Gate,
-    /// The test proved nothing, for example because no operation succeeded.
     Nothing,
-    /// The user interrupted the program.
-    Interrupted,
-    /// An option or a file is invalid.
-    BadInput,
-    /// The harness or the machine failed.
+    Gate,
+    Unknown,
     Trouble,
+    BadInput,
+    Interrupted,
+    Violation,
 }
 
 impl Exit {
@@ -72,20 +65,8 @@ impl Exit {
         Exit::ALL.into_iter().find(|exit| i32::from(exit.code()) == code).unwrap_or(Exit::Trouble)
     }
 
-    /// Returns the position among the outcomes of several runs, the worst first. A violation comes before all others,
-    /// so that nothing hides it.
-    pub fn rank(self) -> usize {
-        const WORST_FIRST: [Exit; 8] = [
-            Exit::Violation,
-            Exit::Interrupted,
-            Exit::BadInput,
-            Exit::Trouble,
-            Exit::Unknown,
-            Exit::Gate,
-            Exit::Nothing,
-            Exit::Valid,
-        ];
-        WORST_FIRST.into_iter().position(|exit| exit == self).unwrap_or_default()
+    pub fn of(results: &Results) -> Exit {
+        Exit::from_code(results.exit_code)
     }
 
     /// Returns the table of exit codes, one per line.
@@ -109,9 +90,9 @@ impl<'de> Deserialize<'de> for Exit {
     }
 }
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> ExitCode {
-        ExitCode::from(exit.code())
+impl From<Exit> for i32 {
+    fn from(exit: Exit) -> i32 {
+        exit.code().into()
     }
 }
 
@@ -121,18 +102,18 @@ mod tests {
 
     #[test]
     fn of_several_runs_the_worst_decides() {
-        let worst = |exits: &[Exit]| exits.iter().copied().min_by_key(|exit| exit.rank());
+        let worst = |exits: &[Exit]| exits.iter().copied().max();
         assert_eq!(worst(&[Exit::Valid, Exit::Trouble, Exit::Violation, Exit::Interrupted]), Some(Exit::Violation));
         assert_eq!(worst(&[Exit::Unknown, Exit::Trouble, Exit::Gate]), Some(Exit::Trouble));
         assert_eq!(worst(&[Exit::Valid, Exit::Nothing]), Some(Exit::Nothing));
     }
 
     #[test]
-    fn the_readme_shows_the_exit_codes_as_they_are() {
-        let readme = include_str!("../README.md");
+    fn the_manual_shows_the_exit_codes_as_they_are() {
+        let manual = include_str!("../../docs/testing.md");
         for exit in Exit::ALL {
             let row = format!("| {} | {} |", exit.code(), exit.meaning());
-            assert!(readme.contains(&row), "the README lacks `{row}`");
+            assert!(manual.contains(&row), "the manual lacks `{row}`");
         }
     }
 }

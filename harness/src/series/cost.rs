@@ -1,19 +1,19 @@
-//! Chooses how many trials run at the same time, by what one of them costs.
+//! Chooses how many tests run at the same time, by what one of them costs.
 
-use harness::memory::free_bytes;
+use crate::{memory::free_bytes, parallel::threads};
 use nix::sys::{
     resource::{UsageWho, getrusage},
     time::TimeValLike,
 };
 use std::time::{Duration, Instant};
 
-/// The greatest default number of parallel trials. More would help only on a machine without other work.
+/// The greatest default number of parallel tests. More would help only on a machine without other work.
 pub const JOBS_MAX: usize = 8;
-/// The share of the processors and of the free memory that the trials may need on average. All clusters start at the same
+/// The share of the processors and of the free memory that the tests may need on average. All clusters start at the same
 /// time, and need much more then.
 const SHARE: f64 = 0.6;
 
-/// The measurement of a trial that runs alone.
+/// The measurement of a test that runs alone.
 pub struct Meter {
     start: Instant,
     used: Duration,
@@ -24,17 +24,13 @@ impl Meter {
         Meter { start: Instant::now(), used: processor_time() }
     }
 
-    /// Returns the number of such trials that fit on this machine. All processes of the trial must have ended.
+    /// Returns the number of such tests that fit on this machine. All processes of the test must have ended.
     pub fn jobs(&self, nodes: usize) -> usize {
         let load = (processor_time() - self.used).as_secs_f64() / self.start.elapsed().as_secs_f64();
         let largest_kib = getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| usage.max_rss());
         let memory = (largest_kib as f64 * 1024.0 * nodes as f64) / free_bytes().max(1) as f64;
-        fitting(load / processors() as f64, memory)
+        fitting(load / threads() as f64, memory)
     }
-}
-
-pub fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Returns the processor time of this process, and of those of its children that have ended.
@@ -44,7 +40,7 @@ fn processor_time() -> Duration {
     Duration::from_micros(micros.sum::<i64>().unsigned_abs())
 }
 
-/// Returns the number of trials that fit, given the shares of the processors and of the memory that one needs.
+/// Returns the number of tests that fit, given the shares of the processors and of the memory that one needs.
 fn fitting(processors: f64, memory: f64) -> usize {
     ((SHARE / processors.max(memory)) as usize).clamp(1, JOBS_MAX)
 }

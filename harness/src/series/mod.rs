@@ -1,0 +1,142 @@
+//! Runs many tests. A [`Strategy`] proposes the next test and observes each [`Outcome`]. The [`Series`] decides how many
+//! run at a time and when no more begin, reports the progress, and keeps or deletes their folders.
+
+mod cost;
+mod keep;
+mod outcome;
+mod strategy;
+
+pub use cost::JOBS_MAX;
+pub use keep::Keep;
+pub use outcome::Outcome;
+pub use strategy::{Proposal, Strategy};
+
+use crate::exit::Exit;
+use crate::{checker::Results, future::BoxFuture, nemesis::PlannedFault, shrink::Symptom, store::RunDir, test::Test};
+use cost::Meter;
+use std::{
+    io, panic,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use strategy::List;
+use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
+
+/// The results of a test, or the exit code and the reason if it could not be run.
+pub type Ended = Result<(Results, RunDir), (Exit, String)>;
+
+/// The program in which a series runs. It knows systems and workloads by their names, and talks to the user.
+pub trait Host {
+    /// Runs one test, as [`crate::runner::run`] does.
+    fn run(&self, test: Test, faults: Vec<PlannedFault>, interrupt: watch::Receiver<bool>)
+    -> BoxFuture<'static, Ended>;
+    /// Shows a line of progress, or a warning.
+    fn say(&self, line: &str);
+    /// Writes the report of a run that is kept whole.
+    fn render(&self, run: &RunDir);
+}
+
+/// The engine. Its settings may change between two strategies.
+pub struct Series {
+    /// The number of tests that run at a time. If it is `None`, the next test runs alone, and its cost decides.
+    pub jobs: Option<usize>,
+    /// The time since the creation of the series after which no test begins.
+    pub budget: Duration,
+    pub keep: Keep,
+    /// Says which symptoms count as findings.
+    pub wanted: Box<dyn Fn(&Symptom) -> bool>,
+    /// Whether each outcome is reported, and each kept run gets its report.
+    pub is_verbose: bool,
+    host: Arc<dyn Host>,
+    interrupt: watch::Receiver<bool>,
+    start: Instant,
+    runtime: Runtime,
+}
+
+impl Series {
+    /// Creates a series of one test at a time, without a budget, in which violations of safety are findings. When
+    /// `interrupt` becomes true, running tests end early, and no more begin.
+    ///
+    /// # Errors
+    /// If the operating system refuses more threads.
+    pub fn new(host: Arc<dyn Host>, interrupt: watch::Receiver<bool>, keep: Keep) -> io::Result<Series> {
+        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        let (wanted, start) = (Box::new(Symptom::is_safety), Instant::now());
+        Ok(Series {
+            jobs: Some(1),
+            budget: Duration::MAX,
+            keep,
+            wanted,
+            is_verbose: true,
+            host,
+            interrupt,
+            start,
+            runtime,
+        })
+    }
+
+    pub fn is_interrupted(&self) -> bool {
+        *self.interrupt.borrow()
+    }
+
+    /// Runs tests until the strategy has no more, the budget is spent, or the user interrupts. Returns the outcomes in
+    /// the order of their proposals, without their results.
+    ///
+    /// # Errors
+    /// If the strategy returns one. Running tests are then abandoned.
+    pub fn run<E>(&mut self, strategy: &mut dyn Strategy<Error = E>) -> Result<Vec<Outcome>, E> {
+        let (mut running, mut outcomes, meter) = (JoinSet::new(), Vec::new(), Meter::start());
+        let mut has_finding = false;
+        loop {
+            while running.len() < self.jobs.unwrap_or(1)
+                && !self.is_interrupted()
+                && self.start.elapsed() < self.budget
+                && let Some(proposal) = strategy.propose()?
+            {
+                let position = outcomes.len() + running.len();
+                let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), self.interrupt.clone());
+                running.spawn_on(async move { (position, proposal, run.await) }, self.runtime.handle());
+            }
+            let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
+            let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
+            if self.jobs.is_none() {
+                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes));
+                self.host.say(&format!("{jobs} at a time, by what the first one cost (--jobs)"));
+            }
+            let mut outcome = Outcome::new(&proposal, ended, &*self.wanted);
+            let whole = self.keep.apply(&mut outcome, has_finding, &*self.host);
+            has_finding |= outcome.symptom.is_some();
+            if self.is_verbose {
+                let of = strategy.planned().map(|planned| format!(" of {planned}")).unwrap_or_default();
+                let (number, place) =
+                    (outcomes.len() + 1, whole.iter().map(|run| format!(" · {}", run.path().display())));
+                self.host.say(&format!(
+                    "{number}{of}  {}: {}{}",
+                    proposal.name(),
+                    outcome.phrase(),
+                    place.collect::<String>()
+                ));
+            }
+            strategy.observe(&proposal, &outcome)?;
+            whole.iter().filter(|_| self.is_verbose).for_each(|run| self.host.render(run));
+            outcomes.push((position, Outcome { results: None, ..outcome }));
+        }
+        outcomes.sort_unstable_by_key(|(position, _)| *position);
+        Ok(outcomes.into_iter().map(|(_, outcome)| outcome).collect())
+    }
+
+    /// As [`Series::run`], for tests that do not depend on each other's outcomes.
+    ///
+    /// # Errors
+    /// If `observe` returns one.
+    pub fn run_all<E>(
+        &mut self,
+        proposals: Vec<Proposal>,
+        observe: &mut dyn FnMut(&Outcome) -> Result<(), E>,
+    ) -> Result<Vec<Outcome>, E> {
+        self.run(&mut List { planned: proposals.len(), proposals: proposals.into_iter(), observe })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,69 @@
+//! The choice of the tests in a series.
+
+use super::Outcome;
+use crate::{nemesis::PlannedFault, test::Test};
+
+pub trait Strategy {
+    type Error;
+
+    /// Returns the next test. After `None`, it is asked again when a running test has ended. If none runs, the series ends.
+    ///
+    /// # Errors
+    /// If the series cannot go on.
+    fn propose(&mut self) -> Result<Option<Proposal>, Self::Error>;
+
+    /// Receives the outcome of a test as soon as it has ended.
+    ///
+    /// # Errors
+    /// If the series cannot go on.
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Self::Error>;
+
+    /// Returns the number of all tests, if it is known.
+    fn planned(&self) -> Option<usize> {
+        None
+    }
+}
+
+/// A test with its faults.
+#[derive(Clone, Debug)]
+pub struct Proposal {
+    /// The words by which the user tells this test from others with the same seed, such as the name of a bug.
+    pub label: String,
+    /// The nemeses as the user has named them, such as `partition+kill` or `all`.
+    pub nemesis: String,
+    pub test: Test,
+    pub faults: Vec<PlannedFault>,
+}
+
+impl Proposal {
+    pub fn new(label: impl Into<String>, (test, faults): (Test, Vec<PlannedFault>)) -> Proposal {
+        Proposal { label: label.into(), nemesis: test.nemesis.join("+"), test, faults }
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("{}, seed {}", self.label, self.test.seed)
+    }
+}
+
+/// The strategy whose tests are known beforehand.
+pub(super) struct List<'a, E> {
+    pub proposals: std::vec::IntoIter<Proposal>,
+    pub planned: usize,
+    pub observe: &'a mut dyn FnMut(&Outcome) -> Result<(), E>,
+}
+
+impl<E> Strategy for List<'_, E> {
+    type Error = E;
+
+    fn propose(&mut self) -> Result<Option<Proposal>, E> {
+        Ok(self.proposals.next())
+    }
+
+    fn observe(&mut self, _proposal: &Proposal, outcome: &Outcome) -> Result<(), E> {
+        (self.observe)(outcome)
+    }
+
+    fn planned(&self) -> Option<usize> {
+        Some(self.planned)
+    }
+}
