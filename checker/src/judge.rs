@@ -16,7 +16,7 @@ pub fn judge(
 ) -> (Verdict, BTreeMap<String, CheckResult>) {
     let own = ask(&RecordCheck, record, budget);
     let is_fit = own.verdict == Verdict::Valid;
-    let mut results = BTreeMap::from([(RecordCheck.name().to_owned(), own)]);
+    let mut results = crate::sort::tree([(RecordCheck.name().to_owned(), own)]);
     if !is_fit {
         return (Verdict::Unknown, results);
     }
@@ -50,7 +50,7 @@ pub fn guard(name: &str, judge: impl FnOnce() -> CheckResult) -> CheckResult {
     catch_unwind(AssertUnwindSafe(judge)).unwrap_or_else(|panic| CheckResult {
         verdict: Verdict::Unknown,
         summary: format!("the checker {name} broke down: {}", message(panic.as_ref())),
-        counts: BTreeMap::from([(BREAKDOWNS.to_owned(), 1)]),
+        counts: crate::sort::tree([(BREAKDOWNS.to_owned(), 1)]),
         ..CheckResult::default()
     })
 }

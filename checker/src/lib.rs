@@ -74,6 +74,7 @@ mod record;
 mod results;
 pub mod seed;
 mod service;
+mod sort;
 pub mod synthetic;
 mod text;
 pub mod transactions;

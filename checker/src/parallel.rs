@@ -37,7 +37,7 @@ pub fn map<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<
         }
         all
     });
-    all.sort_unstable_by_key(|(at, _)| *at);
+    crate::sort::by_number(&mut all, |(at, _)| *at as u64);
     all.into_iter().map(|(_, result)| result).collect()
 }
 

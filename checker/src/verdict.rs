@@ -65,9 +65,9 @@ impl CheckResult {
         counts: impl IntoIterator<Item = (&'static str, u64)>,
         valid: impl FnOnce() -> String,
     ) -> CheckResult {
-        violations.sort_by_key(Violation::place);
+        crate::sort::by_key(&mut violations, Violation::place);
         let counts = counts.into_iter().chain([("violations", violations.len() as u64)]);
-        let counts = counts.map(|(name, count)| (name.to_owned(), count)).collect();
+        let counts = crate::sort::tree(counts.map(|(name, count)| (name.to_owned(), count)));
         let (verdict, summary) = match violations.first() {
             Some(first) => (Verdict::Invalid, first.summary.clone()),
             None => (Verdict::Valid, valid()),
@@ -78,13 +78,13 @@ impl CheckResult {
 
     /// Creates a valid result for a record that has nothing to judge.
     pub fn not_judged(reason: String) -> CheckResult {
-        let counts = BTreeMap::from([(NOT_JUDGED.to_owned(), 1)]);
+        let counts = crate::sort::tree([(NOT_JUDGED.to_owned(), 1)]);
         CheckResult { summary: reason, counts, ..CheckResult::default() }
     }
 
     /// Creates an unknown result for a record with operations that this checker cannot judge.
     pub fn unfit(reason: String) -> CheckResult {
-        let counts = BTreeMap::from([(UNFIT.to_owned(), 1)]);
+        let counts = crate::sort::tree([(UNFIT.to_owned(), 1)]);
         CheckResult { verdict: Verdict::Unknown, summary: reason, counts, ..CheckResult::default() }
     }
 

@@ -271,7 +271,7 @@ impl Pairing {
             for (place, &orphan) in (0..).zip(&self.orphans) {
                 self.operations[orphan].call = place;
             }
-            self.operations.sort_by_key(|operation| operation.call);
+            crate::sort::by_number(&mut self.operations, |operation| operation.call);
         }
         self.operations
     }

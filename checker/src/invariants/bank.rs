@@ -199,7 +199,7 @@ impl Account {
     /// Sorts the transfers by event, and replaces each amount by the sum up to that event.
     fn finish(&mut self) {
         for moves in [&mut self.begun, &mut self.done] {
-            moves.sort_by_key(|(event, _)| *event);
+            crate::sort::by_number(moves, |(event, _)| *event);
             let mut sum = Sum::default();
             for (_, until) in moves {
                 sum = Sum { came: sum.came + until.came, went: sum.went + until.went };

@@ -110,8 +110,9 @@ impl Sum {
         }
         let mut singles = Vec::new();
         let mut ordered: Vec<(&Value, &Life<'_>)> = lives.iter().map(|(element, life)| (*element, life)).collect();
-        ordered
-            .sort_unstable_by_key(|(_, life)| life.put.iter().chain(&life.taken).map(|operation| operation.call).min());
+        crate::sort::by_key(&mut ordered, |(_, life)| {
+            life.put.iter().chain(&life.taken).map(|operation| operation.call).min()
+        });
         for (element, Life { put, taken }) in ordered {
             self.elements += u64::from(!put.is_empty());
             self.taken += taken.len() as u64;
@@ -137,8 +138,8 @@ impl Sum {
     fn order(&mut self, key: &str, singles: &[Single<'_>]) {
         let mut by_call: Vec<_> = singles.iter().filter_map(|single| Some((single.taken?, single))).collect();
         let mut by_return = by_call.clone();
-        by_call.sort_unstable_by_key(|(taken, _)| taken.call);
-        by_return.sort_unstable_by_key(|(taken, _)| returned(taken));
+        crate::sort::by_number(&mut by_call, |(taken, _)| taken.call);
+        crate::sort::by_number(&mut by_return, |(taken, _)| returned(taken));
         let mut over = by_return.into_iter().peekable();
         // The element that was enqueued last, of those that had been dequeued by then.
         let mut last: Option<&Single<'_>> = None;
@@ -171,7 +172,7 @@ impl Sum {
                 Some(taken) => self.late += u64::from(returned(found) < taken.call),
             }
         }
-        missing.sort_unstable_by_key(|(found, single)| (returned(found), single.put.call));
+        crate::sort::by_key(&mut missing, |(found, single)| (returned(found), single.put.call));
         let mut excused = 0;
         for (found, single) in missing {
             let open = unknown.partition_point(|call| *call < returned(found));
@@ -296,6 +297,6 @@ fn told<'a>(
     operations: impl Iterator<Item = &'a Operation>,
 ) -> Violation {
     let mut operations: Vec<WitnessOperation> = operations.map(witness).collect();
-    operations.sort_by_key(|operation| operation.index);
+    crate::sort::by_number(&mut operations, |operation| operation.index);
     Violation::shown(property, (labelled(key, "queue"), "[]"), summary, explanation, operations)
 }

@@ -72,7 +72,7 @@ impl Checker for LongFork {
         }
         let counts = [("groups", groups.len() as u64), ("reads", count), ("telling_reads", telling)];
         for mut reads in groups.into_values() {
-            reads.sort_by_key(|read| (read.seen().count(), read.operation.call));
+            crate::sort::by_key(&mut reads, |read| (read.seen().count(), read.operation.call));
             let forks = reads.windows(2).filter_map(|pair| accuse(&pair[0], &pair[1], &writes));
             violations.extend(forks);
         }
@@ -157,7 +157,7 @@ fn accuse(one: &Read<'_>, other: &Read<'_>, writes: &BTreeMap<String, &Operation
     };
     let reads = [one, other].map(|read| WitnessOperation::of(read.operation, read.text()));
     let mut operations: Vec<WitnessOperation> = [first, second].into_iter().filter_map(write).chain(reads).collect();
-    operations.sort_by_key(|operation| operation.index);
+    crate::sort::by_number(&mut operations, |operation| operation.index);
     Some(Violation {
         property: "Long Fork".to_owned(),
         summary: format!(

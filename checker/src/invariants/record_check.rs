@@ -3,7 +3,7 @@
 
 use crate::history::trace::TraceEventKind;
 use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The check that the record of a run is fit to be judged.
 #[derive(Clone, Copy, Debug, Default)]
@@ -13,7 +13,7 @@ impl RecordCheck {
     /// Returns all defects of a record, each as a sentence.
     pub fn problems(record: &Record) -> Vec<String> {
         let mut problems: Vec<String> = record.defect.iter().cloned().collect();
-        let names: BTreeSet<&String> = record.nodes.iter().chain(&record.spares).collect();
+        let names: BTreeSet<&String> = crate::sort::tree(record.nodes.iter().chain(&record.spares));
         if names.len() != record.nodes.len() + record.spares.len() {
             problems.push("two nodes have the same name".into());
         }
@@ -51,7 +51,7 @@ impl Checker for RecordCheck {
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let problems = RecordCheck::problems(record);
-        let counts = BTreeMap::from([
+        let counts = crate::sort::tree([
             ("events".to_owned(), record.event_count),
             ("operations".to_owned(), record.operations.len() as u64),
         ]);

@@ -27,8 +27,8 @@ pub fn combine(verdicts: Vec<(String, KeyVerdict)>, operations: usize) -> CheckR
             KeyVerdict::Contradiction { reason, .. } => contradictions.push((key, reason)),
         }
     }
-    violations.sort_by_key(Violation::place);
-    let mut counts = BTreeMap::from([
+    crate::sort::by_key(&mut violations, Violation::place);
+    let mut counts: BTreeMap<_, _> = crate::sort::tree([
         ("keys".to_owned(), keys as u64),
         ("operations".to_owned(), operations as u64),
         ("steps".to_owned(), steps),

@@ -7,7 +7,6 @@ use crate::{
     keyed::{answer, key_of},
     objects::{Entry, NEVER, Object},
 };
-use serde_json::Value;
 
 /// The operations on one object, converted for its model. Operations that say nothing about the object are omitted.
 pub struct History<O: Object> {
@@ -20,11 +19,7 @@ pub struct History<O: Object> {
 }
 
 impl<O: Object> History<O> {
-    pub fn new(initial: &Value) -> Result<History<O>, String> {
-        O::new(initial).map(History::of)
-    }
-
-    pub fn of(model: O) -> History<O> {
+    pub fn new(model: O) -> History<O> {
         History { model, entries: Vec::new(), sources: Vec::new(), refused: Vec::new() }
     }
 

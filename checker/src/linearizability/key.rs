@@ -70,8 +70,8 @@ struct Key<'a, O: Checkable> {
 }
 
 impl<'a, O: Checkable> Key<'a, O> {
-    fn new(initial: &Value) -> Key<'a, O> {
-        Key { operations: Vec::new(), history: History::new(initial) }
+    fn new(model: Result<O, String>) -> Key<'a, O> {
+        Key { operations: Vec::new(), history: model.map(History::new) }
     }
 
     fn push(&mut self, operation: &'a Operation) {
@@ -112,15 +112,8 @@ fn explain<O: Checkable>(history: &mut History<O>, operations: &[&Operation], co
 }
 
 /// Judges the operations on one object, which must be in order of invocation.
-pub fn judge<O: Checkable>(initial: &Value, operations: &[&Operation], budget: Budget) -> KeyVerdict {
-    let mut key = Key::<O>::new(initial);
-    operations.iter().for_each(|operation| key.push(operation));
-    key.judge(budget)
-}
-
-/// As [`judge`], with an object that exists already.
-pub fn judge_model<O: Checkable>(model: O, operations: &[Operation], budget: Budget) -> KeyVerdict {
-    let mut key = Key { operations: Vec::new(), history: Ok(History::of(model)) };
+pub fn judge<O: Checkable>(model: Result<O, String>, operations: &[&Operation], budget: Budget) -> KeyVerdict {
+    let mut key = Key::new(model);
     operations.iter().for_each(|operation| key.push(operation));
     key.judge(budget)
 }
@@ -142,7 +135,7 @@ pub fn judge_share<'a, O: Checkable>(
     let mut keys: FxHashMap<Cow<'_, str>, Option<Key<'_, O>>> = FxHashMap::default();
     for operation in operations {
         let number = keys.len();
-        let is_ours = || (number % shares == share).then(|| Key::new(initial));
+        let is_ours = || (number % shares == share).then(|| Key::new(O::new(initial)));
         if let Some(key) = keys.entry(known_key(operation, O::HAS_KEYS)?).or_insert_with(is_ours) {
             key.push(operation);
         }
@@ -156,7 +149,7 @@ pub fn judge_share<'a, O: Checkable>(
 
 /// Returns only the verdict on the operations on one object, which must be in order of invocation.
 pub fn verdict<O: Checkable>(initial: &Value, operations: &[&Operation], budget: Budget) -> Result<Verdict, String> {
-    let mut history = History::<O>::new(initial)?;
+    let mut history = History::new(O::new(initial)?);
     (0..).zip(operations).for_each(|(position, operation)| history.push(position, operation));
     if history.impossible(operations)?.is_some() {
         return Ok(Verdict::Invalid);

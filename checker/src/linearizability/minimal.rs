@@ -199,11 +199,10 @@ impl<'a, M: Model> Shrinker<'a, M> {
             // because the violation is about it.
             let rank = |&i: &usize| {
                 let entry = &self.entries[i];
-                (entry.ret == self.at, self.model.kind(&entry.op) != OpKind::Pure, entry.call, i)
+                (entry.ret == self.at, self.model.kind(&entry.op) != OpKind::Pure, entry.call)
             };
-            let mut order: Vec<(bool, bool, u64, usize)> = kept.iter().map(rank).collect();
-            order.sort_unstable();
-            let order: Vec<usize> = order.into_iter().map(|(.., i)| i).collect();
+            let mut order: Vec<usize> = kept.iter().copied().collect();
+            crate::sort::by_key(&mut order, rank);
             portion = portion.div_ceil(2).max(1);
             for chunk in order.chunks(portion) {
                 let mut rest = kept.clone();
@@ -248,7 +247,7 @@ impl<'a, M: Model> Shrinker<'a, M> {
         let accused = all.iter().copied().find(|&i| self.entries[i].ret == self.at)?;
         let needed = self.model.needs(&self.entries[accused].op);
         let objects = |&i: &usize| needed.is_none_or(|state| objects(self.model, &self.entries[i].op, state));
-        let mut some: BTreeSet<usize> = all.iter().copied().filter(|&i| self.must_stay(i)).collect();
+        let mut some: BTreeSet<usize> = crate::sort::tree(all.iter().copied().filter(|&i| self.must_stay(i)));
         some.insert(accused);
         let was_over = |&i: &usize| self.entries[i].ret < self.entries[accused].call;
         let mut others = all.iter().rev().copied().filter(was_over);

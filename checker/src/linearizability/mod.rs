@@ -39,13 +39,13 @@ pub use specification::{Call, Specification, check};
 
 use crate::{
     Budget, CheckResult, Checker, Record, Verdict,
-    objects::{AppendList, CasRegister, Counter, MultiRegister, Mutex, ObjectKind, Queue, Set, Text},
+    objects::{AppendList, CasRegister, Counter, MultiRegister, Mutex, Object, ObjectKind, Queue, Set, Text},
 };
 use crate::{history::Operation, parallel};
 use key::{judge, judge_share, known_key, verdict};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
-use std::{borrow::Cow, collections::BTreeMap};
+use std::borrow::Cow;
 
 /// The maximum number of threads that go through all operations. More threads would only wait for the memory.
 const PASSES_MAX: usize = 8;
@@ -92,7 +92,7 @@ impl Linearizability {
     /// Judges the operations on one key, which must be in order of invocation.
     pub fn check_key<'a>(&self, operations: impl IntoIterator<Item = &'a Operation>, budget: Budget) -> KeyVerdict {
         let operations: Vec<&Operation> = operations.into_iter().collect();
-        of_kind!(self.kind, judge(&self.initial, &operations, budget))
+        of_kind!(self.kind, judge(Object::new(&self.initial), &operations, budget))
     }
 
     /// Judges all operations, which must be in order of invocation, and returns the verdict on each key.
@@ -109,13 +109,14 @@ impl Linearizability {
             |share: &usize| of_kind!(self.kind, judge_share(initial, operations, (*share, shares.len()), budget));
         let judged = parallel::map(&shares, judge_share).into_iter().collect::<Result<Vec<Vec<_>>, String>>()?;
         let mut judged: Vec<_> = judged.into_iter().flatten().collect();
-        judged.sort_unstable_by(|(one, ..), (other, ..)| one.cmp(other));
+        crate::sort::by_key(&mut judged, |(name, ..)| name.clone());
         let is_open = |verdict: &KeyVerdict| matches!(verdict, KeyVerdict::Unknown { steps, .. } if *steps > 0);
         let mut left = budget.steps - budget.steps / 4;
         let mut hard = judged.iter().filter(|(_, verdict, _)| is_open(verdict)).count() as u64;
         for (_, verdict, operations) in judged.iter_mut().filter(|(_, verdict, _)| is_open(verdict)) {
             let spent = verdict.steps();
-            *verdict = of_kind!(self.kind, judge(initial, operations, Budget { steps: left / hard, ..budget }));
+            *verdict =
+                of_kind!(self.kind, judge(Object::new(initial), operations, Budget { steps: left / hard, ..budget }));
             left = left.saturating_sub(verdict.steps());
             hard -= 1;
             verdict.add_steps(spent);
@@ -135,7 +136,8 @@ impl Linearizability {
             keys.entry(known_key(operation, self.kind.has_keys())?).or_default().push(operation);
         }
         // They are sorted, so that the same history always leads to the same error.
-        let keys: Vec<Vec<&Operation>> = keys.into_iter().collect::<BTreeMap<_, _>>().into_values().collect();
+        let mut keys: Vec<Vec<&Operation>> = keys.into_values().collect();
+        crate::sort::by_number(&mut keys, |operations| operations[0].call);
         let share = Budget { steps: budget.steps / keys.len().max(1) as u64, ..budget };
         let judge = |operations: &Vec<&Operation>| of_kind!(self.kind, verdict(&self.initial, operations, share));
         let mut verdicts = parallel::map(&keys, judge).into_iter();

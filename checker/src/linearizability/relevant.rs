@@ -6,7 +6,7 @@
 //! either, so it is an overwrite.
 
 use crate::objects::{Entry, Model, NEVER, OpKind};
-use std::collections::{BTreeMap, BTreeSet};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Returns the entries, which must be sorted by call, without the optional ones that cannot help. One that can help only
 /// up to some return gets that return. This does not affect whether there is an order, or where all orders fail. If
@@ -63,8 +63,8 @@ impl Span {
 }
 
 /// Returns the states that required operations avoid.
-fn avoided<M: Model>(start: M::State, model: &M, entries: &[Entry<M::Op>]) -> BTreeMap<M::State, Span> {
-    let mut spans: BTreeMap<M::State, Span> = BTreeMap::new();
+fn avoided<M: Model>(start: M::State, model: &M, entries: &[Entry<M::Op>]) -> FxHashMap<M::State, Span> {
+    let mut spans: FxHashMap<M::State, Span> = FxHashMap::default();
     for entry in entries.iter().filter(|entry| entry.required) {
         if let Some(state) = model.avoids(&entry.op) {
             let span = spans.entry(state).or_insert(Span { since: if state == start { 0 } else { NEVER }, until: 0 });
@@ -80,14 +80,14 @@ fn avoided<M: Model>(start: M::State, model: &M, entries: &[Entry<M::Op>]) -> BT
 }
 
 /// Returns the states that the entries need for which `stays` holds, and those that the sources of these states need.
-fn needed<M: Model>(model: &M, entries: &[Entry<M::Op>], stays: impl Fn(&Entry<M::Op>) -> bool) -> BTreeSet<M::State> {
-    let mut sources: BTreeMap<M::State, Vec<usize>> = BTreeMap::new();
+fn needed<M: Model>(model: &M, entries: &[Entry<M::Op>], stays: impl Fn(&Entry<M::Op>) -> bool) -> FxHashSet<M::State> {
+    let mut sources: FxHashMap<M::State, Vec<usize>> = FxHashMap::default();
     for (i, entry) in entries.iter().enumerate() {
         if let Some(state) = model.makes(&entry.op).filter(|_| !entry.required) {
             sources.entry(state).or_default().push(i);
         }
     }
-    let mut needed = BTreeSet::new();
+    let mut needed = FxHashSet::default();
     let mut fresh: Vec<M::State> =
         entries.iter().filter(|entry| stays(entry)).filter_map(|entry| model.needs(&entry.op)).collect();
     while let Some(state) = fresh.pop() {

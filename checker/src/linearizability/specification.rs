@@ -1,6 +1,6 @@
 //! Checks operations against a model that the caller defines.
 
-use super::{checkable::Checkable, combine::combine, key::judge_model};
+use super::{checkable::Checkable, combine::combine, key::judge};
 use crate::{
     Budget, CheckResult,
     history::{ONLY_KEY, Operation, Outcome, ProcessId},
@@ -61,7 +61,7 @@ pub fn check<S: Specification>(specification: &S, calls: &[Call<S::Input, S::Out
         return CheckResult::unfit(format!("process {}'s {:?} ends before it begins", call.process, call.input));
     }
     let model = Specified { specification, calls, states: Interner::default() };
-    let verdict = judge_model(model, &operations(calls), budget);
+    let verdict = judge(Ok(model), &Vec::from_iter(&operations(calls)), budget);
     combine(vec![(ONLY_KEY.to_owned(), verdict)], calls.len())
         .not_judged_unless(calls.iter().any(|call| call.answer.is_some()), "no operation was answered")
 }

@@ -220,16 +220,16 @@ impl Findings {
     ) -> (Vec<(Property, usize)>, Vec<Violation>) {
         let found = std::mem::take(&mut self.found).into_iter();
         let mut told: Vec<_> = found.map(|finding| (finding.property, self.violation(finding, lines, epoch))).collect();
-        told.sort_by_key(|(property, violation)| (violation.place(), *property));
+        crate::sort::by_key(&mut told, |(property, violation)| (violation.place(), *property));
         let first = |property: &Property| told.iter().position(|(other, _)| other == property);
         let mut counts: Vec<(Property, usize)> = self.counts.into_iter().collect();
-        counts.sort_by_key(|(property, _)| first(property));
+        crate::sort::by_key(&mut counts, |(property, _)| first(property));
         (counts, told.into_iter().map(|(_, violation)| violation).collect())
     }
 
     fn violation(&self, finding: Finding, lines: &BTreeMap<TracePosition, TraceEvent>, epoch: u64) -> Violation {
         let mut shown: Vec<_> = finding.spots.into_iter().filter_map(|spot| Some((lines.get(&spot)?, spot))).collect();
-        shown.sort_by_key(|(event, spot)| (event.t, *spot));
+        crate::sort::by_key(&mut shown, |(event, spot)| (event.t, *spot));
         shown.dedup_by_key(|(_, spot)| *spot);
         let witness = |(event, spot): (&TraceEvent, TracePosition)| WitnessEvent {
             node: self.node(spot).to_string(),

@@ -1,15 +1,15 @@
 //! Reads recorded histories in any supported form: JSON lines, a JSON array, EDN, Jepsen's log and its `history.txt`.
 //!
 //! Every file is processed in these steps:
-//! 1. [`text`] reads and decodes the text in a single pass, so that the file may be a pipe.
-//! 2. [`maps`] or [`log`], with [`notation`] for the values, parses the events. Each becomes a
-//!    [`written::Written`], with all members that a model, a checker or an export uses.
-//! 3. [`order`] determines the order of the events.
+//! 1. `text` reads and decodes the text in a single pass, so that the file may be a pipe.
+//! 2. `maps` or `log`, with `notation` for the values, parses the events. Each becomes a
+//!    `written::Written`, with all members that a model, a checker or an export uses.
+//! 3. `order` determines the order of the events.
 //! 4. Pairing creates the operations. A completion without an invocation, for instance because the record began in the
 //!    middle of the operation, counts as begun before everything else.
-//! 5. [`keys`] brings the values into the form `[key value]`, whether or not the file contains keys.
+//! 5. `keys` brings the values into the form `[key value]`, whether or not the file contains keys.
 //!
-//! For long files without any peculiarities, [`usual`] does the first four steps at once.
+//! For long files without any peculiarities, `usual` does the first four steps at once.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "this module reads files")]
 
 mod export;

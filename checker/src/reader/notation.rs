@@ -246,7 +246,7 @@ impl<'a> Parser<'a> {
             None => Err(Stop::End),
             Some(b'{') => {
                 let mut elements = self.elements(b'}', wanted)?;
-                elements.sort_by_cached_key(|element| (element.as_i64(), element.to_string()));
+                crate::sort::by_key(&mut elements, |element| (element.as_i64(), element.to_string()));
                 Ok(Value::Array(elements))
             }
             Some(b'"') => {

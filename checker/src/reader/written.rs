@@ -118,7 +118,7 @@ impl Events {
     /// Sorts the events. Events with equal keys keep their order.
     pub fn sort_by_key<K: Ord>(&mut self, key: impl Fn(&Written) -> K) {
         let mut events: Vec<Written> = std::mem::take(&mut self.blocks).into_iter().flatten().collect();
-        events.sort_by_key(key);
+        crate::sort::by_key(&mut events, key);
         self.blocks = vec![events];
     }
 }

@@ -12,7 +12,6 @@ use super::availability::{gaps, is_served, nanos, served_times};
 use super::majority::{NODES_MAX, Stretch, covered, healthy_stretches};
 use crate::history::Operation;
 use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, verdict::VIOLATIONS_MAX};
-use std::collections::BTreeMap;
 
 pub const NAME: &str = "availability";
 
@@ -75,7 +74,7 @@ impl Checker for AvailabilityRule {
             .collect();
         let healthy = covered(&stretches, 0, end);
         let longest = outages.iter().map(|outage| outage.gap.1 - outage.gap.0).max().unwrap_or(0);
-        let counts = BTreeMap::from([
+        let counts = crate::sort::tree([
             ("outages".to_owned(), outages.len() as u64),
             ("longest_outage_ms".to_owned(), longest / 1_000_000),
             ("healthy_majority_ms".to_owned(), healthy / 1_000_000),

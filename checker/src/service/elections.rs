@@ -34,7 +34,7 @@ impl Checker for ElectionsRule {
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let elections = elections(record);
         let count = elections.len() as u64;
-        let counts = BTreeMap::from([("elections".to_owned(), count)]);
+        let counts = crate::sort::tree([("elections".to_owned(), count)]);
         let summary =
             format!("{count} leaders were elected while clients worked, of {} that the test allows", self.most);
         if record.traces.is_empty() {

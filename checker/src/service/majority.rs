@@ -48,7 +48,7 @@ pub fn healthy_stretches(record: &Record, from: u64, to: u64) -> Vec<Stretch> {
         }
     }
     stretches.extend(running.into_iter().map(|(nodes, from)| Stretch { nodes, from, to }));
-    stretches.sort_by_key(|stretch| (stretch.from, stretch.to, stretch.nodes));
+    crate::sort::by_key(&mut stretches, |stretch| (stretch.from, stretch.to, stretch.nodes));
     stretches
 }
 

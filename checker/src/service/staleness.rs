@@ -126,9 +126,9 @@ fn stale_reads<'a>(key: &'a str, seen: &[Seen<'a>]) -> Vec<Stale<'a>> {
     }
     // In this order, the versions that are newer than a given one are at the end of the list.
     let mut known: Vec<Known> = first.into_values().collect();
-    known.sort_unstable_by_key(|known| (known.version.earliest, known.ret));
+    crate::sort::by_key(&mut known, |known| (known.version.earliest, known.ret));
     let mut told: Vec<usize> = (0..known.len()).collect();
-    told.sort_unstable_by_key(|&place| known[place].ret);
+    crate::sort::by_number(&mut told, |&place| known[place].ret);
     // For each place, the version that was known first of those from there on.
     let mut oldest = known.clone();
     for place in (1..oldest.len()).rev() {

@@ -52,7 +52,7 @@ pub fn components(view: View<'_>, states: impl IntoIterator<Item = u32>) -> Vec<
             }
         }
     }
-    found.sort_unstable_by_key(|component| component[0]);
+    crate::sort::by_key(&mut found, |component| component[0]);
     found
 }
 

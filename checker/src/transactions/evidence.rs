@@ -101,7 +101,7 @@ fn accused(history: &History, finding: &Finding, operations: &[Operation]) -> Ve
         Some(WitnessOperation { name: Some(name(at)), ..operation })
     });
     let mut accused: Vec<WitnessOperation> = accused.collect();
-    accused.sort_by_key(|operation| operation.index);
+    crate::sort::by_number(&mut accused, |operation| operation.index);
     accused
 }
 

@@ -231,7 +231,7 @@ fn counts(history: &History, judgement: &Judgement) -> BTreeMap<String, u64> {
         ("operations", history.operations() as u64),
         ("edges", judgement.edges),
     ];
-    let mut counts: BTreeMap<String, u64> = sizes.map(|(name, count)| (name.to_owned(), count)).into();
+    let mut counts: BTreeMap<String, u64> = crate::sort::tree(sizes.map(|(name, count)| (name.to_owned(), count)));
     counts.extend(judgement.anomalies());
     if judgement.contradictions > 0 {
         counts.insert(CONTRADICTIONS.to_owned(), judgement.contradictions);

@@ -85,7 +85,7 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
     let (transactions, keys) = (history.len(), history.keys());
     let models = models(judgement);
     let mut findings: Vec<&Finding> = judgement.findings.told.iter().collect();
-    findings.sort_by_key(|finding| (finding.transactions.len(), end(finding, operations)));
+    crate::sort::by_key(&mut findings, |finding| (finding.transactions.len(), end(finding, operations)));
     let mut violations: Vec<Violation> =
         findings.iter().map(|finding| violation(history, finding, operations, &models)).collect();
     violations.truncate(VIOLATIONS_MAX);

@@ -20,7 +20,7 @@ impl<'a> Lives<'a> {
             let starts = trace.lines.iter().filter(|(_, event)| is_start(&event.kind));
             (trace.node.as_str(), starts.map(|(_, event)| event.t.saturating_sub(record.epoch)).collect())
         });
-        let starts: BTreeMap<&str, Vec<u64>> = starts.collect();
+        let starts: BTreeMap<&str, Vec<u64>> = crate::sort::tree(starts);
         let died = record.faults.iter().flat_map(|fault| &fault.nodes_down).map(String::as_str);
         Lives { unknown: died.filter(|node| !starts.contains_key(node)).collect(), starts }
     }

@@ -44,7 +44,7 @@ type Reach<S> = BTreeMap<(u32, S), Option<(u32, S, usize)>>;
 
 /// Returns all prefixes of orders of at most [`NAIVE_MAX`] operations.
 fn reach<M: Model>(model: &M, entries: &[Entry<M::Op>]) -> Reach<M::State> {
-    let mut reach: Reach<M::State> = BTreeMap::from([((0, model.initial()), None)]);
+    let mut reach: Reach<M::State> = crate::sort::tree([((0, model.initial()), None)]);
     // Every step adds a bit, so the successors of a configuration come after it in the order of the map.
     let mut next = Some((0, model.initial()));
     while let Some((placed, state)) = next {

@@ -79,7 +79,7 @@ impl Texts<'_> {
         let shown = near.iter().chain(self.spoken_of());
         let mut context: Vec<WitnessOperation> = shown.map(Described::witness).collect();
         context.retain(|shown| self.operations.iter().all(|operation| operation.call != shown.index));
-        context.sort_by_key(|operation| operation.index);
+        crate::sort::by_number(&mut context, |operation| operation.index);
         context.dedup_by_key(|operation| operation.index);
         context
     }

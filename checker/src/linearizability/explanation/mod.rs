@@ -220,7 +220,7 @@ impl Texts<'_> {
     /// Pairs that follow from two others are omitted.
     fn precedences(&self) -> Vec<(usize, usize)> {
         let mut by_call: Vec<usize> = (0..self.entries.len()).collect();
-        by_call.sort_unstable_by_key(|&i| self.entries[i].call);
+        crate::sort::by_number(&mut by_call, |&i| self.entries[i].call);
         // For each place, the earliest return of the operations that were called from there on. A pair with an
         // operation that was called after this return follows from two others.
         let mut first_return = vec![u64::MAX; by_call.len() + 1];
@@ -233,7 +233,7 @@ impl Texts<'_> {
             let directly = by_call[next..].iter().take_while(|&&j| self.entries[j].call <= first_return[next]);
             pairs.extend(directly.map(|&j| (i, j)));
         }
-        pairs.sort_by_key(|&(i, j)| (self.entries[i].ret, self.entries[j].call));
+        crate::sort::by_key(&mut pairs, |&(i, j)| (self.entries[i].ret, self.entries[j].call));
         pairs
     }
 

@@ -101,9 +101,9 @@ fn order(entries: &[Entry<CounterOp>], initial: i128, delta: i128) -> Option<Vec
     }
     let mut available: BinaryHeap<Reverse<(u64, u64, u32)>> = BinaryHeap::new();
     let mut waiting: Vec<u32> = ids().collect();
-    waiting.sort_unstable_by_key(|&id| Reverse(entry(id).call));
+    crate::sort::by_number(&mut waiting, |&id| u64::MAX - entry(id).call);
     let mut required: Vec<u32> = ids().filter(|&id| entry(id).required).collect();
-    required.sort_unstable_by_key(|&id| Reverse(entry(id).ret));
+    crate::sort::by_number(&mut required, |&id| u64::MAX - entry(id).ret);
     let mut placed = vec![false; entries.len()];
     let mut order = Vec::with_capacity(entries.len());
     for now in 0.. {

@@ -20,7 +20,7 @@ pub fn ordered<O>(entries: &[Entry<O>], levels: Vec<Vec<u32>>) -> Result<Vec<u32
         {
             return Err((first, latest));
         }
-        level.sort_unstable_by_key(|&id| entry(id).call);
+        crate::sort::by_number(&mut level, |&id| entry(id).call);
         latest = latest.into_iter().chain(level.last().copied()).max_by_key(|&id| entry(id).call);
         order.extend(level);
     }

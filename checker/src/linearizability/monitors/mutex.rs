@@ -41,7 +41,7 @@ impl Section {
 pub fn decide(_: &Mutex, entries: &[Entry<MutexOp>]) -> Option<Answer> {
     Some(match sections(entries) {
         Ok(mut sections) => {
-            sections.sort_unstable_by_key(|section| section.from);
+            crate::sort::by_number(&mut sections, |section| section.from);
             match sections.windows(2).find(|pair| pair[1].from < pair[0].to) {
                 Some(pair) => accuse(pair.iter().flat_map(|section| section.members())),
                 None => Answer::Order(sections.into_iter().flat_map(Section::members).collect()),

@@ -40,7 +40,7 @@ pub fn decide(set: &Set, entries: &[Entry<SetOp>]) -> Option<Answer> {
     }
     let mut chain: Vec<(Rc<[u32]>, Vec<u32>)> =
         reads.into_iter().map(|(state, ids)| (set.elements(state), ids)).collect();
-    chain.sort_unstable_by_key(|(elements, ids)| (elements.len(), ids[0]));
+    crate::sort::by_key(&mut chain, |(elements, ids)| (elements.len(), ids[0]));
 
     let adder = |element: &u32| adders.get(element).copied();
     // Accuses these reads, together with the additions of the elements in `about`.
@@ -55,7 +55,7 @@ pub fn decide(set: &Set, entries: &[Entry<SetOp>]) -> Option<Answer> {
         Some(Answer::NothingOf { suspects, elements })
     };
     let mut levels: Vec<Vec<u32>> = Vec::new();
-    let mut left: BTreeMap<u32, u32> = adders.iter().map(|(element, id)| (*id, *element)).collect();
+    let mut left: BTreeMap<u32, u32> = crate::sort::tree(adders.iter().map(|(element, id)| (*id, *element)));
     let mut before: (Rc<[u32]>, Option<u32>) = (first.clone(), None);
     for (elements, ids) in chain {
         let (smaller, smaller_read) = &before;

@@ -146,9 +146,9 @@ fn elements(entries: &[Entry<QueueOp>]) -> Option<Result<Vec<Element>, Vec<usize
 /// Finds a contradiction 2: two elements that must be enqueued in one order and dequeued in the other.
 fn out_of_order(elements: &[Element]) -> Option<[Element; 2]> {
     let mut by_call: Vec<&Element> = elements.iter().collect();
-    by_call.sort_unstable_by_key(|element| element.put.0);
+    crate::sort::by_number(&mut by_call, |element| element.put.0);
     let mut by_return: Vec<&Element> = elements.iter().collect();
-    by_return.sort_unstable_by_key(|element| Reverse(element.was_put()));
+    crate::sort::by_number(&mut by_return, |element| u64::MAX - element.was_put());
     // Of the elements that must be enqueued before this one, the one that was dequeued last.
     let mut last: Option<&Element> = None;
     for element in by_call {
@@ -206,7 +206,7 @@ fn chain(elements: &[Element], from: u64, to: u64) -> Vec<Element> {
 fn first_in_first_out(elements: &[Element]) -> Option<Vec<Element>> {
     let sorted = |key: fn(&Element) -> u64| {
         let mut ids: Vec<usize> = (0..elements.len()).collect();
-        ids.sort_unstable_by_key(|&i| Reverse(key(&elements[i])));
+        crate::sort::by_number(&mut ids, |&i| u64::MAX - key(&elements[i]));
         ids
     };
     // An element is ready when no remaining element must be enqueued before it and none must be dequeued before it.

@@ -28,7 +28,6 @@ use crate::{
     linearizability::monitors::Answer,
     objects::{Entry, NEVER, QueueOp},
 };
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 /// The deadline of an element. `set_by` is the element whose dequeue sets it, or `None` if an empty dequeue does.
@@ -104,7 +103,7 @@ impl Deadline {
 
 fn sorted(each: &[Option<Deadline>]) -> Vec<Deadline> {
     let mut deadlines: Vec<Deadline> = each.iter().flatten().copied().collect();
-    deadlines.sort_unstable_by_key(|due| (due.at, due.element));
+    crate::sort::by_key(&mut deadlines, |due| (due.at, due.element));
     deadlines
 }
 
@@ -145,9 +144,9 @@ fn crowded(elements: &[Element], each: &[Option<Deadline>], takers: impl Iterato
 /// but dequeued.
 fn by_order(elements: &[Element]) -> Vec<Option<Deadline>> {
     let mut taken: Vec<usize> = (0..elements.len()).filter(|&i| elements[i].dequeue.is_some()).collect();
-    taken.sort_unstable_by_key(|&i| elements[i].put.0);
+    crate::sort::by_number(&mut taken, |&i| elements[i].put.0);
     let mut left: Vec<usize> = (0..elements.len()).filter(|&i| elements[i].dequeue.is_none()).collect();
-    left.sort_unstable_by_key(|&i| Reverse(elements[i].put.1));
+    crate::sort::by_number(&mut left, |&i| u64::MAX - elements[i].put.1);
     let mut first: Option<usize> = None;
     let mut deadlines = vec![None; elements.len()];
     for element in left {
