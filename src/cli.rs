@@ -565,7 +565,7 @@ impl From<ReplayTargets> for Targets {
 }
 
 /// Options of `shrink`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[command(after_help = format!(
     "The exit code is 1 if `shrink` reproduced the violation, 3 if it reproduced a limit that was not kept, and 4 if it could reproduce neither. All other codes have the meaning listed here:\n\n{}",
     Exit::table()

@@ -2,43 +2,31 @@
 
 use crate::exit::Exit;
 use harness::machine::Mend;
+use std::error::Error;
 
 /// The error of a command, with its exit code.
 pub struct Failure {
     pub exit: Exit,
-    error: anyhow::Error,
+    pub text: String,
 }
 
 impl Failure {
-    pub fn new(exit: Exit, error: String) -> Failure {
-        Failure { exit, error: anyhow::Error::msg(error) }
-    }
-
     /// Creates an error for invalid arguments or an invalid file that the user named.
-    pub fn bad_input(error: impl Into<String>) -> Failure {
-        Failure::new(Exit::BadInput, error.into())
+    pub fn bad_input(text: impl Into<String>) -> Failure {
+        Failure { exit: Exit::BadInput, text: text.into() }
     }
 
     /// Creates an error for a failure of the harness or the machine.
-    pub fn trouble(error: impl Into<anyhow::Error>) -> Failure {
-        Failure { exit: Exit::Trouble, error: error.into() }
+    pub fn trouble(error: impl Into<Box<dyn Error + Send + Sync>>) -> Failure {
+        let error = error.into();
+        let causes = std::iter::successors(error.source(), |&cause| cause.source()).map(ToString::to_string);
+        // The messages of some errors already contain their cause.
+        let add = |text: String, cause: String| if text.contains(&cause) { text } else { format!("{text}: {cause}") };
+        Failure { exit: Exit::Trouble, text: causes.fold(error.to_string(), add) }
     }
 
     /// Creates an error for a request that the operating system refused.
     pub fn machine(error: std::io::Error) -> Failure {
-        Failure::trouble(anyhow::Error::msg(Mend(&error).to_string()))
-    }
-}
-
-impl std::fmt::Display for Failure {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mut text = self.error.to_string();
-        // The messages of some errors already contain their cause.
-        for cause in self.error.chain().skip(1).map(ToString::to_string) {
-            if !text.contains(&cause) {
-                text = format!("{text}: {cause}");
-            }
-        }
-        f.write_str(&text)
+        Failure::trouble(Mend(&error).to_string())
     }
 }

@@ -335,18 +335,18 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     ];
     let defaults = config::defaults();
     // TOML writes the number 1 as `1.0`.
-    let is_default = |name, value: &str| defaults.get(name).is_some_and(|usual| usual.trim_end_matches(".0") == value);
-    let mut command = format!("{} test --workload {} {faults}", start_command(), test.workload);
-    for (name, value) in settings {
-        if !value.is_empty() && (ALWAYS.contains(&name) || !is_default(name, &value)) {
-            command.push_str(&format!(" --{}", name.replace('_', "-")));
-            // A flag has no value.
-            if value != "true" {
-                command.push_str(&format!(" {}", quote(value)));
-            }
-        }
-    }
-    command
+    let is_default =
+        |name: &str, value: &str| defaults.get(name).is_some_and(|usual| usual.trim_end_matches(".0") == value);
+    let is_needed =
+        |(name, value): &(&str, String)| !value.is_empty() && (ALWAYS.contains(name) || !is_default(name, value));
+    let options: String = settings.into_iter().filter(is_needed).map(|(name, value)| option(name, &value)).collect();
+    format!("{} test --workload {} {faults}{options}", start_command(), test.workload)
+}
+
+/// Returns a setting as an option of a command, with a space before it. A flag has no value.
+pub fn option(name: &str, value: &str) -> String {
+    let name = name.replace('_', "-");
+    if value == "true" { format!(" --{name}") } else { format!(" --{name} {}", quote(value)) }
 }
 
 /// Returns the command with which the user started this program: that of cargo, which sets the variable `CARGO`, or the

@@ -27,7 +27,7 @@ pub fn run() -> u8 {
     let code = match outcome {
         Ok(Ok(code)) => code,
         Ok(Err(failure)) => {
-            eprintln!("error: {failure}");
+            eprintln!("error: {}", failure.text);
             failure.exit.code()
         }
         Err(_) => Exit::Trouble.code(),

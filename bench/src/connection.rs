@@ -140,11 +140,9 @@ impl RaftConnection {
     }
 
     async fn call(&mut self, operation: Operation, key: u32) -> Result<(), CallError> {
-        let request = match operation {
-            Operation::Put => self.put.with_key(key),
-            Operation::Get => self.get.with_key(key),
-        };
-        match exchange(&mut self.stream, &mut self.reader, &mut self.bytes, request).await? {
+        let request = if operation == Operation::Put { &mut self.put } else { &mut self.get };
+        self.stream.write_all(request.with_key(key)).await?;
+        match self.receive().await? {
             Reply::Nil => Err(CallError::Refused(format!("key {key} is gone"))),
             _ => Ok(()),
         }
@@ -156,7 +154,7 @@ impl RaftConnection {
         keys.clone().for_each(|key| requests.extend_from_slice(self.put.with_key(key)));
         self.send_raw(&requests).await?;
         for _ in keys {
-            receive(&mut self.stream, &mut self.reader, &mut self.bytes).await?;
+            self.receive().await?;
         }
         let start = Instant::now();
         self.send_raw(b"EXEC\r\n").await?;
@@ -165,34 +163,26 @@ impl RaftConnection {
 
     /// Sends an encoded request that is not an [`Operation`], and waits for its reply.
     async fn send_raw(&mut self, request: &[u8]) -> Result<Reply, CallError> {
-        exchange(&mut self.stream, &mut self.reader, &mut self.bytes, request).await
+        self.stream.write_all(request).await?;
+        self.receive().await
     }
-}
 
-/// Sends a request and waits for its reply. An error reply is returned as an error.
-async fn exchange(
-    stream: &mut TcpStream,
-    reader: &mut ReplyReader,
-    bytes: &mut [u8],
-    request: &[u8],
-) -> Result<Reply, CallError> {
-    stream.write_all(request).await?;
-    receive(stream, reader, bytes).await
-}
-
-async fn receive(stream: &mut TcpStream, reader: &mut ReplyReader, bytes: &mut [u8]) -> Result<Reply, CallError> {
-    loop {
-        match reader.take()? {
-            None => {}
-            Some(Reply::Error(error)) => {
-                let moved = error.moved_to().and_then(|to| to.parse().ok());
-                return Err(moved.map_or_else(|| CallError::Refused(error.to_string()), CallError::Moved));
+    /// Waits for a reply. An error reply is returned as an error.
+    async fn receive(&mut self) -> Result<Reply, CallError> {
+        let RaftConnection { stream, reader, bytes, .. } = self;
+        loop {
+            match reader.take()? {
+                None => {}
+                Some(Reply::Error(error)) => {
+                    let moved = error.moved_to().and_then(|to| to.parse().ok());
+                    return Err(moved.map_or_else(|| CallError::Refused(error.to_string()), CallError::Moved));
+                }
+                Some(reply) => return Ok(reply),
             }
-            Some(reply) => return Ok(reply),
-        }
-        match stream.read(bytes).await? {
-            0 => return Err(CallError::Connection(io::ErrorKind::UnexpectedEof.into())),
-            count => reader.push(&bytes[..count]),
+            match stream.read(bytes).await? {
+                0 => return Err(CallError::Connection(io::ErrorKind::UnexpectedEof.into())),
+                count => reader.push(&bytes[..count]),
+            }
         }
     }
 }

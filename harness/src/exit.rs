@@ -1,11 +1,12 @@
 //! The exit codes. They are a public interface: the help text and the manual contain this table.
 
 use crate::checker::Results;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 /// The outcome of a run or of the program, in the order of severity: of several, the greatest counts. So nothing hides a
 /// violation. [`Exit::meaning`] describes each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "i32", into = "i32")]
 pub enum Exit {
     Valid,
     Nothing,
@@ -59,14 +60,8 @@ impl Exit {
         }
     }
 
-    /// Returns the outcome with this exit code, as the results of a run contain it. Any other number means
-    /// [`Exit::Trouble`].
-    pub fn from_code(code: i32) -> Exit {
-        Exit::ALL.into_iter().find(|exit| i32::from(exit.code()) == code).unwrap_or(Exit::Trouble)
-    }
-
     pub fn of(results: &Results) -> Exit {
-        Exit::from_code(results.exit_code)
+        results.exit_code.into()
     }
 
     /// Returns the table of exit codes, one per line.
@@ -76,17 +71,10 @@ impl Exit {
     }
 }
 
-/// Serializes the outcome as its exit code.
-impl Serialize for Exit {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_u8(self.code())
-    }
-}
-
-/// Deserializes the outcome from its exit code.
-impl<'de> Deserialize<'de> for Exit {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Exit, D::Error> {
-        i32::deserialize(deserializer).map(Exit::from_code)
+impl From<i32> for Exit {
+    /// Any number that is no exit code means [`Exit::Trouble`].
+    fn from(code: i32) -> Exit {
+        Exit::ALL.into_iter().find(|exit| i32::from(*exit) == code).unwrap_or(Exit::Trouble)
     }
 }
 

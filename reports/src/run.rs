@@ -56,7 +56,7 @@ impl Run {
         let faults = match &results {
             Some(results) => results.faults.clone(),
             None => {
-                let schedule = read_schedule(&dir.schedule(), &mut notes);
+                let schedule = read_json::<Schedule>(&dir.schedule(), &mut notes).unwrap_or_default();
                 epoch = epoch.or(schedule.epoch);
                 schedule.faults.into_iter().filter_map(|fault| fault.outcome).collect()
             }
@@ -154,10 +154,6 @@ struct Schedule {
 #[derive(Deserialize)]
 struct Scheduled {
     outcome: Option<Fault>,
-}
-
-fn read_schedule(path: &Path, notes: &mut Vec<String>) -> Schedule {
-    read_json(path, notes).unwrap_or_default()
 }
 
 /// Returns the names of the nodes, from the plan or, if there is none, from the folders of the nodes. Spare nodes are

@@ -78,7 +78,7 @@ pub fn series(keep: Keep, jobs: u16) -> Result<Series, Failure> {
 
 /// Returns the results of an observed outcome, or why its test could not be run.
 pub fn results(outcome: &Outcome) -> Result<&Results, Failure> {
-    outcome.results.as_deref().ok_or_else(|| Failure::new(outcome.exit, outcome.reason.clone()))
+    outcome.results.as_deref().ok_or_else(|| Failure { exit: outcome.exit, text: outcome.reason.clone() })
 }
 
 /// This program as the host of tests.
@@ -107,7 +107,7 @@ impl Host for Program {
             let ended = runner::run(test, system, workload, faults, console.as_slice(), interrupt).await;
             ended.map_err(|error| match error {
                 RunError::Refused(refusal) => (Exit::BadInput, refusal),
-                error => (Exit::Trouble, Failure::trouble(error).to_string()),
+                error => (Exit::Trouble, Failure::trouble(error).text),
             })
         })
     }
@@ -125,7 +125,7 @@ impl Host for Program {
 pub fn render(run: &RunDir) {
     match draw(run) {
         Some(Ok(rendered)) => rendered.warnings.iter().for_each(|warning| eprintln!("warning: {warning}")),
-        Some(Err(failure)) => eprintln!("warning: the report was not rendered: {failure}"),
+        Some(Err(failure)) => eprintln!("warning: the report was not rendered: {}", failure.text),
         None => eprintln!("the report is not finished; `whitewater report {}` renders it", quote(run.path())),
     }
 }
@@ -144,7 +144,7 @@ pub fn draw(run: &RunDir) -> Option<Result<Rendered, Failure>> {
         match drawn.recv_timeout(Duration::from_millis(50)) {
             Ok(rendered) => return Some(rendered.map_err(Failure::trouble)),
             Err(RecvTimeoutError::Disconnected) => {
-                return Some(Err(Failure::trouble(anyhow::anyhow!("the drawing panicked"))));
+                return Some(Err(Failure::trouble("the drawing panicked")));
             }
             Err(RecvTimeoutError::Timeout) if is_interrupted() && !was_interrupted => return None,
             Err(RecvTimeoutError::Timeout) => {}

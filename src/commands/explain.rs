@@ -1,9 +1,8 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
-use super::print;
 use crate::{
     Failure,
-    cli::{ExplainOptions, Format},
+    cli::ExplainOptions,
     exit::Exit,
     recorded::{folder_of, missing},
 };
@@ -23,9 +22,6 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
     let name = from_here(&options.run).display().to_string();
     let explanation = Explanation::read(&run, &question, &name);
     let explanation = explanation.map_err(|error| Failure::bad_input(format!("{name}: {error}")))?;
-    match options.format {
-        Format::Human => print(&explanation.text()),
-        Format::Json => print(&serde_json::to_string(&explanation).map_err(Failure::trouble)?),
-    }
+    options.format.print(&explanation, || explanation.text())?;
     Ok(Exit::Valid)
 }

@@ -3,11 +3,11 @@
 
 use super::{
     carry_out::{enter_network, folder, render, results, series},
-    markdown, print, shrink,
+    markdown, shrink,
 };
 use crate::{
     Failure,
-    cli::{FindingsOptions, Format, ShrinkOptions, TestOptions},
+    cli::{FindingsOptions, ShrinkOptions, TestOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
     plan, system_file,
@@ -62,10 +62,7 @@ pub fn run(options: &FindingsOptions) -> Result<Exit, Failure> {
             break;
         }
     }
-    match options.format {
-        Format::Human => print(&table(&rows)),
-        Format::Json => print(&serde_json::to_string(&rows).map_err(Failure::trouble)?),
-    }
+    options.format.print(&rows, || table(&rows))?;
     Ok(exit_of(rows.iter().map(Row::exit).max().unwrap_or(Exit::Nothing)))
 }
 
@@ -101,21 +98,13 @@ impl Row {
         let keep = if case.weakness.is_some() { Keep::FirstFinding } else { Keep::Failures };
         let (runs, obstacle) = match series(keep, 1)?.run_all(plans, &mut |outcome| results(outcome).map(drop)) {
             // The system is not installed, for example. The other cases can still be tested.
-            Err(failure) if failure.exit == Exit::BadInput => (Vec::new(), Some(failure.to_string())),
+            Err(failure) if failure.exit == Exit::BadInput => (Vec::new(), Some(failure.text)),
             runs => (runs?, None),
         };
         let first = runs.iter().find_map(|run| run.folder.clone());
         let smallest = match first.filter(|_| case.weakness.is_some() && !is_interrupted()) {
             Some(run) => {
-                let shrink = ShrinkOptions {
-                    run,
-                    property: None,
-                    file_system: None,
-                    budget: Some(options.budget),
-                    jobs: None,
-                    out: None,
-                    format: options.format,
-                };
+                let shrink = ShrinkOptions { run, budget: Some(options.budget), ..ShrinkOptions::default() };
                 shrink::search(&shrink)?.ok().map(|(result, run)| {
                     run.iter().for_each(render);
                     result.faults()

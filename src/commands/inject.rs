@@ -31,5 +31,5 @@ pub fn run(options: &InjectOptions) -> Result<Exit, Failure> {
             None => print(&reply.text),
         }
     }
-    Err(Failure::trouble(anyhow::anyhow!("the cluster in {cluster} was removed")))
+    Err(Failure::trouble(format!("the cluster in {cluster} was removed")))
 }

@@ -26,6 +26,8 @@ pub mod test;
 pub mod test_all;
 pub mod up;
 
+use crate::{Failure, cli::Format};
+use serde::Serialize;
 use std::{
     io::{self, Write as _},
     sync::atomic::{AtomicBool, Ordering::Relaxed},
@@ -40,6 +42,14 @@ pub fn print(text: &str) {
     let mut out = io::stdout().lock();
     let end = if text.ends_with('\n') { "" } else { "\n" };
     printed(write!(out, "{text}{end}").and_then(|()| out.flush()));
+}
+
+impl Format {
+    /// Prints a result as JSON, or as this text.
+    fn print(self, result: &(impl Serialize + ?Sized), text: impl FnOnce() -> String) -> Result<(), Failure> {
+        print(&if self == Format::Json { serde_json::to_string(result).map_err(Failure::trouble)? } else { text() });
+        Ok(())
+    }
 }
 
 /// Returns a table in Markdown.

@@ -6,9 +6,8 @@ use crate::{
     cli::{Format, PlanOptions, TestAllOptions, TestOptions},
     config::written,
     exit::Exit,
-    plan::start_command,
+    plan::{option, start_command},
 };
-use harness::shell::quote;
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -46,15 +45,8 @@ fn command(options: &TestAllOptions) -> Result<String, toml::ser::Error> {
     add("times", (*times > 1).then(|| times.to_string()));
     add("jobs", (*jobs > 1).then(|| jobs.to_string()));
     add("seed", test.seed.map(|seed| seed.to_string()));
-    let mut command = format!("{} test-all", start_command());
-    for (name, value) in settings {
-        command += &format!(" --{}", name.replace('_', "-"));
-        // A flag has no value.
-        if value != "true" {
-            command += &format!(" {}", quote(value));
-        }
-    }
-    Ok(command)
+    let options: String = settings.iter().map(|(name, value)| option(name, value)).collect();
+    Ok(format!("{} test-all{options}", start_command()))
 }
 
 #[cfg(test)]

@@ -3,11 +3,10 @@
 use super::{
     baseline,
     carry_out::{Program, enter_network, interruptible, render, writable},
-    print,
 };
 use crate::{
     Failure,
-    cli::{Format, TestCommandOptions},
+    cli::TestCommandOptions,
     exit::Exit,
     interrupt::{exit_of, remember_violation},
     plan,
@@ -24,12 +23,9 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     writable(&test)?;
     enter_network(test.network)?;
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
-    let (results, run) = ended.map_err(|(exit, reason)| Failure::new(exit, reason))?;
+    let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
     // The verdict is printed first, because rendering the report takes a while.
-    match options.format {
-        Format::Human => print(&reports::summary(&results, run.path())),
-        Format::Json => print(&serde_json::to_string(&results).map_err(Failure::trouble)?),
-    }
+    options.format.print(&results, || reports::summary(&results, run.path()))?;
     let exit = Exit::of(&results);
     remember_violation(exit);
     render(&run);

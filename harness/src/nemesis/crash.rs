@@ -3,8 +3,12 @@
 //! error, which names the step. If no node reaches the step in time, the fault counts as skipped.
 
 use super::{
-    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, inside::Victim, kill::bring_all_back,
-    reservation::Reservation, run::NemesisContext,
+    Aims, Domain, FaultKind, Need, Parameter, PlannedFault,
+    Target::{All, Leader, Majority, Minority, One},
+    inside::Victim,
+    kill::bring_all_back,
+    reservation::Reservation,
+    run::NemesisContext,
 };
 use crate::{
     cluster::Cluster,
@@ -17,6 +21,8 @@ use crate::{
     world::OwnEnd,
 };
 use std::{os::unix::process::ExitStatusExt, time::Duration};
+
+pub(super) const AIMS: Aims = Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]);
 
 pub(super) static CRASH: FaultKind = FaultKind {
     name: "crash",
@@ -36,10 +42,7 @@ pub(super) static CRASH: FaultKind = FaultKind {
             drawn: Domain::Count(1, 2),
         },
     ],
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Majority, Minority, One};
-        [Leader, Leader, One, One, Minority, Majority, All]
-    }),
+    aims: AIMS,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 };
 
@@ -83,16 +86,24 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             Err(note) => notes.push(note),
         }
     }
-    fault.evidence.numbers.insert("crashes".to_owned(), dead.len() as u64);
     fault.evidence.note = format!("{} of {} nodes died at {point}", dead.len(), nodes.len());
+    conclude(context, (&planned, fault), armed, (&nodes, dead), notes).await;
+}
+
+/// Keeps the dead nodes down until the fault ends, and starts all nodes again. They may be down since the time `armed`.
+pub(super) async fn conclude(
+    context: &NemesisContext<'_>,
+    (planned, fault): (&PlannedFault, &mut Fault),
+    armed: u64,
+    (nodes, dead): (&[String], Vec<String>),
+    mut notes: Vec<String>,
+) {
+    fault.evidence.numbers.insert("crashes".to_owned(), dead.len() as u64);
     if !dead.is_empty() {
-        // Each of these nodes may have been down since then.
-        fault.started = Some(armed);
-        fault.evidence.effect = Effect::Installed;
-        fault.nodes_down.clone_from(&dead);
-        context.keep_in_force(&planned, fault).await;
+        (fault.started, fault.evidence.effect, fault.nodes_down) = (Some(armed), Effect::Installed, dead);
+        context.keep_in_force(planned, fault).await;
     }
-    bring_all_back(context, &nodes, fault, &mut notes).await;
+    bring_all_back(context, nodes, fault, &mut notes).await;
     // A fault that never began cannot have been undone.
     fault.healed = fault.healed.filter(|_| fault.started.is_some());
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));

@@ -3,13 +3,13 @@
 //! process. If no node reaches the step in time, the fault has no effect.
 
 use super::{
-    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, inside::Victim, kill::bring_all_back,
-    reservation::Reservation, run::NemesisContext,
+    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, crash, inside::Victim, reservation::Reservation,
+    run::NemesisContext,
 };
 use crate::{
     disk::{DiskAction, DiskStep, NodeDisk},
     future::join_all,
-    history::{Effect, Fault},
+    history::Fault,
     world::OwnEnd,
 };
 use std::{os::unix::process::ExitStatusExt, time::Duration};
@@ -36,10 +36,7 @@ pub(super) static BEFORE_SYNC: FaultKind = FaultKind {
     summary: "nodes die just before they sync a file, and are started again",
     needs: Need::ServedDisk,
     parameters: PARAMETERS,
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Majority, Minority, One};
-        [Leader, Leader, One, One, Minority, Majority, All]
-    }),
+    aims: crash::AIMS,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, DiskAction::Sync)),
 };
 
@@ -87,17 +84,6 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             None => notes.push(format!("{node} lives")),
         }
     }
-    fault.evidence.numbers.insert("crashes".to_owned(), dead.len() as u64);
     fault.evidence.note = format!("{} of {} nodes died in that step", dead.len(), nodes.len());
-    if !dead.is_empty() {
-        // Each of these nodes may have been down since then.
-        fault.started = Some(armed);
-        fault.evidence.effect = Effect::Installed;
-        fault.nodes_down.clone_from(&dead);
-        context.keep_in_force(&planned, fault).await;
-    }
-    bring_all_back(context, &nodes, fault, &mut notes).await;
-    // A fault that never began cannot have been undone.
-    fault.healed = fault.healed.filter(|_| fault.started.is_some());
-    notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+    crash::conclude(context, (&planned, fault), armed, (&nodes, dead), notes).await;
 }

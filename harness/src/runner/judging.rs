@@ -127,7 +127,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
-    let (exit, reason) = qualify((Exit::from_code(exit_code), reason), &record, &coverage, &mut facts);
+    let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, &mut facts);
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }

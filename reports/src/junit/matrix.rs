@@ -48,7 +48,7 @@ pub fn write_all(runs: &[Ended], path: &Path) -> Result<(), ReportError> {
 }
 
 fn status(run: &Ended) -> TestCaseStatus {
-    match Exit::from_code(run.exit_code.into()) {
+    match Exit::from(i32::from(run.exit_code)) {
         Exit::Valid => TestCaseStatus::success(),
         Exit::Violation => failure("violation", &run.reason, &run.details),
         Exit::Gate | Exit::Nothing => failure("gate", &run.reason, &run.details),

@@ -6,7 +6,7 @@ use super::{
     options::CheckOptions,
     table::spread,
 };
-use crate::{Failure, cli::Format, commands::print, exit::Exit, plan};
+use crate::{Failure, exit::Exit, plan};
 use bench::{GeneratedHistory, TransactionRecipe, transactions};
 use harness::{
     checker::{Budget, Verdict, transactions::judge},
@@ -132,10 +132,7 @@ pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
         recorded,
         events_per_second_read: reading(options.seed)?,
     };
-    match options.format {
-        Format::Human => print(&report.table()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    options.format.print(&report, || report.table())?;
     Ok(Exit::Valid)
 }
 

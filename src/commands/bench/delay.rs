@@ -3,12 +3,12 @@
 
 use super::{
     options::DelayOptions,
-    place::Place,
+    place::{Place, Site},
     plan,
     speed::{ELECTION_TIMEOUT, HEARTBEAT},
-    table::spread,
+    table::{cell, spread},
 };
-use crate::{Failure, cli::Format, commands::print, config::Span, exit::Exit};
+use crate::{Failure, config::Span, exit::Exit};
 use bench::{BenchError, ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use serde::Serialize;
 use std::time::Duration;
@@ -17,11 +17,8 @@ use tokio::time::sleep;
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// The version of this format: 1.
-    version: u32,
-    host: String,
-    filesystem: String,
-    nodes: usize,
+    #[serde(flatten)]
+    site: Site,
     value_bytes: usize,
     clients: usize,
     duration_ms: u64,
@@ -59,20 +56,14 @@ pub async fn run(options: &DelayOptions) -> Result<Exit, Failure> {
     let everywhere = everywhere(options, test.seed, &cluster).await.map_err(Failure::trouble)?;
     cluster.stop().await;
     let report = Report {
-        version: 1,
-        host: test.host,
-        filesystem: place.filesystem().to_owned(),
-        nodes: options.nodes,
+        site: place.site(options.nodes),
         value_bytes: options.store.value_bytes,
         clients: options.clients,
         duration_ms: options.duration.0.as_millis() as u64,
         minority,
         everywhere,
     };
-    match options.common.format {
-        Format::Human => print(&report.tables()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    options.common.format.print(&report, || report.tables())?;
     Ok(Exit::Valid)
 }
 
@@ -127,7 +118,7 @@ fn ms(duration: Duration) -> f64 {
 
 impl Report {
     fn tables(&self) -> String {
-        let Report { host, filesystem, nodes, value_bytes, clients, minority, .. } = self;
+        let Report { site: Site { host, filesystem, nodes, .. }, value_bytes, clients, minority, .. } = self;
         let Minority { slow_nodes, slow_by_ms, undisturbed, with_slow_nodes } = minority;
         let seconds = self.duration_ms as f64 / 1e3;
         let mut text = format!(
@@ -143,16 +134,13 @@ impl Report {
         type Number = fn(&Measurement) -> f64;
         let numbers: [(Number, usize); 3] =
             [(|of| of.throughput, 0), (|of| of.latency_ms_p50, 2), (|of| of.latency_ms_p99, 2)];
-        let cell = |[low, median, high]: [f64; 3], digits: usize, unit: &str| {
-            format!("{:>26}", format!("{median:.digits$}{unit} ({low:.digits$}–{high:.digits$})"))
-        };
         for (name, measured) in [("undisturbed", undisturbed), ("slow nodes", with_slow_nodes)] {
-            let cells = numbers.map(|(number, digits)| cell(spread(measured.iter().map(number)), digits, ""));
+            let cells = numbers.map(|(number, digits)| cell(spread(measured.iter().map(number)), 26, digits, ""));
             text += &format!("{name:<12}{}\n", cells.concat());
         }
         let ratios = numbers.map(|(number, _)| {
             let pairs = with_slow_nodes.iter().zip(undisturbed);
-            cell(spread(pairs.map(|(with, without)| number(with) / number(without))), 2, "×")
+            cell(spread(pairs.map(|(with, without)| number(with) / number(without))), 26, 2, "×")
         });
         text += &format!("{:<12}{}\n", "ratio", ratios.concat());
 

@@ -1,10 +1,12 @@
 //! `whitewater bench election`: reproduces Figure 16 of the Raft paper on this machine.
 
-use super::{options::ElectionOptions, place::Place, plan};
+use super::{
+    options::ElectionOptions,
+    place::{Place, Site},
+    plan,
+};
 use crate::{
     Failure,
-    cli::Format,
-    commands::print,
     config::{Span, SpanRange},
     exit::Exit,
 };
@@ -21,11 +23,8 @@ const BY_SHORTEST: [(u64, u64); 5] = [(12, 24), (25, 50), (50, 100), (100, 200),
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// The version of this format: 1.
-    version: u32,
-    host: String,
-    filesystem: String,
-    nodes: usize,
+    #[serde(flatten)]
+    site: Site,
     limit_ms: u64,
     spreads: Vec<Elections>,
 }
@@ -51,18 +50,11 @@ pub async fn run(options: &ElectionOptions) -> Result<Exit, Failure> {
         true => BY_RANDOMNESS.iter().chain(&BY_SHORTEST[..4]).map(|&(min, max)| range(min, max)).collect(),
         false => options.spread.clone(),
     };
-    let mut report = Report {
-        version: 1,
-        host: String::new(),
-        filesystem: place.filesystem().to_owned(),
-        nodes: options.nodes,
-        limit_ms: options.limit.0.as_millis() as u64,
-        spreads: Vec::new(),
-    };
+    let mut report =
+        Report { site: place.site(options.nodes), limit_ms: options.limit.0.as_millis() as u64, spreads: Vec::new() };
     for timeout in spreads {
         let heartbeat = options.heartbeat.map_or(timeout.0 / 2, |Span(heartbeat)| heartbeat);
         let test = plan(options.nodes, timeout, heartbeat, options.common.seed)?;
-        report.host.clone_from(&test.host);
         let name = format!("{}-{}", test.election_timeout_ms_min, test.election_timeout_ms_max);
         let mut electorate = Electorate::start(&test, &place.of(&name)).await.map_err(Failure::trouble)?;
         let mut elections = Elections {
@@ -82,10 +74,7 @@ pub async fn run(options: &ElectionOptions) -> Result<Exit, Failure> {
         eprintln!("{}", elections.row());
         report.spreads.push(elections);
     }
-    match options.common.format {
-        Format::Human => print(&report.table()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    options.common.format.print(&report, || report.table())?;
     // The table is printed first, so that an error while drawing does not suppress it.
     match draw_elections(&options.out, &report.subtitle(), &report.panels(options.spread.is_empty())) {
         Ok(()) => eprintln!("the curves are in {}", options.out.display()),
@@ -101,7 +90,7 @@ fn range(min: u64, max: u64) -> SpanRange {
 impl Report {
     fn subtitle(&self) -> String {
         let trials = self.spreads.first().map_or(0, |elections| elections.trials);
-        let Report { nodes, filesystem, host, .. } = self;
+        let Site { nodes, filesystem, host, .. } = &self.site;
         format!("{nodes} nodes on {filesystem}, {trials} crashes for each range of timeouts; {host}")
     }
 

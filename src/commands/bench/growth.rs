@@ -2,12 +2,12 @@
 
 use super::{
     options::GrowthOptions,
-    place::Place,
+    place::{Place, Site},
     plan,
     speed::{ELECTION_TIMEOUT, HEARTBEAT},
     table::spread,
 };
-use crate::{Failure, cli::Format, commands::print, exit::Exit};
+use crate::{Failure, exit::Exit};
 use bench::{BenchError, ClusterSetup, RunningCluster, TRANSACTION_KEYS, Target, Wiring};
 use serde::Serialize;
 use std::time::Duration;
@@ -23,11 +23,8 @@ const PAUSE: Duration = HEARTBEAT.saturating_mul(2);
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// The version of this format: 1.
-    version: u32,
-    host: String,
-    filesystem: String,
-    nodes: usize,
+    #[serde(flatten)]
+    site: Site,
     keys: u32,
     rounds: Vec<Round>,
 }
@@ -60,12 +57,8 @@ pub async fn run(options: &GrowthOptions) -> Result<Exit, Failure> {
         rounds.push(round);
     }
     large.stop().await;
-    let filesystem = place.filesystem().to_owned();
-    let report = Report { version: 1, host: test.host, filesystem, nodes: options.nodes, keys: options.keys, rounds };
-    match options.common.format {
-        Format::Human => print(&report.table()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    let report = Report { site: place.site(options.nodes), keys: options.keys, rounds };
+    options.common.format.print(&report, || report.table())?;
     Ok(Exit::Valid)
 }
 
@@ -85,7 +78,7 @@ async fn measure(empty: &RunningCluster, large: &RunningCluster, next_key: &mut 
 
 impl Report {
     fn table(&self) -> String {
-        let Report { host, filesystem, nodes, keys, rounds, .. } = self;
+        let Report { site: Site { host, filesystem, nodes, .. }, keys, rounds, .. } = self;
         let row = |name: &str, unit: &str, number: fn(&Round) -> f64| {
             let [low, median, high] = spread(rounds.iter().map(number));
             format!("{name:<16}{median:>8.2} {unit:<2} ({low:.2}–{high:.2})\n")

@@ -1,6 +1,6 @@
 //! Measures how long the checkers take for recorded histories with known verdicts.
 
-use super::table::spread;
+use super::table::{cell, spread};
 use crate::Failure;
 use harness::{
     checker::{Budget, Checker, Linearizability, Record, Verdict},
@@ -29,10 +29,7 @@ impl Group {
     /// Returns the line of the table for this group.
     pub fn line(&self) -> String {
         let Group { folder, model, verdict, histories, operations, .. } = self;
-        let time = |us: &[f64]| {
-            let [low, median, high] = spread(us.iter().copied());
-            format!("{median:.1} ({low:.1}–{high:.1})")
-        };
+        let time = |us: &[f64]| cell(spread(us.iter().copied()), 0, 1, "");
         let (time, told) = (time(&self.us), time(&self.told_us));
         format!("{folder:<46}{model:<20}{histories:>6}{operations:>12}{time:>26}{told:>26}  {verdict}\n")
     }

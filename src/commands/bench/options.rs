@@ -1,4 +1,4 @@
-//! The options of `bench`.
+//! The options of `bench`. Each `check` returns an error message if they are invalid.
 
 use crate::{
     cli::Format,
@@ -229,16 +229,12 @@ pub struct CheckOptions {
 }
 
 impl CheckOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
-        const OPERATIONS_MAX: u64 = 100_000_000;
-        if self.rounds == 0 {
-            return Err("--rounds 0 measures nothing".to_owned());
-        }
-        match self.operations.iter().find(|number| !(1..=OPERATIONS_MAX).contains(*number)) {
-            Some(number) => Err(format!("--operations {number} is not between 1 and {OPERATIONS_MAX}")),
-            None => Ok(()),
-        }
+        const OPERATIONS_MAX: usize = 100_000_000;
+        some("--rounds", self.rounds)?;
+        self.operations
+            .iter()
+            .try_for_each(|&number| within("--operations", number as usize, 1, OPERATIONS_MAX).map(drop))
     }
 }
 
@@ -250,25 +246,19 @@ impl StoreOptions {
 }
 
 impl SpeedOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
         self.clients.iter().try_for_each(|&number| check_clients(number))?;
         self.store.check()?;
-        if self.rounds == Some(0) {
-            return Err("--rounds 0 measures nothing".to_owned());
-        }
+        some("--rounds", self.rounds.unwrap_or(1))?;
         check_duration(self.duration)
     }
 }
 
 impl PairOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
         self.clients.iter().try_for_each(|&number| check_clients(number))?;
         self.store.check()?;
-        if self.rounds == 0 {
-            return Err("--rounds 0 measures nothing".to_owned());
-        }
+        some("--rounds", self.rounds)?;
         if self.nodes < 2 {
             return Err(format!("--nodes {}: there is nothing between fewer than two nodes", self.nodes));
         }
@@ -277,11 +267,8 @@ impl PairOptions {
 }
 
 impl ElectionOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
-        if self.trials == 0 {
-            return Err("--trials 0 measures nothing".to_owned());
-        }
+        some("--trials", self.trials)?;
         if self.nodes < 3 {
             return Err(format!("--nodes {}: fewer than three nodes cannot replace their leader", self.nodes));
         }
@@ -294,13 +281,10 @@ impl ElectionOptions {
 }
 
 impl RestartOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
         check_keys(self.keys)?;
         check_value_bytes(self.value_bytes)?;
-        if self.rounds == 0 {
-            return Err("--rounds 0 measures nothing".to_owned());
-        }
+        some("--rounds", self.rounds)?;
         if self.nodes < 3 {
             return Err(format!("--nodes {}: fewer than three nodes cannot do without one", self.nodes));
         }
@@ -309,7 +293,6 @@ impl RestartOptions {
 }
 
 impl GrowthOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
         // Each round adds keys, and their numbers must still have eight digits.
         const KEYS_MAX: usize = 90_000_000;
@@ -320,15 +303,12 @@ impl GrowthOptions {
 }
 
 impl DelayOptions {
-    /// Returns an error message if the options are invalid.
     pub fn check(&self) -> Result<(), String> {
         // With a longer delay, a round trip would exceed the shortest election timeout, and elections might fail.
         const DELAY_MAX: Duration = Duration::from_millis(500);
         check_clients(self.clients)?;
         self.store.check()?;
-        if self.rounds == 0 {
-            return Err("--rounds 0 measures nothing".to_owned());
-        }
+        some("--rounds", self.rounds)?;
         if self.nodes < 3 {
             return Err(format!("--nodes {}: of fewer than three nodes no minority can be slow", self.nodes));
         }
@@ -344,34 +324,28 @@ impl DelayOptions {
     }
 }
 
+fn some(option: &str, count: usize) -> Result<(), String> {
+    if count > 0 { Ok(()) } else { Err(format!("{option} 0 measures nothing")) }
+}
+
 fn check_clients(number: usize) -> Result<(), String> {
     const CLIENTS_MAX: usize = 1024;
-    match (1..=CLIENTS_MAX).contains(&number) {
-        true => Ok(()),
-        false => Err(format!("--clients {number} is not between 1 and {CLIENTS_MAX}")),
-    }
+    within("--clients", number, 1, CLIENTS_MAX).map(drop)
 }
 
 fn check_duration(duration: Span) -> Result<(), String> {
-    // Processor time is counted in hundredths of a second, so shorter measurements would be too inaccurate.
     at_least("--duration", duration.0, Duration::from_millis(100))
 }
 
 fn check_keys(keys: u32) -> Result<(), String> {
     // The names of the keys contain a number of eight digits.
-    const KEYS_MAX: u32 = 99_999_999;
-    match (1..=KEYS_MAX).contains(&keys) {
-        true => Ok(()),
-        false => Err(format!("--keys {keys} is not between 1 and {KEYS_MAX}")),
-    }
+    const KEYS_MAX: usize = 99_999_999;
+    within("--keys", keys as usize, 1, KEYS_MAX).map(drop)
 }
 
 fn check_value_bytes(value_bytes: usize) -> Result<(), String> {
     const VALUE_BYTES_MAX: usize = 512 << 10;
-    match (1..=VALUE_BYTES_MAX).contains(&value_bytes) {
-        true => Ok(()),
-        false => Err(format!("--value-bytes {value_bytes} is not between 1 and {VALUE_BYTES_MAX}")),
-    }
+    within("--value-bytes", value_bytes, 1, VALUE_BYTES_MAX).map(drop)
 }
 
 fn at_least(option: &str, given: Duration, least: Duration) -> Result<(), String> {

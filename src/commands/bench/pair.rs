@@ -3,38 +3,30 @@
 
 use super::{
     options::PairOptions,
-    place::Place,
+    place::{Place, Site},
     plan,
-    speed::{ELECTION_TIMEOUT, HEARTBEAT},
-    table::spread,
+    speed::{ELECTION_TIMEOUT, HEARTBEAT, etcd_version},
+    table::{cell, spread},
 };
-use crate::{Failure, cli::Format, commands::print, exit::Exit};
+use crate::{Failure, exit::Exit};
 use bench::{ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
+use harness::world::sandbox;
 use serde::Serialize;
 
-/// Two clusters of the same system, which differ only in the way from one node to another.
-pub struct Pair {
-    /// Names the layer, as the title of the table.
-    pub title: &'static str,
-    pub target: Target,
-    pub without: Wiring,
-    pub with: Wiring,
-}
+const DISKS_TITLE: &str =
+    "what the disks that Whitewater serves cost etcd without faults, compared with the disk below them";
 
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// The version of this format: 1.
-    version: u32,
+    #[serde(flatten)]
+    site: Site,
     #[serde(skip)]
     title: &'static str,
     /// The time of a round trip between two nodes, in µs, for each round: with the layer, and without it. It is measured
     /// only for some layers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     round_trips_us: Vec<[f64; 2]>,
-    host: String,
-    filesystem: String,
-    nodes: usize,
     value_bytes: usize,
     duration_ms: u64,
     rounds: usize,
@@ -53,14 +45,29 @@ struct Row {
     with: Vec<Measurement>,
 }
 
-/// Runs the measurements and prints a table, which also contains these times of round trips.
-pub async fn run(options: &PairOptions, pair: Pair, round_trips_us: Vec<[f64; 2]>) -> Result<Exit, Failure> {
+/// Runs the measurements of the layer `with`, and prints a table. For all but the proxies, this process must be in a sandbox.
+pub async fn run(options: &PairOptions, with: Wiring) -> Result<Exit, Failure> {
+    options.check().map_err(Failure::bad_input)?;
     let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let (target, without, title) = match with {
+        Wiring::Switch => {
+            (Target::Etcd, Wiring::Bridge, "what a sandbox costs etcd without faults, compared with a kernel bridge")
+        }
+        Wiring::SwitchAndDisks => (Target::Etcd, Wiring::Switch, DISKS_TITLE),
+        _ => (Target::Raft, Wiring::Direct, "what the proxies between the nodes cost without faults"),
+    };
+    if target == Target::Etcd {
+        etcd_version(&test)?;
+    }
+    let round_trips_us = match with {
+        Wiring::Switch => sandbox::measure_round_trips(options.rounds).map_err(Failure::trouble)?,
+        _ => Vec::new(),
+    };
     let place = Place::make(&options.common.data)?;
     let mut clusters = Vec::new();
-    for (folder, wiring) in [("without", pair.without), ("with", pair.with)] {
+    for (folder, wiring) in [("without", without), ("with", with)] {
         let setup = ClusterSetup { keys: options.store.keys, value_bytes: options.store.value_bytes, wiring };
-        let started = RunningCluster::start(pair.target, &test, &place.of(folder), setup).await;
+        let started = RunningCluster::start(target, &test, &place.of(folder), setup).await;
         clusters.push(started.map_err(Failure::trouble)?);
     }
     let rows = measure(options, test.seed, &clusters).await?;
@@ -68,21 +75,15 @@ pub async fn run(options: &PairOptions, pair: Pair, round_trips_us: Vec<[f64; 2]
         cluster.stop().await;
     }
     let report = Report {
-        version: 1,
-        title: pair.title,
+        site: place.site(options.nodes),
+        title,
         round_trips_us,
-        host: test.host,
-        filesystem: place.filesystem().to_owned(),
-        nodes: options.nodes,
         value_bytes: options.store.value_bytes,
         duration_ms: options.duration.0.as_millis() as u64,
         rounds: options.rounds,
         rows,
     };
-    match options.common.format {
-        Format::Human => print(&report.table()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    options.common.format.print(&report, || report.table())?;
     Ok(Exit::Valid)
 }
 
@@ -118,7 +119,7 @@ async fn measure(options: &PairOptions, seed: u64, clusters: &[RunningCluster]) 
 
 impl Report {
     fn table(&self) -> String {
-        let Report { title, host, filesystem, nodes, value_bytes, rounds, .. } = self;
+        let Report { title, site: Site { host, filesystem, nodes, .. }, value_bytes, rounds, .. } = self;
         let seconds = self.duration_ms as f64 / 1e3;
         let mut text = format!(
             "{title}\n{nodes} nodes on {filesystem}, values of {value_bytes} bytes; {host}\n\
@@ -133,9 +134,6 @@ impl Report {
             "CPU more, µs/op",
         );
         for Row { operation, clients, without, with } in &self.rows {
-            let cell = |[low, median, high]: [f64; 3], width: usize, digits: usize| {
-                format!("{:>width$}", format!("{median:.digits$} ({low:.digits$}–{high:.digits$})"))
-            };
             let pairs = || without.iter().zip(with);
             let lost = spread(pairs().map(|(without, with)| 100.0 * (1.0 - with.throughput / without.throughput)));
             let more = spread(pairs().map(|(without, with)| 1e3 * (with.latency_ms_p50 - without.latency_ms_p50)));
@@ -144,9 +142,9 @@ impl Report {
             let spent = spread(pairs().map(|(without, with)| cpu(with) - cpu(without)));
             let throughput = |found: &[Measurement]| spread(found.iter().map(|found| found.throughput));
             text += &format!("{:<8}{clients:>8}", format!("{operation}s"));
-            text += &cell(throughput(without), 24, 0);
-            text += &cell(throughput(with), 24, 0);
-            text += &format!("{}{}{}\n", cell(lost, 24, 1), cell(more, 26, 0), cell(spent, 22, 0));
+            text += &cell(throughput(without), 24, 0, "");
+            text += &cell(throughput(with), 24, 0, "");
+            text += &format!("{}{}{}\n", cell(lost, 24, 1, ""), cell(more, 26, 0, ""), cell(spent, 22, 0, ""));
         }
         text += "\nlost and more: of the two clusters in the same round; CPU: processor time of nodes, clients and harness\n";
         if !self.round_trips_us.is_empty() {

@@ -1,11 +1,22 @@
 //! The folder for the nodes' data during a measurement.
 
-use crate::Failure;
+use crate::{Failure, plan};
 use harness::store::{RunDir, new_folder};
+use serde::Serialize;
 use std::{
     fs, io,
     path::{Path, PathBuf},
 };
+
+/// The first fields of each measurement of clusters, as `--format json` prints them.
+#[derive(Debug, Serialize)]
+pub struct Site {
+    version: u32,
+    pub host: String,
+    /// The type of the file system that contains the nodes' data.
+    pub filesystem: String,
+    pub nodes: usize,
+}
 
 /// A temporary folder that is removed when the value is dropped.
 pub struct Place {
@@ -30,9 +41,8 @@ impl Place {
         Ok(Place { path, filesystem })
     }
 
-    /// Returns the type of the file system that contains the folder.
-    pub fn filesystem(&self) -> &str {
-        &self.filesystem
+    pub fn site(&self, nodes: usize) -> Site {
+        Site { version: 1, host: plan::host(), filesystem: self.filesystem.clone(), nodes }
     }
 
     /// Returns the folder for the nodes of one cluster.

@@ -3,23 +3,20 @@
 
 use super::{
     options::RestartOptions,
-    place::Place,
+    place::{Place, Site},
     plan,
     speed::{ELECTION_TIMEOUT, HEARTBEAT, systems},
-    table::spread,
+    table::{cell, spread},
 };
-use crate::{Failure, cli::Format, commands::print, exit::Exit};
+use crate::{Failure, exit::Exit};
 use bench::{ClusterSetup, Restart, RunningCluster, Wiring};
 use serde::Serialize;
 
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 struct Report {
-    /// The version of this format: 1.
-    version: u32,
-    host: String,
-    filesystem: String,
-    nodes: usize,
+    #[serde(flatten)]
+    site: Site,
     keys: u32,
     value_bytes: usize,
     systems: Vec<Row>,
@@ -59,19 +56,9 @@ pub async fn run(options: &RestartOptions) -> Result<Exit, Failure> {
     for cluster in clusters {
         cluster.stop().await;
     }
-    let report = Report {
-        version: 1,
-        host: test.host,
-        filesystem: place.filesystem().to_owned(),
-        nodes: options.nodes,
-        keys: options.keys,
-        value_bytes: options.value_bytes,
-        systems: rows,
-    };
-    match options.common.format {
-        Format::Human => print(&report.table()),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    let report =
+        Report { site: place.site(options.nodes), keys: options.keys, value_bytes: options.value_bytes, systems: rows };
+    options.common.format.print(&report, || report.table())?;
     Ok(Exit::Valid)
 }
 
@@ -81,7 +68,7 @@ fn mib(bytes: u64) -> f64 {
 
 impl Report {
     fn table(&self) -> String {
-        let Report { host, filesystem, nodes, keys, value_bytes, .. } = self;
+        let Report { site: Site { host, filesystem, nodes, .. }, keys, value_bytes, .. } = self;
         let systems: Vec<String> = self.systems.iter().map(|row| format!("{} {}", row.system, row.version)).collect();
         let mut text = format!(
             "time from the start of a follower that was killed until it serves a linearizable read\n{}\n\
@@ -94,17 +81,15 @@ impl Report {
         );
         for row in &self.systems {
             let of = |number: fn(&Restart) -> f64| spread(row.restarts.iter().map(number));
-            let [low, median, high] = of(|restart| restart.time_ms);
             let [_, before, _] = of(|restart| mib(restart.resident_bytes_before));
             let [_, after, _] = of(|restart| mib(restart.resident_bytes_after));
-            let time = format!("{median:.0} ({low:.0}–{high:.0})");
-            text += &format!("{:<12}{time:>32}{before:>14.0}{after:>14.0}\n", row.system);
+            let time = cell(of(|restart| restart.time_ms), 32, 0, "");
+            text += &format!("{:<12}{time}{before:>14.0}{after:>14.0}\n", row.system);
         }
         if let [ours, theirs] = &self.systems[..] {
             let pairs = ours.restarts.iter().zip(&theirs.restarts);
-            let [low, median, high] = spread(pairs.map(|(ours, theirs)| ours.time_ms / theirs.time_ms));
-            let ratio = format!("{median:.2}× ({low:.2}–{high:.2})");
-            text += &format!("{:<12}{ratio:>32}\n", "ratio");
+            let ratio = cell(spread(pairs.map(|(ours, theirs)| ours.time_ms / theirs.time_ms)), 32, 2, "×");
+            text += &format!("{:<12}{ratio}\n", "ratio");
         }
         text + "\nmemory: what the follower held (VmRSS) before it was killed, and when it served the read\n"
     }

@@ -3,10 +3,10 @@
 
 use super::{
     options::{Rival, SpeedOptions},
-    place::Place,
+    place::{Place, Site},
     plan, table,
 };
-use crate::{Failure, cli::Format, commands::print, config::SpanRange, exit::Exit};
+use crate::{Failure, config::SpanRange, exit::Exit};
 use bench::{ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use harness::{
     system::{System, etcd::EtcdSystem},
@@ -25,15 +25,10 @@ const ROUNDS_BESIDE: usize = 3;
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
 pub struct Report {
-    /// The version of this format: 1.
-    version: u32,
-    /// The operating system and the number of processors.
-    pub host: String,
-    /// The type of the file system that contains the nodes' data.
-    pub filesystem: String,
+    #[serde(flatten)]
+    pub site: Site,
     /// The name and the version of each system.
     pub systems: Vec<(String, String)>,
-    pub nodes: usize,
     pub value_bytes: usize,
     pub duration_ms: u64,
     pub rounds: usize,
@@ -73,21 +68,15 @@ pub async fn run(options: &SpeedOptions) -> Result<Exit, Failure> {
     }
 
     let report = Report {
-        version: 1,
-        host: test.host,
-        filesystem: place.filesystem().to_owned(),
+        site: place.site(options.nodes),
         systems: systems.into_iter().map(|(target, version)| (target.name().to_owned(), version)).collect(),
-        nodes: options.nodes,
         value_bytes: options.store.value_bytes,
         duration_ms: options.duration.0.as_millis() as u64,
         rounds,
         seed: test.seed,
         rows,
     };
-    match options.common.format {
-        Format::Human => print(&table::speed(&report)),
-        Format::Json => print(&serde_json::to_string(&report).map_err(Failure::trouble)?),
-    }
+    options.common.format.print(&report, || table::speed(&report))?;
     Ok(Exit::Valid)
 }
 

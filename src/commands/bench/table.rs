@@ -24,7 +24,7 @@ const COLUMNS: [Column; 7] = [
 
 /// Returns the table of `whitewater bench`.
 pub fn speed(report: &Report) -> String {
-    let Report { host, filesystem, nodes, value_bytes, rounds, .. } = report;
+    let Report { site: super::place::Site { host, filesystem, nodes, .. }, value_bytes, rounds, .. } = report;
     let systems: Vec<String> = report.systems.iter().map(|(name, version)| format!("{name} {version}")).collect();
     let mut text = format!("{}\n", systems.join(" and "));
     let seconds = report.duration_ms as f64 / 1e3;
@@ -83,6 +83,11 @@ impl Column {
 /// Returns the ratio of our value to the other system's value for each round.
 fn ratios(ours: &Row, theirs: &Row, column: fn(&Measurement) -> f64) -> impl Iterator<Item = f64> {
     ours.rounds.iter().zip(&theirs.rounds).map(move |(ours, theirs)| column(ours) / column(theirs))
+}
+
+/// Formats a [`spread`], aligned to the right.
+pub fn cell([low, median, high]: [f64; 3], width: usize, digits: usize, unit: &str) -> String {
+    format!("{:>width$}", format!("{median:.digits$}{unit} ({low:.digits$}–{high:.digits$})"))
 }
 
 /// Returns the lowest value, the median and the highest value.

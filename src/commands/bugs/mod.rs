@@ -3,13 +3,10 @@
 
 mod row;
 
-use super::{
-    carry_out::{enter_network, folder, results, series},
-    print,
-};
+use super::carry_out::{enter_network, folder, results, series};
 use crate::{
     Failure,
-    cli::{BugsOptions, Format},
+    cli::BugsOptions,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
     recipe::{Recipe, recipes},
@@ -61,10 +58,7 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
         let missing = bugs.into_iter().filter(|bug| !all.iter().any(|recipe| recipe.bug == *bug));
         rows.extend(missing.map(Row::without_recipe));
     }
-    match options.format {
-        Format::Human => print(&table(&rows)),
-        Format::Json => print(&serde_json::to_string(&rows).map_err(Failure::trouble)?),
-    }
+    options.format.print(&rows, || table(&rows))?;
     let mut runs = rows.iter().flat_map(|row| row.with_bug.iter().chain(&row.correct));
     if runs.any(|run| run.folder.is_some()) {
         eprintln!("the kept runs are in {}", out.display());

@@ -3,12 +3,7 @@
 mod comparison;
 mod measured;
 
-use super::print;
-use crate::{
-    Failure,
-    cli::{CompareOptions, Format},
-    exit::Exit,
-};
+use crate::{Failure, cli::CompareOptions, exit::Exit};
 pub use comparison::{Comparison, percent};
 pub use measured::{MeasuredRun, read_runs};
 
@@ -22,9 +17,6 @@ pub fn run(options: &CompareOptions) -> Result<Exit, Failure> {
             "no run in {first} can be compared with one in {second}: both need the same workload and nemeses, and successful operations"
         )));
     }
-    match options.format {
-        Format::Human => print(&comparison.text(["A", "B"])),
-        Format::Json => print(&serde_json::to_string(&comparison).map_err(Failure::trouble)?),
-    }
+    options.format.print(&comparison, || comparison.text(["A", "B"]))?;
     Ok(Exit::Valid)
 }

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::{Format, ShrinkOptions},
+    cli::ShrinkOptions,
     config::Span,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
@@ -27,7 +27,7 @@ use harness::{
     test::Test,
 };
 use outcome::ShrinkResult;
-use std::{fs, io, path::Path, time::Duration};
+use std::{fs, path::Path, time::Duration};
 use trials::Trials;
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
@@ -47,10 +47,7 @@ pub fn run(options: &ShrinkOptions) -> Result<Exit, Failure> {
         }
     };
     // The result is printed first, because rendering the report takes a while.
-    match options.format {
-        Format::Human => print(&outcome.text()),
-        Format::Json => print(&serde_json::to_string(&outcome).map_err(Failure::trouble)?),
-    }
+    options.format.print(&outcome, || outcome.text())?;
     let exit = if outcome.symptom.is_safety() { Exit::Violation } else { Exit::Gate };
     remember_violation(exit);
     match run.filter(|_| !is_interrupted()) {
@@ -107,7 +104,11 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
         shrunk.ending = Ending::Budget;
     }
     let run = trials.shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
-    let run = run.map(|(_, run)| keep(run, &folder)).transpose().map_err(Failure::trouble)?;
+    let kept = folder.join("run");
+    let run = run
+        .map(|(_, run)| fs::rename(run, &kept).map(|()| RunDir::new(&kept)))
+        .transpose()
+        .map_err(Failure::trouble)?;
     fs::remove_dir_all(&trials_folder).map_err(Failure::trouble)?;
     let outcome = ShrinkResult::new(&recorded.test, whole, shrunk, &folder, run.as_ref());
     outcome.save().map_err(Failure::trouble)?;
@@ -167,13 +168,6 @@ fn scenario(test: &Test, faults: Vec<PlannedFault>) -> Scenario {
     let time_limit_ns = test.time_limit_ms * 1_000_000;
     let scenario = Scenario { faults, nodes: test.nodes, clients: test.concurrency, rate: test.rate, time_limit_ns };
     scenario.rounded()
-}
-
-/// Moves the folder of a trial to its final place.
-fn keep(run: &Path, folder: &Path) -> io::Result<RunDir> {
-    let kept = folder.join("run");
-    fs::rename(run, &kept)?;
-    Ok(RunDir::new(kept))
 }
 
 fn announce(test: &Test, whole: &Scenario, wanted: &[Symptom]) {

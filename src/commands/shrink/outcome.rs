@@ -11,7 +11,7 @@ use harness::{
     test::Test,
 };
 use reports::{
-    text::duration_of,
+    text::{duration_of, from_here},
     wrap::{beside, command},
 };
 use serde::Serialize;
@@ -69,7 +69,7 @@ impl Estimate {
 
 impl ShrinkResult {
     pub fn new(template: &Test, whole: &Scenario, shrunk: Shrunk, folder: &Path, run: Option<&RunDir>) -> ShrinkResult {
-        let schedule_file = from_here(&folder.join("schedule.toml"));
+        let schedule_file = from_here(&folder.join("schedule.toml")).to_owned();
         let mut test = test(template, &shrunk.scenario);
         test.reproduce = plan::reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
         let schedule = Schedule { epoch: None, ..Schedule::of(0, &shrunk.scenario.faults, &BTreeMap::new()) };
@@ -87,7 +87,7 @@ impl ShrinkResult {
             },
             trials: shrunk.trials,
             duration: Span(Duration::from_millis(shrunk.spent.as_millis() as u64)),
-            run: run.map(|run| from_here(run.path())),
+            run: run.map(|run| from_here(run.path()).to_owned()),
             reproduce: test.reproduce.clone(),
             symptom: shrunk.symptom,
             test,
@@ -140,12 +140,6 @@ impl ShrinkResult {
         }
         text + &format!("\nto reproduce it, run\n{}\n", command(&self.reproduce))
     }
-}
-
-/// Returns the path relative to the working directory if it lies below it, so that commands with it are shorter.
-fn from_here(path: &Path) -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_default();
-    path.strip_prefix(here).unwrap_or(path).to_owned()
 }
 
 #[cfg(test)]

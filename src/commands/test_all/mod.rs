@@ -5,10 +5,7 @@ mod matrix;
 mod record;
 mod table;
 
-use super::{
-    carry_out::{enter_network, folder, series},
-    print,
-};
+use super::carry_out::{enter_network, folder, series};
 use crate::{
     Failure,
     cli::{Format, TestAllOptions},
@@ -58,10 +55,7 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
 pub fn conclude(outcomes: &[Outcome], planned: usize, junit: &Path, format: Format) -> Result<Exit, Failure> {
     let ended: Vec<_> = outcomes.iter().map(junit_case).collect();
     reports::write_junit(&ended, junit).map_err(Failure::trouble)?;
-    match format {
-        Format::Human => print(&format!("{}\njunit   {}\n", table(outcomes, planned), junit.display())),
-        Format::Json => print(&serde_json::to_string(outcomes).map_err(Failure::trouble)?),
-    }
+    format.print(outcomes, || format!("{}\njunit   {}\n", table(outcomes, planned), junit.display()))?;
     let interrupted = (outcomes.len() < planned).then_some(Exit::Interrupted);
     let worst = outcomes.iter().map(|outcome| outcome.exit).chain(interrupted).max();
     Ok(exit_of(worst.unwrap_or(Exit::Nothing)))

@@ -25,15 +25,11 @@ pub struct SliceLog(File);
 impl SliceLog {
     pub fn create(folder: &Path, slice: Slice, tests: usize) -> io::Result<SliceLog> {
         let mut log = SliceLog(File::create(path(folder))?);
-        log.write(&Heading { version: 1, slice, tests })?;
+        log.push(&Heading { version: 1, slice, tests })?;
         Ok(log)
     }
 
-    pub fn push(&mut self, outcome: &Outcome) -> io::Result<()> {
-        self.write(outcome)
-    }
-
-    fn write(&mut self, value: &impl Serialize) -> io::Result<()> {
+    pub fn push(&mut self, value: &impl Serialize) -> io::Result<()> {
         let mut line = serde_json::to_vec(value)?;
         line.push(b'\n');
         self.0.write_all(&line)

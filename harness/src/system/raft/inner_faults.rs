@@ -7,7 +7,6 @@ use crate::{
     system::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart},
 };
 use std::{collections::BTreeMap, io, net::SocketAddr, time::Duration};
-use tokio::time::timeout;
 
 impl InnerFaults for RaftSystem {
     fn has(&self, _part: NodePart) -> bool {
@@ -20,11 +19,8 @@ impl InnerFaults for RaftSystem {
         request: &InnerRequest,
         limit: Duration,
     ) -> BoxFuture<'static, io::Result<BTreeMap<String, i64>>> {
-        let request = Command::new(std::iter::once("FAULT").chain(words(request).split(' '))).encode();
-        Box::pin(async move {
-            let fields = timeout(limit, ask(client, request)).await.map_err(|_| io::ErrorKind::TimedOut)?;
-            numbers(&fields?)
-        })
+        let request = Command::new(std::iter::once("FAULT").chain(words(request).split(' ')));
+        Box::pin(async move { numbers(&ask(client, request, limit).await?) })
     }
 
     fn has_died_at(&self, step: &str, stderr: &str) -> bool {

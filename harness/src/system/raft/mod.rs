@@ -15,28 +15,20 @@ pub(crate) use crash_point::DRAWN_POINTS;
 use super::{BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, System};
 use crate::{
     client::{
-        Client, ClientSpec, Command, DataType,
-        resp::{OperationClient, RespMapping},
+        Client, ClientSpec, Command, DataType, Reply,
+        resp::{OperationClient, RespConnection, RespMapping},
     },
     program,
     test::Test,
 };
 use client::RaftMapping;
 use std::{collections::BTreeSet, io, net::SocketAddr, process, sync::Arc, time::Duration};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-    time::timeout,
-};
+use tokio::time::timeout;
 
 /// The name of the program for which a test may name another file.
 const PROGRAM: &str = "whitewater";
 /// The beginning of the name of a program that is only a node. Its arguments are the same, without the subcommand.
 const NODE_PROGRAM: &str = "whitewater-node";
-/// The command `RAFT STATUS` in RESP.
-const STATUS_REQUEST: &[u8] = b"*2\r\n$4\r\nRAFT\r\n$6\r\nSTATUS\r\n";
-/// The maximum length of an answer. No valid status is that long.
-const STATUS_BYTES_MAX: usize = 64 << 10;
 
 /// Whitewater's own node.
 #[derive(Clone, Copy, Debug, Default)]
@@ -108,11 +100,7 @@ impl System for RaftSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move {
-            let fields =
-                timeout(limit, ask(client, STATUS_REQUEST.to_vec())).await.map_err(|_| io::ErrorKind::TimedOut)?;
-            status(&fields?)
-        })
+        Box::pin(async move { status(&ask(client, Command::new(["RAFT", "STATUS"]), limit).await?) })
     }
 
     fn redirects_clients(&self) -> bool {
@@ -142,70 +130,28 @@ impl Membership for RaftSystem {
             Change::Remove(node) => vec!["REMOVE".to_owned(), node.to_string()],
             Change::Transfer(node) => vec!["TRANSFER".to_owned(), node.to_string()],
         };
-        let request = Command::new(std::iter::once("RAFT".to_owned()).chain(words)).encode();
-        Box::pin(async move {
-            let confirmed = timeout(limit, ask(leader, request)).await;
-            confirmed.map_err(|_| io::ErrorKind::TimedOut)?.map(drop)
-        })
+        let command = Command::new(std::iter::once("RAFT".to_owned()).chain(words));
+        Box::pin(async move { ask(leader, command, limit).await.map(drop) })
     }
 }
 
-/// Sends a request to a node, and returns the elements of its answer. There are none if the answer is `OK`.
-async fn ask(client: SocketAddr, request: Vec<u8>) -> io::Result<Vec<String>> {
-    let mut stream = TcpStream::connect(client).await?;
-    stream.set_nodelay(true)?;
-    stream.write_all(&request).await?;
-    let mut answer = Vec::new();
-    loop {
-        if let Some(fields) = fields(&answer)? {
-            return Ok(fields);
-        }
-        if answer.len() > STATUS_BYTES_MAX {
-            return Err(invalid("it is too long".to_owned()));
-        }
-        if stream.read_buf(&mut answer).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-    }
-}
-
-/// Parses a flat array of bulk strings, simple strings and integers, and returns its elements as text. Returns `None`
-/// while the answer is incomplete.
-fn fields(mut answer: &[u8]) -> io::Result<Option<Vec<String>>> {
-    let Some(head) = line(&mut answer) else { return Ok(None) };
-    let count: usize = match head.split_at_checked(1) {
-        Some(("+", "OK")) => 0,
-        Some(("-", error)) => return Err(io::Error::other(error.to_owned())),
-        Some(("*", count)) => count.parse().map_err(|_| invalid(format!("it begins with {head}")))?,
-        _ => return Err(invalid(format!("it begins with {head}"))),
+/// Sends a command to a node, and returns the elements of its answer as text. There are none if the answer is `OK`.
+async fn ask(client: SocketAddr, command: Command, limit: Duration) -> io::Result<Vec<String>> {
+    let exchange =
+        async { RespConnection::open(client, None).await?.exchange(&command).await.map_err(io::Error::other) };
+    let text = |field| match field {
+        Reply::Bulk(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        Reply::Simple(text) => Ok(text),
+        Reply::Integer(number) => Ok(number.to_string()),
+        Reply::Nil => Ok(String::new()),
+        other => Err(invalid(format!("a field is {other:?}"))),
     };
-    let mut fields = Vec::new();
-    while fields.len() < count {
-        let Some(head) = line(&mut answer) else { return Ok(None) };
-        match head.split_at_checked(1) {
-            Some((":" | "+", value)) => fields.push(value.to_owned()),
-            Some(("_", "")) | Some(("$", "-1")) => fields.push(String::new()),
-            Some(("$", length)) => {
-                let length: usize = length.parse().map_err(|_| invalid(format!("a field begins with {head}")))?;
-                if length > STATUS_BYTES_MAX {
-                    return Err(invalid(format!("a field has {length} bytes")));
-                }
-                let Some((value, rest)) = answer.split_at_checked(length + 2) else { return Ok(None) };
-                fields.push(String::from_utf8_lossy(&value[..length]).into_owned());
-                answer = rest;
-            }
-            _ => return Err(invalid(format!("a field begins with {head}"))),
-        }
+    match timeout(limit, exchange).await.map_err(|_| io::ErrorKind::TimedOut)?? {
+        Reply::Array(fields) => fields.into_iter().map(text).collect(),
+        Reply::Simple(word) if word == "OK" => Ok(Vec::new()),
+        Reply::Error(error) => Err(io::Error::other(error)),
+        other => Err(invalid(format!("it is {other:?}"))),
     }
-    Ok(Some(fields))
-}
-
-/// Takes the first line off an answer, and returns it without its line ending.
-fn line(answer: &mut &[u8]) -> Option<String> {
-    let end = answer.windows(2).position(|pair| pair == b"\r\n")?;
-    let line = String::from_utf8_lossy(&answer[..end]).into_owned();
-    *answer = &answer[end + 2..];
-    Some(line)
 }
 
 /// Parses alternating names and values. Unknown names are ignored.
@@ -247,7 +193,10 @@ fn invalid(what: String) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tokio::net::TcpListener;
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        net::TcpListener,
+    };
 
     const ANSWER: &str = "*16\r\n$2\r\nid\r\n:2\r\n$4\r\nrole\r\n$8\r\nfollower\r\n$4\r\nterm\r\n:7\r\n$6\r\nleader\r\n$2\r\nn1\r\n\
                           $6\r\ncommit\r\n$2\r\n41\r\n$7\r\napplied\r\n:40\r\n$4\r\nlast\r\n:42\r\n$6\r\nvoters\r\n$5\r\nn1,n2\r\n";
@@ -277,44 +226,34 @@ mod tests {
         assert_eq!(first("old/whitewater-node-0.1").as_deref(), Some("--name"));
     }
 
-    #[test]
-    fn a_status_is_understood_once_it_is_complete() {
-        for length in 0..ANSWER.len() {
-            assert_eq!(fields(&ANSWER.as_bytes()[..length]).expect("the beginning of an answer"), None);
-        }
-        let fields = fields(ANSWER.as_bytes()).expect("an answer").expect("a complete one");
-        let leader = Some("n1".to_owned());
-        let (role, voters) = ("follower".to_owned(), vec!["n1".to_owned(), "n2".to_owned()]);
-        let expected = NodeStatus { role, term: 7, leader, commit: 41, applied: 40, voters, ..NodeStatus::default() };
-        assert_eq!(status(&fields).expect("a status"), expected);
-    }
-
-    #[test]
-    fn an_empty_leader_is_none_and_a_missing_field_or_an_error_is_named() {
-        let text = ANSWER.replace("$2\r\nn1", "$0\r\n");
-        let known = fields(text.as_bytes()).expect("an answer").expect("a complete one");
-        assert_eq!(status(&known).expect("a status").leader, None);
-        let error = status(&known[..6]).expect_err("incomplete");
-        assert!(error.to_string().ends_with("it has no field leader"), "{error}");
-        let error = fields(b"-ERR unknown command\r\n").expect_err("an error");
-        assert!(error.to_string().contains("ERR unknown command"), "{error}");
-        assert!(fields("é\r\n".as_bytes()).is_err(), "and nothing that is not ASCII is a panic");
+    async fn status_from(answer: &str) -> io::Result<NodeStatus> {
+        const REQUEST: &[u8] = b"*2\r\n$4\r\nRAFT\r\n$6\r\nSTATUS\r\n";
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a listener");
+        let node = async {
+            let (mut stream, _) = listener.accept().await.expect("a client");
+            let mut request = vec![0; REQUEST.len()];
+            stream.read_exact(&mut request).await.expect("a request");
+            assert_eq!(request, REQUEST);
+            stream.write_all(answer.as_bytes()).await.expect("answered");
+        };
+        tokio::join!(RaftSystem.status(listener.local_addr().expect("an address"), Duration::from_secs(30)), node).0
     }
 
     #[tokio::test]
-    async fn a_node_is_asked_over_its_client_port() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a listener");
-        let address = listener.local_addr().expect("an address");
-        let node = async {
-            let (mut stream, _) = listener.accept().await.expect("a client");
-            let mut request = vec![0; STATUS_REQUEST.len()];
-            stream.read_exact(&mut request).await.expect("a request");
-            assert_eq!(request, STATUS_REQUEST);
-            stream.write_all(ANSWER.as_bytes()).await.expect("answered");
-        };
-        let (status, ()) = tokio::join!(RaftSystem.status(address, Duration::from_secs(30)), node);
-        assert_eq!(status.expect("a status").commit, 41);
-        drop(listener);
-        assert!(RaftSystem.status(address, Duration::from_secs(30)).await.is_err(), "nobody is there");
+    async fn a_status_is_understood() {
+        let leader = Some("n1".to_owned());
+        let (role, voters) = ("follower".to_owned(), vec!["n1".to_owned(), "n2".to_owned()]);
+        let expected = NodeStatus { role, term: 7, leader, commit: 41, applied: 40, voters, ..NodeStatus::default() };
+        assert_eq!(status_from(ANSWER).await.expect("a status"), expected);
+        assert_eq!(status_from(&ANSWER.replace("$2\r\nn1", "$0\r\n")).await.expect("a status").leader, None);
+    }
+
+    #[tokio::test]
+    async fn a_missing_field_or_an_error_is_named() {
+        let error = status_from(&ANSWER.replace("leader", "reader")).await.expect_err("incomplete");
+        assert!(error.to_string().ends_with("it has no field leader"), "{error}");
+        let error = status_from("-ERR unknown command\r\n").await.expect_err("an error");
+        assert!(error.to_string().contains("ERR unknown command"), "{error}");
+        assert!(status_from("é\r\n").await.is_err() && status_from(&ANSWER[..30]).await.is_err());
     }
 }
