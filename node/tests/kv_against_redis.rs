@@ -247,6 +247,7 @@ fn compare(redis: &mut Connection, store: &mut Store, requests: &[Vec<Bytes>]) -
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn store_replies_as_redis_does() {
     against_redis(prop::collection::vec(request(), 1..120), |redis, _, requests| {
         compare(redis, &mut Store::new(), &requests)
@@ -256,6 +257,7 @@ fn store_replies_as_redis_does() {
 /// After some requests, a client watches keys. Another client sends more requests, and then the first one executes its
 /// transaction.
 #[test]
+#[ignore = "needs Redis"]
 fn transaction_happens_when_it_does_in_redis() {
     let some = |most| prop::collection::vec(request(), 0..most);
     let strategy = (some(12), prop::collection::vec(key(), 1..3), some(3), some(6));

@@ -34,7 +34,7 @@ fn left_broken(faults: &[Value], out: &Path) -> (Value, BTreeMap<String, String>
 
 #[test]
 fn a_healed_majority_serves_and_the_others_stay_as_they_are() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     // The first two faults last longer than the workload, so they are still in force when it ends.
     let (results, others) = left_broken(
         &[
@@ -55,7 +55,7 @@ fn a_healed_majority_serves_and_the_others_stay_as_they_are() {
 
 #[test]
 fn of_a_cluster_that_is_dead_a_majority_is_revived() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let (_, others) = left_broken(&[json!({"nemesis": "kill", "target": "all", "duration": "1m"})], out.path());
     assert_eq!(others.len(), 2);
     assert!(others.values().all(|state| state == "dead"), "{others:?}");
@@ -63,7 +63,7 @@ fn of_a_cluster_that_is_dead_a_majority_is_revived() {
 
 #[test]
 fn a_majority_of_those_who_vote_by_then_serves() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     // The removed node does not count. A majority of the four remaining voters is three, so the killed node need not be
     // restarted.
     let output = carry_out(
@@ -86,7 +86,7 @@ fn a_majority_of_those_who_vote_by_then_serves() {
 #[test]
 fn what_is_lost_beyond_the_contract_is_reported_as_expected_and_refused_within_it() {
     let wipe = |target: &str| json!({"nemesis": "disk", "kind": "wipe", "target": target, "duration": "500ms"});
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     for target in ["majority", "all"] {
         let output = carry_out(&[wipe(target)], "", out.path());
         assert_eq!(output.status.code(), Some(254), "{}", stdout(&output));

@@ -40,6 +40,7 @@ fn has_swapped(system: &SmallSystem) -> bool {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_comparison_must_not_fail_on_the_expected_value() {
     let server = "store = in_memory()\nserve(lambda it: error(CODE, 'no') if it['type'] == 'cas' else store(it))";
     let said = judged(&system(&server.replace("CODE", "22")), REGISTER, 1);
@@ -51,6 +52,7 @@ fn a_comparison_must_not_fail_on_the_expected_value() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_value_that_cannot_exist_is_a_violation_in_each_workload() {
     let server = "def answer(it):\n    \
         steps = [[f, key, WRONG if f == 'r' else value] for f, key, value in it.get('txn', [])]\n    \
@@ -77,6 +79,7 @@ fn a_value_that_cannot_exist_is_a_violation_in_each_workload() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn an_answer_without_its_value_is_no_violation() {
     let server = "store = in_memory()\nimport itertools\ncount = itertools.count(1)\n\
         serve(lambda it: {} if it['type'] == 'read' and next(count) % 9 == 0 else store(it))";
@@ -84,6 +87,7 @@ fn an_answer_without_its_value_is_no_violation() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_number_counts_by_its_value_and_is_not_rounded() {
     let server = "store = in_memory()\ndef answer(it):\n    reply = store(it)\n    value = reply.get('value')\n    \
         return {'value': FORM} if value else reply\nserve(answer)";
@@ -93,6 +97,7 @@ fn a_number_counts_by_its_value_and_is_not_rounded() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn an_id_is_any_value() {
     let server =
         "import itertools\ncount = itertools.count()\nserve(lambda _: {'id': (lambda n: ID)(next(count)), 'value': 1})";
@@ -115,6 +120,7 @@ fn a_history_without_a_success_proves_nothing() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, Redis and Python"]
 fn only_a_known_error_of_redis_proves_that_nothing_happened() {
     let server = "import itertools\ncount = itertools.count(1)\ndef answer(words):\n    reply = command(words)\n    \
         return '-ERR TEXT' if words[0] == 'SET' and next(count) % 3 == 0 else reply\nserve_resp(answer)";
@@ -123,6 +129,7 @@ fn only_a_known_error_of_redis_proves_that_nothing_happened() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, Redis and Python"]
 fn a_redis_server_needs_either_scripts_or_a_comparing_set() {
     for (lacking, error) in [("IFEQ", "syntax error"), ("EVAL", "unknown command 'EVAL'"), ("EVAL", "no scripts here")]
     {
@@ -134,6 +141,7 @@ fn a_redis_server_needs_either_scripts_or_a_comparing_set() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, Redis and Python"]
 fn a_redis_server_must_not_read_a_list_from_a_register() {
     let said =
         judged(&redis("serve_resp(lambda words: ['1', '2'] if words[0] == 'GET' else command(words))"), REGISTER, 1);

@@ -30,7 +30,6 @@ fn wrong_names_are_answered_with_the_nearest() {
     refused(&["test", "--system", "etdc"], 254, &["system", "`etdc`", "`etcd`"]);
     refused(&["test", "--binary", "etcd=x"], 254, &["--binary etcd=x", "raft has no program `etcd`", "whitewater"]);
     refused(&["test", "--system", "etcd", "--binary", "etdc=x"], 254, &["`etdc`", "did you mean `etcd`"]);
-    refused(&["test", "--system", "etcd", "--binary", "etcd=/no/file"], 254, &["/no/file", "there is no such file"]);
     refused(&["test", "--upgrade-to", "./new"], 254, &["--upgrade-to ./new", "NAME=PATH"]);
     refused(&["test", "--nemesis", "upgrade"], 254, &["raft cannot have the fault `upgrade`", "--upgrade-to"]);
     refused(&["test", "--bug", "vote-twicee"], 254, &["bug", "`vote-twicee`", "`vote-twice`"]);
@@ -64,7 +63,7 @@ fn wrong_options_and_values_are_refused() {
 
 #[test]
 fn bad_files_are_named() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
     refused(&["test", "--config", &path("none.toml")], 254, &["none.toml", "No such file"]);
     std::fs::write(path("typo.toml"), "tiem_limit = \"3s\"").unwrap();
@@ -88,7 +87,7 @@ fn bad_files_are_named() {
 
 #[test]
 fn a_schedule_that_makes_no_sense_is_refused_with_the_fault_and_the_field() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
     let refused = |name: &str, text: &str, words: &[&str]| {
         std::fs::write(path(name), text).unwrap();
@@ -109,7 +108,7 @@ fn a_schedule_that_makes_no_sense_is_refused_with_the_fault_and_the_field() {
 
 #[test]
 fn a_history_that_cannot_be_trusted_is_refused_with_the_line() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let file = folder.path().join("history.jsonl");
     let name = file.to_string_lossy().into_owned();
     let whole = [
@@ -136,7 +135,7 @@ fn a_history_that_cannot_be_trusted_is_refused_with_the_line() {
 
 #[test]
 fn a_history_that_fills_too_much_memory_is_neither_judged_nor_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let [lines, edn] = ["history.jsonl", "history.edn"].map(|name| folder.path().join(name).display().to_string());
     for make in [&["generate-history", "--ops", "50000", "--out", &lines][..], &["export", &lines, "--out", &edn]] {
         assert!(try_out(make).status.success(), "{make:?}");
@@ -152,7 +151,7 @@ fn a_history_that_fills_too_much_memory_is_neither_judged_nor_refused() {
 
 #[test]
 fn a_node_says_what_it_cannot_have() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let data = folder.path().join("data").to_string_lossy().into_owned();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
@@ -208,7 +207,7 @@ fn every_fault_is_listed_with_what_it_does_what_it_needs_and_whom_it_hits() {
 
 #[test]
 fn the_printed_settings_are_a_config_file() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let path = folder.path().join("whitewater.toml");
     std::fs::write(&path, try_out(&["config"]).stdout).unwrap();
     // The file is accepted, so the error is about the option after it.

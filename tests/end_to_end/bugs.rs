@@ -1,5 +1,5 @@
 //! Tests that each checker finds a violation in a cluster with a suitable bug. The tests in `node/tests/simulation`
-//! find all bugs without real processes.
+//! find most bugs without real processes.
 
 use super::{results, run, stderr, stdout};
 
@@ -7,7 +7,7 @@ use super::{results, run, stderr, stdout};
 fn accuses(checker: &str, bug: &str, options: &str) {
     const RUNS_MAX: u64 = 20;
     for seed in 1..=RUNS_MAX {
-        let out = tempfile::tempdir().unwrap();
+        let out = crate::folder();
         let output = run(&format!("test --bug {bug} {options} --rate 500 --seed {seed}"), out.path());
         let code = output.status.code();
         assert!(matches!(code, Some(0..=4)), "{bug}, seed {seed}: {}\n{}", stdout(&output), stderr(&output));

@@ -29,7 +29,7 @@ fn all_is_as_written(text: &str) {
     let cases = cases(text);
     assert!(cases.len() > 4, "only {} cases", cases.len());
     for Case { title, arguments, history, expected } in cases {
-        let folder = tempfile::tempdir().expect("a directory");
+        let folder = crate::folder();
         fs::write(folder.path().join(arguments[1]), format!("{history}\n")).expect("written");
         let output = whitewater().args(arguments).current_dir(folder.path()).output().expect("the program starts");
         let code = output.status.code().expect("an exit code");
@@ -69,7 +69,7 @@ fn the_verdict_does_not_depend_on_how_a_file_was_saved() {
                     1's write of 2 had been acknowledged at 0.006 s; process 0's write of 1 had been acknowledged before that, at \
                     0.003 s\n";
     for (form, bytes) in forms {
-        let folder = tempfile::tempdir().expect("a directory");
+        let folder = crate::folder();
         fs::write(folder.path().join("history.edn"), bytes).expect("written");
         let output = whitewater().args(["check", "history.edn"]).current_dir(folder.path()).output().expect("it runs");
         assert_eq!((output.status.code(), stderr(&output).as_str()), (Some(1), ""), "{form}");
@@ -110,7 +110,7 @@ const TRACES: [&str; 2] = [
 
 #[test]
 fn the_traces_of_any_raft_are_judged_together() {
-    let folder = tempfile::tempdir().expect("a directory");
+    let folder = crate::folder();
     let check = |traces: [&str; 2], options: &[&str]| {
         for (name, trace) in ["a.jsonl", "b.jsonl"].into_iter().zip(traces) {
             fs::write(folder.path().join(name), trace).expect("written");

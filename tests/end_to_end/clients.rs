@@ -51,8 +51,9 @@ fn ports(nodes: &[Node]) -> [u16; 2] {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn redis_cli_is_served_and_redirected() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let nodes = three(folder.path());
     let [leader, follower] = ports(&nodes);
     assert_eq!(redis_cli(leader, &["set", "k", "v"], ""), "OK\n");
@@ -70,8 +71,9 @@ fn redis_cli_is_served_and_redirected() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn clients_of_both_versions_of_the_protocol_learn_who_leads() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let nodes = three(folder.path());
     let [leader, follower] = ports(&nodes);
     // `redis-cli -3` begins with `HELLO 3`, as libraries do by default.
@@ -94,8 +96,9 @@ fn clients_of_both_versions_of_the_protocol_learn_who_leads() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn redis_benchmark_runs_what_is_served() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let nodes = three(folder.path());
     let port = ports(&nodes)[0].to_string();
     let tests = "ping_inline,ping_mbulk,set,get,incr,lpush,rpush,lpop,rpop,sadd,lrange_100,mset";
@@ -109,8 +112,9 @@ fn redis_benchmark_runs_what_is_served() {
 }
 
 #[test]
+#[ignore = "needs Redis and Python"]
 fn python_package_redis_is_served() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let nodes = three(folder.path());
     // Debian's packages are installed for Debian's interpreter, which need not be the first one on the PATH.
     let has_redis = |python: &&str| {
@@ -137,7 +141,7 @@ fn scrape(address: SocketAddr) -> Option<String> {
 
 #[test]
 fn every_node_has_metrics() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = Node::founders(3, folder.path(), "");
     let addresses: Vec<SocketAddr> = nodes.iter().map(|_| free_address()).collect();
     for (node, address) in nodes.iter_mut().zip(&addresses) {

@@ -7,8 +7,9 @@ use super::{
 use std::{collections::BTreeSet, fs};
 
 #[test]
+#[ignore = "needs a sandbox and etcd"]
 fn etcd_is_valid_when_its_clocks_are_wrong() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "--nodes 3 --nemesis clock --nemesis-interval 1s --time-limit 5s --seed 5";
     let output = run(&format!("test --system etcd {options}"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
@@ -48,8 +49,9 @@ duration = "300ms"
 "#;
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn each_program_of_a_node_reads_a_wrong_time_until_the_fault_is_healed() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     // The node starts a shell, which starts the program.
     let processes = "[node.processes]\nclock = [\"sh\", \"-c\", \"python3 clock.py; true\"]\n\n[client]\n";
     let system = described(folder.path(), "[client]\n", processes);

@@ -13,12 +13,14 @@ fn with_restarted(answer: &str) -> SmallSystem {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_that_never_becomes_ready_again_is_named() {
     let said = with_restarted("time.sleep(3600)").test(OPTIONS, 3);
     assert!(said.contains("node n3 did not come back within 3s"), "{said}");
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn the_final_reads_ask_every_node_for_every_key() {
     let lacks_k2 = r#"lambda request: {"value": None} if request["key"] == "k2" else usual(request)"#;
     let said = with_restarted(lacks_k2).test(OPTIONS, 1);
@@ -26,6 +28,7 @@ fn the_final_reads_ask_every_node_for_every_key() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_that_refuses_is_named_only_if_it_has_served() {
     let said = with_restarted(r#"lambda request: error(11, "broken")"#).test(OPTIONS, 0);
     let verdict = said.rsplit("VALID").next().expect("a verdict");
@@ -37,6 +40,7 @@ fn a_node_that_refuses_is_named_only_if_it_has_served() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn data_that_cannot_be_read_again_fails_and_a_read_that_fails_once_does_not() {
     let system = |fails: &str| {
         let server = format!(
@@ -54,6 +58,7 @@ fn data_that_cannot_be_read_again_fails_and_a_read_that_fails_once_does_not() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_kind_of_operation_that_never_succeeds_proves_nothing() {
     let server = "usual = in_memory()\nserve(lambda it: error(12, 'syntax') if it['type'] == 'cas' else usual(it))";
     let system = SmallSystem::new(server);
@@ -63,6 +68,7 @@ fn a_kind_of_operation_that_never_succeeds_proves_nothing() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn the_verdict_names_a_node_whose_power_failure_had_nothing_to_lose() {
     let power = r#"nemesis = "power", kind = "whole", target = "all", sync = 1, start = "500ms", duration = "100ms""#;
     let system =
@@ -73,6 +79,7 @@ fn the_verdict_names_a_node_whose_power_failure_had_nothing_to_lose() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn explain_names_the_fault_that_lost_a_write_and_only_a_node_that_said_it_answered() {
     // The restart of n1 loses k1, which clients cannot read until n3 has been restarted, too.
     let server = r#"

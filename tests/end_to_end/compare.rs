@@ -11,8 +11,9 @@ fn compare(first: &Path, second: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_slower_program_fails_against_its_baseline_and_only_warns_against_earlier_runs() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let (system, out) = (init(folder.path()), folder.path().join("runs"));
     let [new, old] = ["mykv.py", "old.py"].map(|name| folder.path().join(name));
     fs::copy(&new, &old).unwrap();
@@ -43,7 +44,7 @@ fn a_slower_program_fails_against_its_baseline_and_only_warns_against_earlier_ru
 
 #[test]
 fn runs_of_older_versions_are_measured_from_their_histories() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --nemesis kill --nodes 3 --time-limit 3s --nemesis-interval 1s --seed 1", out.path());
     assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
     let recorded = latest(out.path());

@@ -11,8 +11,9 @@ pub fn init(folder: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn the_error_of_the_example_is_found_also_after_its_file_has_changed() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let (system, out) = (init(folder.path()), folder.path().join("runs"));
     let test = format!("test --system {system} --nodes 3 --nemesis partition --time-limit 10s --fail-fast --seed 5");
     let output = run(&test, &out);
@@ -25,8 +26,9 @@ fn the_error_of_the_example_is_found_also_after_its_file_has_changed() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn the_example_is_valid_without_faults() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let (system, out) = (init(folder.path()), folder.path().join("runs"));
     // On a busy machine, several nodes may take each other for dead.
     let output = run(&format!("test --system {system} --nodes 1 --nemesis none --time-limit 2s"), &out);
@@ -34,8 +36,9 @@ fn the_example_is_valid_without_faults() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_mistake_in_the_file_is_named_with_its_line() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let system = init(folder.path());
     refused(&["init", &folder.path().to_string_lossy()], 254, &["mykv.toml exists already"]);
     let text = fs::read_to_string(&system).unwrap();

@@ -22,8 +22,9 @@ pub fn outcomes(run: &Path) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and etcd"]
 fn etcd_loses_nothing_when_its_power_fails() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "--nodes 3 --nemesis power,disk --nemesis-interval 3s --time-limit 9s --seed 5";
     let output = run(&format!("test --system etcd {options}"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
@@ -37,8 +38,9 @@ fn etcd_loses_nothing_when_its_power_fails() {
 
 /// Redis syncs its log once a second by default.
 #[test]
+#[ignore = "needs a sandbox, FUSE and Redis"]
 fn redis_loses_the_writes_of_its_last_second() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "--nodes 1 --nemesis power --time-limit 6s --seed 5";
     let output = run(&format!("test --system redis-sentinel {options}"), out.path());
     let (said, told) = (stdout(&output), stderr(&output));
@@ -101,8 +103,9 @@ os.fsync(directory)
 "#;
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_store_that_does_not_sync_loses_what_it_acknowledged() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     fs::write(folder.path().join("files.py"), FILES).unwrap();
     // If the disk does not behave like any other, the node does not start.
     let setup = "\nsetup = [\"python3\", \"files.py\", \"{data}\"]\nready = ";
@@ -146,8 +149,9 @@ threading.Thread(target=store, daemon=True).start()
 
 /// It would take the rest for stored, and lose it in the next power failure.
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_node_finds_only_what_was_synced_after_a_failed_sync() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let output = whitewater().arg("init").arg(folder.path()).output().expect("the program starts");
     assert!(output.status.success(), "{}", stderr(&output));
     fs::write(folder.path().join("synced_numbers.py"), NUMBERS).unwrap();
@@ -184,8 +188,9 @@ threading.Thread(target=replace, daemon=True).start()
 "#;
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_node_dies_before_the_sync_or_the_rename_that_is_named() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let output = whitewater().arg("init").arg(folder.path()).output().expect("the program starts");
     assert!(output.status.success(), "{}", stderr(&output));
     fs::write(folder.path().join("replaced_file.py"), REPLACED).unwrap();
@@ -212,8 +217,9 @@ fn a_node_dies_before_the_sync_or_the_rename_that_is_named() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and etcd"]
 fn etcd_survives_damage_to_a_file_of_one_node() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let schedule = folder.path().join("schedule.toml");
     let fault =
         "nemesis = \"file-damage\"\nkind = \"flip-file\"\nfile = \"*.wal\"\ntarget = \"one\"\nstart = \"500ms\"";

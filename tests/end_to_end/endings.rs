@@ -15,13 +15,14 @@ use harness::{
 };
 use nix::{
     sys::{
-        signal::{Signal, kill},
+        signal::{SigHandler, Signal, kill},
         stat::Mode,
     },
     unistd::{Pid, mkfifo},
 };
 use std::{
     fs::DirEntry,
+    os::unix::process::CommandExt,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     sync::{
@@ -33,8 +34,12 @@ use std::{
 use tokio::sync::watch;
 use workloads::Register;
 
+#[allow(unsafe_code)]
 fn start(time_limit: &str, out: &Path) -> Child {
     let mut command = whitewater();
+    // If the tests run under `nohup`, the program would ignore SIGHUP.
+    // SAFETY: the default action has no handler, and setting it is async-signal-safe.
+    unsafe { command.pre_exec(|| Ok(nix::sys::signal::signal(Signal::SIGHUP, SigHandler::SigDfl).map(drop)?)) };
     command.args(["test", "--nemesis", "partition,kill,pause", "--nemesis-interval", "1s", "--time-limit", time_limit]);
     command.arg("--out").arg(out).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts")
 }
@@ -58,7 +63,7 @@ fn signal(child: &Child, signal: Signal) {
 
 #[test]
 fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut child = start("5s", out.path());
     wait_for("a history", || history_lines(out.path()) > 500);
     // The faults of the test may have killed all nodes at this moment.
@@ -87,7 +92,7 @@ fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
 #[test]
 fn an_interrupted_test_heals_judges_and_reports() {
     let start = |interruption| {
-        let out = tempfile::tempdir().unwrap();
+        let out = crate::folder();
         (interruption, start("60s", out.path()), out)
     };
     for (interruption, child, out) in [Signal::SIGINT, Signal::SIGHUP].map(start) {
@@ -104,7 +109,7 @@ fn an_interrupted_test_heals_judges_and_reports() {
 
 #[test]
 fn a_test_under_nohup_outlives_its_terminal() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut command = Command::new("sh");
     command.args([
         "-c",
@@ -124,7 +129,7 @@ fn a_test_under_nohup_outlives_its_terminal() {
 
 #[test]
 fn a_report_that_is_being_drawn_can_be_interrupted() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     std::fs::write(folder.path().join("test.json"), "{}").unwrap();
     // Nothing is ever written to this pipe, so rendering the report never ends.
     let history = folder.path().join("history.jsonl");
@@ -140,7 +145,7 @@ fn a_report_that_is_being_drawn_can_be_interrupted() {
 
 #[test]
 fn a_second_interrupt_ends_at_once() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut child = start("60s", out.path());
     wait_for("a history", || history_lines(out.path()) > 100);
     signal(&child, Signal::SIGINT);
@@ -215,7 +220,7 @@ impl Observer for PanickingObserver {
 
 /// Returns the plan of a short test, as the program creates it.
 fn short_test() -> Test {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut command = whitewater();
     command.args(["test", "--nemesis", "none", "--time-limit", "1s", "--rate", "100", "--out"]).arg(out.path());
     let output = command.output().unwrap();
@@ -244,7 +249,7 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
     for (panics, operations) in
         [(Panics::InGenerator, 0), (Panics::InCompletion, 20), (Panics::InFinalOperations, 50), (Panics::Never, 50)]
     {
-        let out = tempfile::tempdir().unwrap();
+        let out = crate::folder();
         let test = Test { out: out.path().to_owned(), ..test.clone() };
         let judged = run_here(test, panics, vec![Arc::new(PanickingObserver)]).expect("there is a verdict");
         wait_for("the end of every node", || processes_of(out.path()).is_empty());
@@ -264,7 +269,7 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
 
 #[test]
 fn a_node_that_cannot_start_ends_the_test_with_the_reason() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = Test { out: out.path().to_owned(), program: "/bin/false".into(), ..short_test() };
     let error = run_here(test, Panics::Never, vec![]).expect_err("nobody can be tested");
     assert!(error.contains(": ended (exit status: 1)"), "{error}");
@@ -284,7 +289,7 @@ impl Observer for InTheWay {
 
 #[test]
 fn a_verdict_that_cannot_be_saved_is_told_all_the_same() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = Test { out: out.path().to_owned(), ..short_test() };
     let judged = run_here(test, Panics::Never, vec![Arc::new(InTheWay(out.path().to_owned()))]).expect("a verdict");
     assert_eq!((judged.verdict, judged.exit_code), (Verdict::Valid, 255));

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 #[test]
 fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test --bug ack-before-fsync --nemesis kill --time-limit 5s --nemesis-interval 600ms --fail-fast";
     assert_eq!(run(&format!("{options} --seed 2"), out.path()).status.code(), Some(1), "this bug shows in each kill");
     let recorded = latest(out.path());

@@ -42,6 +42,7 @@ fn system(first: &str, answer: &str) -> SmallSystem {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
     let system = system("n2", "in_memory()").node(LEADER);
     let said = system.test("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
@@ -55,6 +56,7 @@ fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
     let system = system("n1", "shared").node(LEADER);
     let said = system.test("--nodes 3 --nemesis kill --time-limit 7s", 0);
@@ -68,6 +70,7 @@ fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn without_a_known_leader_each_node_is_hit_in_turn() {
     let system = system("n3", "in_memory()");
     system.test("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
@@ -77,6 +80,7 @@ fn without_a_known_leader_each_node_is_hit_in_turn() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn clients_return_to_the_only_node_that_serves() {
     // Each client times out once at n1, and the other nodes refuse everything.
     let server = r#"
@@ -98,6 +102,7 @@ serve(answer if NAME == "n1" else lambda request: error(11, "not the leader"))"#
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn the_start_of_a_client_is_neither_latency_nor_outage() {
     let server = r#"
 values, count = {}, 0
@@ -117,6 +122,7 @@ serve(answer)"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn shrink_measures_a_trial_and_says_why_it_failed() {
     let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
     let system = system.faults(&[r#"nemesis = "kill", target = "all", start = "500ms", duration = "100ms""#]);

@@ -22,6 +22,7 @@ fn under_power(server: &str) -> SmallSystem {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn only_posix_loses_a_file_whose_directory_was_not_synced() {
     let system = under_power("serve(on_disk())");
     let said = system.test(&format!("{OPTIONS} --file-system posix"), 1);
@@ -31,6 +32,7 @@ fn only_posix_loses_a_file_whose_directory_was_not_synced() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn posix_keeps_the_setup_and_what_was_synced_with_its_directory() {
     let server = r#"
 assert open(DATA + "/conf/id").read() == "1"
@@ -41,6 +43,7 @@ serve(answer)"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn sync_and_syncfs_store_all_files_and_memory_maps() {
     let server = r#"
 file = create("count")
@@ -57,6 +60,7 @@ serve(on_disk(sync))"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn syncfs_of_another_disk_stores_nothing() {
     let server = "other = os.open('/proc', os.O_RDONLY)\nserve(on_disk(lambda log: libc.syncfs(other)))";
     let said = under_power(server).test(OPTIONS, 1);
@@ -64,6 +68,7 @@ fn syncfs_of_another_disk_stores_nothing() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn holes_attributes_modes_and_unnamed_files_survive() {
     let server = r#"
 if not is_restarted():
@@ -83,6 +88,7 @@ serve(on_disk())"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_full_disk_shows_no_space_and_takes_writes_to_reserved_space() {
     let server = r#"
 assert fallocate(create("log"), 1, 0, 1 << 20) == 0
@@ -95,6 +101,7 @@ serve(on_disk(lambda log: os.statvfs(DATA).f_bavail or open("full", "w")))"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn the_harness_takes_the_blame_for_a_refused_call() {
     for server in ["assert collapse()", "serve(on_disk(lambda log: collapse() or os._exit(1)))"] {
         let said = under_power(server).test(&format!("{OPTIONS} --recovery 2s"), 255);
@@ -103,12 +110,14 @@ fn the_harness_takes_the_blame_for_a_refused_call() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_program_that_does_without_a_refused_call_gets_its_verdict() {
     under_power("collapse()\nserve(on_disk())").test(OPTIONS, 0);
     under_power("collapse()\nassert not is_restarted()\nserve(on_disk())").test(&format!("{OPTIONS} --recovery 2s"), 1);
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_power_failure_proves_nothing_if_the_data_is_elsewhere() {
     let system = under_power("os.write(create('pid'), b'1')\nserve(on_disk(lambda log: None, '.'))")
         .node(r#"setup = ["sh", "-c", "echo 1 > $0/id; sync $0/id", "{data}"]"#);

@@ -43,7 +43,7 @@ fn the_short_help_fits_one_screen() {
 /// A unit test parses all examples. Those that need no earlier run, other program or fixed port are also started here.
 #[test]
 fn the_examples_in_the_help_work() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/history.edn"), folder.path().join("history.edn")).unwrap();
     fs::create_dir_all(folder.path().join(".local/share/bash-completion/completions")).unwrap();
     for command in "test test-all bugs init plan check generate-history list config completions man".split(' ') {
@@ -65,7 +65,7 @@ fn the_examples_in_the_help_work() {
 
 #[test]
 fn a_shell_completes_commands_and_options() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let script = folder.path().join("completions");
     for shell in ["zsh", "fish", "bash"] {
         let output = whitewater().args(["completions", shell]).output().unwrap();
@@ -93,7 +93,7 @@ fn a_shell_completes_commands_and_options() {
 
 #[test]
 fn each_command_has_a_manual_page() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let output = whitewater().arg("man").arg(folder.path().join("man1")).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     for page in ["whitewater.1", "whitewater-test.1", "whitewater-bench-election.1"] {

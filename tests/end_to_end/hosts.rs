@@ -5,6 +5,7 @@ use nix::unistd::getuid;
 use std::{fs, os::unix::fs::chown, process::Command};
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn nodes_of_several_clusters_have_their_own_names_and_shared_memory() {
     let server = r#"
 import ctypes
@@ -21,6 +22,7 @@ serve(through_n1(in_memory()))"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn nodes_that_replicate_through_shared_memory_are_invalid() {
     let server = r#"
 import fcntl
@@ -33,6 +35,7 @@ serve(answer)"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_socket_in_a_served_data_folder_is_found_by_all_commands_wherever_the_run_is() {
     let server = r#"
 import ctypes
@@ -59,6 +62,7 @@ serve(through_n1(on_disk()))"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn multicasts_and_broadcasts_arrive_unless_their_link_is_cut() {
     let server = r#"
 GROUPS = "239.1.2.3", "255.255.255.255", HOSTS[0].rsplit(".", 2)[0] + ".255.255"
@@ -94,6 +98,7 @@ fn root_uses_the_folder_of_another_user_and_its_nodes_can_become_that_user() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and FUSE"]
 fn the_doctor_names_a_refused_user_namespace_once() {
     let mut command = Command::new("unshare");
     command.args([

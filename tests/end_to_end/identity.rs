@@ -24,7 +24,7 @@ fn follower(nodes: &[Node]) -> usize {
 
 #[test]
 fn a_node_that_lost_its_directory_is_refused_and_the_others_go_on() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = three(folder.path(), "");
     let wiped = follower(&nodes);
     nodes[wiped].kill();
@@ -47,7 +47,7 @@ fn a_node_that_lost_its_directory_is_refused_and_the_others_go_on() {
 
 #[test]
 fn a_node_that_lost_its_directory_is_refused_by_a_newcomer_that_never_met_it() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = three(folder.path(), "");
     let peers: Vec<String> = nodes.iter().map(Node::as_peer).collect();
     // n2 and n4 cannot reach each other, because each has an unused address for the other.
@@ -84,7 +84,7 @@ fn a_node_that_lost_its_directory_is_refused_by_a_newcomer_that_never_met_it() {
 
 #[test]
 fn a_cluster_begins_when_all_of_its_founders_have_met() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = Node::founders(3, folder.path(), "");
     nodes[..2].iter_mut().for_each(Node::start);
     for (node, waits) in [(0, "waiting for n3"), (1, "waiting for n3")] {
@@ -106,7 +106,7 @@ fn a_cluster_begins_when_all_of_its_founders_have_met() {
 
 #[test]
 fn directories_of_other_nodes_and_clusters_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = three(folder.path(), "--cluster one");
     let (other, stolen) = (follower(&nodes), leader(&nodes).name.clone());
     nodes.iter_mut().for_each(Node::kill);

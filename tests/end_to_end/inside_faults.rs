@@ -48,7 +48,7 @@ fn number(outcome: &Value, name: &str) -> u64 {
 
 #[test]
 fn clocks_jump_drift_strobe_and_freeze() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "clock", "kind": "jump", "target": "leader", "by": "2s", "direction": "ahead"}),
@@ -73,7 +73,7 @@ fn clocks_jump_drift_strobe_and_freeze() {
 
 #[test]
 fn power_fails_and_takes_all_the_end_or_a_part() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "power", "kind": "whole", "target": "leader"}),
@@ -92,7 +92,7 @@ fn power_fails_and_takes_all_the_end_or_a_part() {
 
 #[test]
 fn nodes_crash_at_the_step_that_is_named() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "crash", "target": "minority", "point": "after-log-write", "passing": 1}),
@@ -110,7 +110,7 @@ fn nodes_crash_at_the_step_that_is_named() {
 
 #[test]
 fn disks_are_slow_fail_and_are_full() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "slow-sync", "target": "minority", "delay": "50ms"}),
@@ -129,7 +129,7 @@ fn disks_are_slow_fail_and_are_full() {
 
 #[test]
 fn what_a_slow_disk_did_is_known_even_if_its_node_is_killed_before_it_is_mended() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "slow-sync", "nodes": ["n1"], "delay": "100ms", "duration": "2500ms"}),
@@ -145,7 +145,7 @@ fn what_a_slow_disk_did_is_known_even_if_its_node_is_killed_before_it_is_mended(
 
 #[test]
 fn of_two_faults_that_end_a_node_either_may_come_first() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("schedule.json");
     let at_once = |fault: &str, kind: &str, start: &str| json!({"nemesis": fault, "kind": kind, "nodes": ["n2"], "start": start, "duration": "1s"});
     let faults = [
@@ -155,7 +155,8 @@ fn of_two_faults_that_end_a_node_either_may_come_first() {
         at_once("power", "whole", "2s"),
     ];
     fs::write(&file, json!({"version": 1, "faults": faults}).to_string()).unwrap();
-    let output = run(&format!("test --schedule {} --time-limit 3500ms --seed 3", file.display()), out.path());
+    let output =
+        super::run_once(&format!("test --schedule {} --time-limit 3500ms --seed 3", file.display()), out.path());
     // It depends on chance whether both faults take effect. But the end of the node must never count as unexpected.
     assert!([Some(0), Some(4)].contains(&output.status.code()), "{}\n{}", stdout(&output), stderr(&output));
     assert_eq!(results(&latest(out.path()))["checkers"]["processes"]["verdict"], "valid");
@@ -163,7 +164,7 @@ fn of_two_faults_that_end_a_node_either_may_come_first() {
 
 #[test]
 fn data_that_is_damaged_or_gone_is_refused_until_it_is_put_back() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "wipe", "target": "minority"}),
@@ -183,7 +184,7 @@ fn data_that_is_damaged_or_gone_is_refused_until_it_is_put_back() {
 
 #[test]
 fn a_node_that_needs_longer_than_the_fault_lasts_to_refuse_its_data_gets_it_back_all_the_same() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "bit-flip", "target": "one", "file": "identity", "duration": "1ms"}),

@@ -26,23 +26,27 @@ fn lease_test(node: &str, frozen: &str, code: i32) -> String {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_lease_that_never_ends_is_a_violation() {
     let said = lease_test("", "n2", 1);
     assert!(said.contains("Linearizability violated") && said.contains("ms strayed on the monotonic clock"), "{said}");
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_with_a_slow_clock_still_waits_for_the_end_of_a_lease() {
     lease_test("", "n1", 0);
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_monotonic_clock_that_stays_right_is_named() {
     let said = lease_test("wall_clock_only = true", "n2", 0);
     assert!(said.contains("only the wall clock was wrong"), "{said}");
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn all_clocks_and_waits_of_a_node_agree_through_faults_and_pauses() {
     let system = SmallSystem::new(include_str!("leases.py")).faults(&[
         r#"nemesis = "clock", kind = "freeze", target = "all", start = "300ms", duration = "1500ms""#,
@@ -56,6 +60,7 @@ fn all_clocks_and_waits_of_a_node_agree_through_faults_and_pauses() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_wait_for_a_time_of_day_is_not_longer_because_the_clock_is_ahead() {
     let server = r#"
 import ctypes

@@ -4,7 +4,7 @@ use super::nodes::{Node, Reply, ask_leader};
 
 #[test]
 fn the_log_can_be_read_by_programs() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = Node::founders(1, folder.path(), "--log-format json");
     nodes[0].start();
     assert_eq!(ask_leader(&nodes, &["SET", "k", "v"]), Reply::text("OK"));

@@ -28,7 +28,7 @@ fn full_disk(kib: u32) -> String {
 
 #[test]
 fn a_full_disk_ends_the_test_with_the_reason_and_a_readable_history() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = "test --nemesis kill --time-limit 60s --rate 2000 --nodes 3 --seed 1 --out";
     let output = limited(&full_disk(400), test, out.path());
     assert_eq!(output.status.code(), Some(255), "{}", stderr(&output));
@@ -55,7 +55,7 @@ fn a_full_disk_ends_the_test_with_the_reason_and_a_readable_history() {
 
 #[test]
 fn too_few_open_files_are_no_failure_of_the_system() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = "test --nemesis none --time-limit 2s --nodes 3 --concurrency 300 --out";
     let output = limited("ulimit -n 100", test, out.path());
     assert_eq!(output.status.code(), Some(255), "{}\n{}", stdout(&output), stderr(&output));
@@ -70,6 +70,7 @@ fn too_few_open_files_are_no_failure_of_the_system() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and FUSE"]
 fn the_doctor_names_what_is_missing_and_how_to_allow_it() {
     let mut shell = Command::new("sh");
     shell.args(["-c", "ulimit -n 100; exec \"$0\" doctor", env!("CARGO_BIN_EXE_whitewater")]);
@@ -82,7 +83,7 @@ fn the_doctor_names_what_is_missing_and_how_to_allow_it() {
 
 #[test]
 fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let program = out.path().join("whitewater");
     fs::copy(env!("CARGO_BIN_EXE_whitewater"), &program).unwrap();
     let mut command = Command::new(&program);
@@ -102,7 +103,7 @@ fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
 
 #[test]
 fn a_run_whose_folder_is_deleted_says_so() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut command = whitewater();
     command.args(["test", "--nemesis", "kill", "--nemesis-interval", "1s", "--time-limit", "60s", "--out"]);
     let child = command.arg(out.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -129,7 +130,7 @@ fn a_result_that_cannot_be_written_is_trouble_unless_nobody_wants_more_of_it() {
         assert_eq!((output.status.code(), stderr(&output)), (Some(0), String::new()), "{arguments:?}");
     }
     // Progress messages may be lost without changing the result.
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut command = whitewater();
     command.args(["test", "--nemesis", "none", "--time-limit", "1s", "--out"]).arg(out.path());
     let output = command.stderr(full()).output().unwrap();

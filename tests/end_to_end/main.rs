@@ -1,9 +1,11 @@
 //! End-to-end tests of the program, with real clusters, faults and exit codes.
 
+mod acceptance;
 mod aftermath;
 mod answers;
 mod bad_input;
 mod bench;
+mod black_box;
 mod bugs;
 mod check;
 mod clients;
@@ -17,6 +19,7 @@ mod endings;
 mod explain;
 mod fail_overs;
 mod file_systems;
+mod folder;
 mod help;
 mod hosts;
 mod identity;
@@ -48,11 +51,16 @@ mod systems;
 mod up;
 mod workloads;
 
+use folder::{Folder, folder};
 use std::{
     env,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
+
+/// The only exit code after which a run may be repeated. No other run of a correct system gets a second try.
+const PROVED_NOTHING: i32 = 4;
+const REPETITIONS_MAX: usize = 2;
 
 /// Returns a command that runs the program without colours.
 fn whitewater() -> Command {
@@ -65,13 +73,28 @@ fn whitewater() -> Command {
 
 /// Runs the program with these arguments, separated by spaces, and an output folder. Clients send fewer requests than
 /// by default, because several tests run on the machine at the same time.
-fn run(arguments: &str, out: &Path) -> Output {
+fn run_once(arguments: &str, out: &Path) -> Output {
     let mut command = whitewater();
     command.args(arguments.split_whitespace()).arg("--out").arg(out);
     if arguments.starts_with("test ") && !arguments.contains("--rate ") {
         command.args(["--rate", "150"]);
     }
     command.output().expect("the program starts")
+}
+
+/// As [`run_once`], but repeats a test that proved nothing. On a busy machine, clients may get no answer during a short fault.
+fn run(arguments: &str, out: &Path) -> Output {
+    for _ in 0..REPETITIONS_MAX {
+        let output = run_once(arguments, out);
+        if output.status.code() != Some(PROVED_NOTHING)
+            || !arguments.starts_with("test ")
+            || !out.join("latest").exists()
+        {
+            return output;
+        }
+        std::fs::remove_dir_all(latest(out)).expect("the run can be removed");
+    }
+    run_once(arguments, out)
 }
 
 fn stdout(output: &Output) -> String {

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, path::Path};
 
 #[test]
 fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test-all --workload register,counter --nemesis none,kill+pause --nodes 3 --time-limit 2s \
                    --nemesis-interval 600ms --seed 3 --jobs 2";
     let output = run(&format!("{options} --format json"), out.path());
@@ -37,7 +37,7 @@ fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
 
 #[test]
 fn a_violation_decides_and_its_run_is_kept() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test-all --workload register --nemesis partition+kill --nodes 4 --bug half-quorum --time-limit 4s \
                    --nemesis-interval 1s --seed 1";
     let output = run(options, out.path());

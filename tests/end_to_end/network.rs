@@ -85,12 +85,13 @@ fn every_fault_of_the_network_is_felt_and_every_corrupted_message_is_rejected() 
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
 fn every_fault_of_the_network_is_felt_in_the_sandbox_too() {
     assert_felt("sandbox");
 }
 
 fn assert_felt(network: &str) {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("network.toml");
     fs::write(&file, TOML).unwrap();
     let options = format!("--network {network} --schedule {} --time-limit 8s --rate 500 --seed 3", file.display());
@@ -128,7 +129,7 @@ fn assert_felt(network: &str) {
 
 #[test]
 fn wrong_parameter_is_answered_with_what_is_allowed() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let file = folder.path().join("wrong.toml");
     let refused = |parameter: &str, said: &[&str]| {
         let fault = "nemesis = \"loss\"\nshape = \"all\"\nstart = 1\nduration = 1";

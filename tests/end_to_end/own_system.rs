@@ -137,7 +137,7 @@ fn server() {
 }
 
 fn run(nemesis: &[&str], notebook: Notebook) -> Result<Results, RunError> {
-    let out = tempfile::tempdir().expect("a folder");
+    let out = crate::folder();
     let nemesis = nemesis.iter().map(|name| (*name).to_owned()).collect();
     let test = Test {
         nodes: 1,

@@ -40,8 +40,9 @@ duration = "1s"
 "#;
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn processes_that_have_left_their_session_are_killed_and_stopped_too() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     assert!(whitewater().arg("init").arg(folder.path()).output().unwrap().status.success());
     fs::write(folder.path().join("node.sh"), NODE).unwrap();
     let system = folder.path().join("mykv.toml");
@@ -77,7 +78,7 @@ duration = "100ms"
 
 #[test]
 fn nodes_are_upgraded_one_by_one_and_keep_the_new_program() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let [program, starts] = ["new", "starts"].map(|name| out.path().join(name));
     // The third argument is the name of the node.
     let script =

@@ -12,6 +12,7 @@ fn arguments(output: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn odd_paths_and_odd_last_words_survive_in_commands_and_junit_files() {
     let server = r#"
 def crash(request):

@@ -77,8 +77,8 @@ fn restart(nodes: &mut [Node], at: usize, program: Option<&str>) {
     eventually("it has caught up", || (nodes[at].number("applied") >= commit).then_some(()));
 }
 
-fn founded(program: Option<&str>, options: &str) -> (tempfile::TempDir, Vec<Node>) {
-    let folder = tempfile::tempdir().unwrap();
+fn founded(program: Option<&str>, options: &str) -> (crate::Folder, Vec<Node>) {
+    let folder = crate::folder();
     let mut nodes = Node::founders(3, folder.path(), options);
     for node in &mut nodes {
         node.set_program(program);

@@ -4,7 +4,7 @@ use super::{latest, processes_of, results, run, stderr, stdout};
 
 #[test]
 fn the_main_job_ends_valid_with_a_report() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --nemesis partition --time-limit 6s --nemesis-interval 2s --seed 11", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stderr(&output).starts_with("seed 11"), "the seed is printed first: {}", stderr(&output));
@@ -30,11 +30,10 @@ fn the_main_job_ends_valid_with_a_report() {
 
 #[test]
 fn all_faults_together_find_nothing_in_the_correct_node() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test --nemesis partition,kill,pause --rate 500 --time-limit 8s --nemesis-interval 2s --seed 21";
     let output = run(options, out.path());
-    // On a busy machine, the nodes may not serve during any of the partitions, which are short. That is code 4.
-    assert!(matches!(output.status.code(), Some(0 | 4)), "{}\n{}", stdout(&output), stderr(&output));
+    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let results = results(&latest(out.path()));
     assert_eq!(results["verdict"], "valid");
     for nemesis in ["partition", "kill", "pause"] {
@@ -48,7 +47,7 @@ fn all_faults_together_find_nothing_in_the_correct_node() {
 #[test]
 fn reads_by_lease_and_through_the_log_are_linearizable() {
     for reads in ["lease", "log"] {
-        let out = tempfile::tempdir().unwrap();
+        let out = crate::folder();
         let options = "test --nemesis partition,pause --time-limit 4s --nemesis-interval 1s --seed 31 --reads";
         let output = run(&format!("{options} {reads}"), out.path());
         assert_eq!(output.status.code(), Some(0), "{reads}: {}\n{}", stdout(&output), stderr(&output));
@@ -58,7 +57,7 @@ fn reads_by_lease_and_through_the_log_are_linearizable() {
 
 #[test]
 fn a_recorded_history_is_judged_again_to_the_same_verdict() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --nemesis none --time-limit 2s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let history = latest(out.path()).join("history.jsonl");
@@ -109,8 +108,8 @@ fn a_recorded_history_is_judged_again_to_the_same_verdict() {
 
 #[test]
 fn a_fault_that_cannot_take_effect_proves_nothing() {
-    let out = tempfile::tempdir().unwrap();
-    let output = run("test --nodes 1 --nemesis partition --time-limit 1s", out.path());
+    let out = crate::folder();
+    let output = super::run_once("test --nodes 1 --nemesis partition --time-limit 1s", out.path());
     assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stdout(&output).contains("partition took effect"), "{}", stdout(&output));
     assert!(!stdout(&output).contains("VALID"), "it is not called valid: {}", stdout(&output));
@@ -118,7 +117,7 @@ fn a_fault_that_cannot_take_effect_proves_nothing() {
 
 #[test]
 fn a_run_that_is_to_fail_fast_ends_as_soon_as_a_violation_is_seen_and_no_other_does() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let early = |results: &serde_json::Value| {
         let warnings = results["warnings"].as_array().cloned().unwrap_or_default();
         warnings.iter().any(|warning| warning.as_str().unwrap_or_default().contains("because of a violation: "))

@@ -3,8 +3,9 @@
 use std::panic::catch_unwind;
 
 #[test]
-fn a_rust_test_passes_if_the_verdict_is_valid() {
-    let out = tempfile::tempdir().unwrap();
+#[ignore = "needs a sandbox"]
+fn a_rust_test_in_a_sandbox_passes_if_the_verdict_is_valid() {
+    let out = crate::folder();
     let out = out.path().display();
     whitewater::test(&format!(
         "--nodes 3 --nemesis kill --network sandbox --rate 150 --time-limit 3s --seed 3 --out {out}"
@@ -13,7 +14,7 @@ fn a_rust_test_passes_if_the_verdict_is_valid() {
 
 #[test]
 fn a_rust_test_fails_with_the_violation_and_the_path_of_the_report() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let out = out.path().display();
     let options = format!(
         "--nemesis partition --bug stale-read --concurrency 30 --nemesis-interval 700ms --fail-fast --seed 3 --out {out}"

@@ -23,8 +23,9 @@ fn start(out: &Path) -> Child {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
 fn a_test_in_the_sandbox_is_valid_and_its_files_belong_to_the_user() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --network sandbox --nemesis partition,kill,pause --time-limit 7s --seed 5", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out.path());
@@ -36,8 +37,9 @@ fn a_test_in_the_sandbox_is_valid_and_its_files_belong_to_the_user() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
 fn nothing_in_the_sandbox_outlives_its_program() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let mut child = start(out.path());
     wait_for("a history", || history_lines(out.path()) > 100);
     kill(Pid::from_raw(child.id() as i32), Signal::SIGKILL).expect("the program is running");
@@ -52,8 +54,9 @@ fn nothing_in_the_sandbox_outlives_its_program() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
 fn an_interrupted_test_in_the_sandbox_ends_with_a_verdict() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let child = start(out.path());
     wait_for("a history", || history_lines(out.path()) > 100);
     kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).expect("the program is running");
@@ -63,6 +66,7 @@ fn an_interrupted_test_in_the_sandbox_ends_with_a_verdict() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and FUSE"]
 fn the_doctor_finds_what_these_tests_need() {
     let output = whitewater().arg("doctor").output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));

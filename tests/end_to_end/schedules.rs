@@ -50,7 +50,7 @@ duration = "500ms"
 
 #[test]
 fn a_schedule_in_toml_is_carried_out_and_what_it_leaves_is_a_schedule_too() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("by-hand.toml");
     fs::write(&file, TOML).unwrap();
     let test = |file: &Path| {
@@ -81,7 +81,7 @@ fn a_schedule_in_toml_is_carried_out_and_what_it_leaves_is_a_schedule_too() {
 
 #[test]
 fn steps_wait_for_each_other_and_for_what_happens_in_the_nodes() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("steps.toml");
     let steps = r#"
 version = 1
@@ -144,7 +144,7 @@ duration = "100ms"
 
 #[test]
 fn the_same_seed_gives_the_same_faults() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = || {
         let options = "test --nemesis partition,kill,pause --time-limit 3s --nemesis-interval 600ms --seed 5";
         let output = run(options, out.path());
@@ -169,7 +169,7 @@ fn the_same_seed_gives_the_same_faults() {
 
 #[test]
 fn the_same_seed_gives_the_same_faults_of_all_nemeses() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let test = || {
         // This test does not check whether the cluster recovers from so many faults within three seconds.
         let output = run("test --nemesis all --time-limit 3s --nemesis-interval 2s --seed 6", out.path());
@@ -193,7 +193,7 @@ fn newest(out: &Path) -> PathBuf {
 
 #[test]
 fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test --bug ack-before-fsync --nemesis kill --time-limit 4s --nemesis-interval 1s --seed 2";
     assert_eq!(run(options, out.path()).status.code(), Some(1), "each of ten seeds showed this bug");
     let recorded = latest(out.path());
@@ -222,7 +222,7 @@ fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
 
 #[test]
 fn roles_are_resolved_anew_where_that_is_asked_for() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --nemesis partition --time-limit 4s --nemesis-interval 1s --seed 4", out.path());
     let recorded = latest(out.path());
     // Without `--out`, the folder of the replay is beside that of the recorded run.
@@ -248,7 +248,7 @@ faults = [
 
 #[test]
 fn members_are_changed_and_brought_back_while_clients_work() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("changes.toml");
     fs::write(&file, CHANGES).unwrap();
     let output = run(&format!("test --nodes 3 --schedule {} --time-limit 7s", file.display()), out.path());
@@ -265,7 +265,7 @@ fn members_are_changed_and_brought_back_while_clients_work() {
 
 #[test]
 fn faults_that_change_nothing_prove_nothing() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let file = out.path().join("nothing.toml");
     let faults = [
         ("delay", "delay = '0ms', jitter = '0ms'"),
@@ -279,7 +279,8 @@ fn faults_that_change_nothing_prove_nothing() {
     };
     let all: Vec<String> = faults.iter().map(fault).collect();
     fs::write(&file, format!("version = 1\nfaults = [{}]", all.join(", "))).unwrap();
-    let output = run(&format!("test --schedule {} --nodes 3 --time-limit 2s --seed 1", file.display()), out.path());
+    let output =
+        super::run_once(&format!("test --schedule {} --nodes 3 --time-limit 2s --seed 1", file.display()), out.path());
     assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stdout(&output).contains("PROVED NOTHING  no fault of nemesis"), "{}", stdout(&output));
     let reason = results(&latest(out.path()))["reason"].as_str().unwrap().to_owned();
@@ -290,9 +291,12 @@ fn faults_that_change_nothing_prove_nothing() {
 
 #[test]
 fn a_nemesis_that_is_named_is_tested_only_if_somebody_is_served_meanwhile() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     // Two nodes that do not reach each other cannot serve.
-    let output = run("test --nodes 2 --nemesis partition --nemesis-interval 3s --time-limit 4s --seed 1", out.path());
+    let output = super::run_once(
+        "test --nodes 2 --nemesis partition --nemesis-interval 3s --time-limit 4s --seed 1",
+        out.path(),
+    );
     assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
     assert!(
         stdout(&output).contains("no operation succeeded during a fault of nemesis partition"),
@@ -303,7 +307,7 @@ fn a_nemesis_that_is_named_is_tested_only_if_somebody_is_served_meanwhile() {
 
 #[test]
 fn the_only_node_is_tested_by_kills_if_its_data_survives() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --nodes 1 --nemesis kill --nemesis-interval 3s --time-limit 4s --seed 1", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
 }

@@ -49,7 +49,7 @@ impl Drop for Server {
 
 #[test]
 fn a_running_test_is_shown_and_then_its_report() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let out = folder.path().join("runs");
     fs::create_dir(&out).unwrap();
     let server = Server::start(&out);
@@ -94,7 +94,7 @@ fn a_running_test_is_shown_and_then_its_report() {
 
 #[test]
 fn a_report_is_opened_by_the_desktop() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let (run, opener, opened) =
         (folder.path().join("run"), folder.path().join("xdg-open"), folder.path().join("opened"));
     fs::create_dir(&run).unwrap();

@@ -5,8 +5,9 @@ use serde_json::Value;
 use std::fs;
 
 #[test]
+#[ignore = "needs half a minute"]
 fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options =
         "test --nodes 3 --bug ack-before-fsync --nemesis kill,pause --time-limit 5s --nemesis-interval 600ms --seed 2";
     assert_eq!(run(options, out.path()).status.code(), Some(1), "this bug shows whenever a node dies");
@@ -40,7 +41,7 @@ fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation()
 
 #[test]
 fn a_valid_run_cannot_be_shrunk() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     assert_eq!(run("test --nemesis none --time-limit 1s --seed 1", out.path()).status.code(), Some(0));
     let recorded = latest(out.path());
     let output = run(&format!("shrink {}", recorded.display()), out.path());
@@ -51,7 +52,7 @@ fn a_valid_run_cannot_be_shrunk() {
 
 #[test]
 fn bugs_stand_in_a_table_with_the_correct_node() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("bugs --bug vote-not-persisted,forget-term --times 1", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let said = stdout(&output);

@@ -31,7 +31,7 @@ fn trace(node: &Node) -> String {
 
 #[test]
 fn a_node_that_was_away_gets_a_snapshot_and_all_start_from_theirs() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = Node::founders(3, folder.path(), "--snapshot-bytes 64KiB");
     start(&mut nodes);
     let Reply::Integer(session) = ask_leader(&nodes, &["RAFT", "SESSION", "NEW"]) else { panic!("a session") };
@@ -75,7 +75,7 @@ fn a_node_that_was_away_gets_a_snapshot_and_all_start_from_theirs() {
 
 #[test]
 fn a_node_whose_snapshot_is_damaged_does_not_start() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let mut nodes = Node::founders(1, folder.path(), "--snapshot-bytes 64KiB");
     start(&mut nodes);
     write_much(leader(&nodes));

@@ -14,11 +14,13 @@ use std::{
 const OPTIONS: &str = "--nemesis none --time-limit 3s";
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_gets_three_times_its_fail_over_to_start() {
     SmallSystem::new("time.sleep(21)\nserve(in_memory())").node("fail_over = \"15s\"").test(OPTIONS, 0);
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_wrong_port_is_named() {
     let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
     let said = system.replace("system.toml", "tcp:7000", "tcp:7001").test(OPTIONS, 255);
@@ -26,6 +28,7 @@ fn a_wrong_port_is_named() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_leader_that_is_no_node_is_quoted() {
     let system =
         SmallSystem::new("serve(in_memory())").node("fail_over = \"2s\"\nleader = [\"echo\", \"{host}:7000\"]");
@@ -34,6 +37,7 @@ fn a_leader_that_is_no_node_is_quoted() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_client_that_never_answers_is_started_only_until_the_limit() {
     let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
     let system = system.replace("client.py", "import sys\n", "import sys\n\nopen('starts', 'a').write('x')\n");
@@ -43,6 +47,7 @@ fn a_client_that_never_answers_is_started_only_until_the_limit() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_daemon_is_not_accused_whether_it_detaches_before_or_after_it_is_ready() {
     for delay in ["0", "0.5"] {
         let server = format!("if os.fork():\n    time.sleep({delay})\n    os._exit(0)\nserve(in_memory())");
@@ -52,6 +57,7 @@ fn a_daemon_is_not_accused_whether_it_detaches_before_or_after_it_is_ready() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
 fn ctrl_c_ends_each_wait() {
     let never = "open('waiting', 'w').close()\n    time.sleep(3600)";
     let kill_all = r#"nemesis = "kill", target = "all", start = "200ms", duration = "100ms""#;

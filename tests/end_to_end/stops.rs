@@ -25,18 +25,21 @@ serve(answer)"
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_node_may_stop_in_any_way_after_a_disk_error() {
     on_error("os.abort()").faults(&[FAIL]).test(OPTIONS, 0);
     on_error("os._exit(0)").faults(&[FULL]).test(OPTIONS, 0);
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_slow_stop_is_no_outage_and_may_last_into_the_recovery() {
     let system = on_error("time.sleep(6); os._exit(1)").node(r#"fail_over = "2s""#).faults(&[FULL]);
     system.test("--schedule faults.toml --time-limit 5s", 0);
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_node_is_restarted_if_only_its_helper_stops() {
     let helper = r#"processes = {helper = ["sh", "-c", "echo >> starts; while echo >> $0/ticks; do sleep 0.1; done", "{data}"]}"#;
     let system = on_error("pass").node(helper).faults(&[FULL]);
@@ -45,6 +48,7 @@ fn a_node_is_restarted_if_only_its_helper_stops() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_disk_error_does_not_excuse_a_node_that_has_worked_since() {
     let system = on_error("threading.Timer(6, os._exit, [1]).start()").faults(&[FULL]);
     let said = system.test("--schedule faults.toml --time-limit 9s", 1);
@@ -52,6 +56,7 @@ fn a_disk_error_does_not_excuse_a_node_that_has_worked_since() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_disk_fault_does_not_excuse_a_node_that_got_no_error() {
     let system =
         SmallSystem::new("is_restarted() or threading.Timer(3, os._exit, [1]).start()\nserve(on_disk(id, '.'))");
@@ -60,6 +65,7 @@ fn a_disk_fault_does_not_excuse_a_node_that_got_no_error() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_node_may_refuse_a_damaged_file_at_once_or_later() {
     for stop in ["os.abort()", "threading.Timer(1, os._exit, [0]).start()"] {
         let server = format!("if open(DATA + '/id', 'rb').read() != b'good': {stop}\nserve(on_disk())");
@@ -70,6 +76,7 @@ fn a_node_may_refuse_a_damaged_file_at_once_or_later() {
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn no_process_of_a_node_sees_another_one_die() {
     let server = r#"
 ours, theirs = socket.socketpair()
@@ -90,6 +97,7 @@ serve(on_disk())"#;
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn a_crash_during_an_orderly_stop_is_a_crash() {
     for (end, code) in [("os.abort()", 1), ("os._exit(143)", 0)] {
         let server = format!("import signal\nsignal.signal(signal.SIGTERM, lambda *_: {end})\nserve(on_disk())");

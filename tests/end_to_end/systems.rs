@@ -1,12 +1,13 @@
 //! Tests of systems that others wrote. Their programs have to be installed.
 
-use super::{latest, results, run, stderr, stdout, whitewater};
+use super::{bad_input::refused, latest, results, run, stderr, stdout, whitewater};
 use harness::store::read_history;
 use std::{collections::BTreeSet, fs, path::Path};
 
 #[test]
+#[ignore = "needs a sandbox and etcd"]
 fn etcd_is_valid_under_partitions_and_its_leaders_are_known() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --system etcd --nemesis partition --nodes 3 --time-limit 4s --seed 5", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out.path());
@@ -27,8 +28,9 @@ fn nodes_of_last_reads(run: &Path) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Redis"]
 fn redis_is_valid_until_its_primary_is_cut_off_and_then_loses_writes() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("test --system redis-sentinel --nemesis none --nodes 3 --time-limit 1s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let output = run("test --system redis-sentinel --nemesis partition --fail-fast", out.path());
@@ -37,8 +39,33 @@ fn redis_is_valid_until_its_primary_is_cut_off_and_then_loses_writes() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and ZooKeeper"]
+fn zookeeper_is_valid_under_kills_until_any_server_answers_reads() {
+    let out = crate::folder();
+    let output = run("test --system zookeeper --nemesis kill --nodes 3 --seed 5", out.path());
+    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    assert!(results(&latest(out.path()))["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(500));
+    let output = run("test --system zookeeper --reads stale --nemesis partition --nodes 3 --fail-fast", out.path());
+    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+}
+
+/// Before version 2.9.21, two compare-and-sets from the same value can both succeed in a cluster. One client cannot show that.
+#[test]
+#[ignore = "needs a sandbox, FUSE and NATS"]
+fn nats_is_valid_with_one_client_and_loses_writes_when_the_power_fails() {
+    let out = crate::folder();
+    let output = run("test --system nats --nemesis none --nodes 3 --concurrency 1 --time-limit 2s", out.path());
+    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    assert!(results(&latest(out.path()))["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(20));
+    let output = run("test --system nats --nemesis power --nodes 1 --concurrency 1 --fail-fast --seed 1", out.path());
+    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_missing_program_is_reported_with_its_package() {
-    let out = tempfile::tempdir().unwrap();
+    refused(&["test", "--system", "etcd", "--binary", "etcd=/no/file"], 254, &["/no/file", "there is no such file"]);
+    let out = crate::folder();
     let mut command = whitewater();
     let output = command.args(["test", "--system", "etcd", "--out"]).arg(out.path()).env("PATH", "").output().unwrap();
     assert_eq!(output.status.code(), Some(254));
@@ -46,8 +73,9 @@ fn a_missing_program_is_reported_with_its_package() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and etcd"]
 fn known_weaknesses_are_found_and_listed_with_the_faults_that_cause_them() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let output = run("findings etcd-stale --times 1 --budget 5s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let table = stdout(&output);

@@ -4,7 +4,7 @@ use super::{latest, results, run, stderr, stdout, whitewater};
 
 /// Checks that a run is valid, and that its history is also valid when it is checked with this model.
 fn is_valid(workload: &str, checker: &str, model: Option<&str>) {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options =
         format!("test --workload {workload} --nemesis kill --time-limit 3s --nemesis-interval 800ms --seed 41");
     let output = run(&options, out.path());
@@ -43,7 +43,7 @@ valid! {
 
 #[test]
 fn reads_of_followers_are_stale_behind_a_partition_which_breaks_no_promise() {
-    let out = tempfile::tempdir().unwrap();
+    let out = crate::folder();
     let options = "test --workload stale-read --nemesis partition --time-limit 5s --nemesis-interval 2s --seed 42";
     let output = run(options, out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));

@@ -273,6 +273,7 @@ for _ in sys.stdin:
     }
 
     #[test]
+    #[ignore = "needs Python"]
     fn a_program_reads_the_clock_of_its_node() {
         let mut program = Program::start();
         let pid = program.process.id();
@@ -306,6 +307,7 @@ for _ in sys.stdin:
     }
 
     #[test]
+    #[ignore = "needs Python"]
     fn an_ended_process_is_reported() {
         let mut program = Program::start();
         let pid = program.process.id();

@@ -1,9 +1,12 @@
 //! Small described systems, each of which shows one rule of a verdict. A server is a few lines on top of `store.py`.
 
-use super::{latest, results, stderr, stdout, whitewater};
+use super::{PROVED_NOTHING, REPETITIONS_MAX, latest, results, stderr, stdout, whitewater};
 use serde_json::Value;
-use std::{fs, path::Path, process::Command};
-use tempfile::TempDir;
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Output},
+};
 
 const DESCRIPTION: &str = r#"
 [client]
@@ -18,12 +21,12 @@ ready = "tcp:7000"
 /// The options of a test that does not name them.
 const DEFAULTS: [[&str; 2]; 4] = [["--nodes", "1"], ["--concurrency", "3"], ["--rate", "60"], ["--seed", "1"]];
 
-pub struct SmallSystem(TempDir);
+pub struct SmallSystem(crate::Folder);
 
 impl SmallSystem {
     /// `server` is Python, and may use all names of `store.py`.
     pub fn new(server: &str) -> SmallSystem {
-        SmallSystem(tempfile::tempdir().expect("a folder"))
+        SmallSystem(crate::folder())
             .file("store.py", include_str!("store.py"))
             .file("client.py", include_str!("client.py"))
             .file("server.py", &format!("import time\nfrom store import *\n{server}\n"))
@@ -65,7 +68,9 @@ impl SmallSystem {
     /// Runs the program, demands this exit code, and returns the output with single spaces between its words.
     #[track_caller]
     pub fn run(&self, arguments: &str, code: i32) -> String {
-        let output = self.command(arguments).output().expect("the program starts");
+        let run = || self.command(arguments).output().expect("the program starts");
+        let is_vain = |output: &Output| code != PROVED_NOTHING && output.status.code() == Some(PROVED_NOTHING);
+        let output = (0..REPETITIONS_MAX).map(|_| run()).find(|output| !is_vain(output)).unwrap_or_else(run);
         let said = stderr(&output) + &stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{said}");
         said.split_whitespace().collect::<Vec<_>>().join(" ")

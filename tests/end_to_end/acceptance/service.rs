@@ -1,6 +1,6 @@
 //! Tests of the key-value service under several faults at the same time. The history of each key must be linearizable.
 
-use crate::group::{permit, test};
+use super::group::{permit, test};
 use harness::{
     checker::{Results, Verdict},
     nemesis, runner,
@@ -13,7 +13,7 @@ use workloads::Register;
 /// Runs a test with this number of clients under kills, partitions and snapshots, and checks that it is valid.
 async fn serve(clients: usize, seed: u64) -> Results {
     let _permit = permit().await;
-    let folder = tempfile::tempdir().unwrap();
+    let folder = crate::folder();
     let test = harness::test::Test {
         nodes: 5,
         nemesis: vec!["kill".into(), "partition".into()],

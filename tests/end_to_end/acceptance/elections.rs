@@ -1,6 +1,6 @@
 //! Tests that leaders are elected and replaced, and that no leader is elected without a majority.
 
-use crate::group::{Dice, Group};
+use super::group::{Dice, Group};
 
 #[tokio::test]
 async fn the_first_leader_is_elected_and_followed_by_all() {

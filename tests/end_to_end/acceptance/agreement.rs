@@ -1,7 +1,7 @@
 //! Tests that acknowledged writes are stored on a majority and never lost, and that writes without a majority are not
 //! acknowledged.
 
-use crate::group::{Group, all_of};
+use super::group::{Group, all_of};
 
 #[tokio::test]
 async fn all_nodes_agree_on_what_was_written() {

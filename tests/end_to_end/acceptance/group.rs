@@ -19,7 +19,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
-use tempfile::TempDir;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The greatest time to wait for any event. In a working cluster, every event happens much earlier.
@@ -37,7 +36,7 @@ pub struct Group {
     cluster: Arc<Cluster>,
     endpoints: Arc<[Endpoint]>,
     run: RunDir,
-    _folder: TempDir,
+    _folder: crate::Folder,
     _permit: SemaphorePermit<'static>,
 }
 
@@ -76,7 +75,7 @@ impl Group {
     /// Starts the nodes of a test whose settings `change` modifies.
     pub async fn with(nodes: usize, change: impl FnOnce(&mut Test)) -> Group {
         let permit = permit().await;
-        let folder = tempfile::tempdir().unwrap();
+        let folder = crate::folder();
         let mut test = test(nodes, 1 << 30, folder.path());
         change(&mut test);
         let run = RunDir::create(&test, SystemTime::now()).unwrap();

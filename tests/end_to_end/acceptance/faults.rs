@@ -1,6 +1,6 @@
 //! Tests of clock and disk faults that are injected inside a node.
 
-use crate::group::{Group, eventually};
+use super::group::{Group, eventually};
 use harness::{client::Reply, history::ProcessState, world::OwnEnd};
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Tests in which logs are compacted, and nodes need entries that have been removed.
 
-use crate::{
+use super::{
     churn::Unreliable,
     group::{Group, eventually},
 };

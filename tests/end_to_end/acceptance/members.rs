@@ -1,7 +1,7 @@
 //! Tests in which voters are removed and added while clients write. The check of the traces shows whether the correct
 //! voters counted for each commit and election.
 
-use crate::{
+use super::{
     churn::Writers,
     group::{Group, eventually},
 };

@@ -1,6 +1,6 @@
 //! Tests of the number and size of messages, as counted by the proxies.
 
-use crate::group::Group;
+use super::group::Group;
 use harness::{client::Reply, net::LinkCounters};
 use std::time::{Duration, Instant};
 

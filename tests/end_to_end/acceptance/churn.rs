@@ -1,6 +1,6 @@
 //! Tests in which clients write continuously while nodes and links fail and recover.
 
-use crate::group::{Dice, Group, eventually};
+use super::group::{Dice, Group, eventually};
 use harness::{
     client::{Command, Reply, RespClient},
     cluster::Cluster,

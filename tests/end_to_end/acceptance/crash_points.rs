@@ -1,6 +1,6 @@
 //! Tests in which nodes crash at each of the steps where a crash is most dangerous, and restart.
 
-use crate::group::{Group, eventually};
+use super::group::{Group, eventually};
 use harness::history::ProcessState;
 use node::crash_point::CrashPoint::{self, *};
 use std::time::Duration;

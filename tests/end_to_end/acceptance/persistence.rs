@@ -1,6 +1,6 @@
 //! Tests in which nodes are killed and restarted with the data on their disks.
 
-use crate::group::{Dice, Group};
+use super::group::{Dice, Group};
 
 #[tokio::test]
 async fn all_the_leader_and_a_follower_are_killed_in_turn() {

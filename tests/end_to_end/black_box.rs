@@ -1,0 +1,48 @@
+//! Tests the served disk and the general clock faults with the seeded bugs: only the clients can notice them here.
+
+use super::{latest, results, run, stderr, stdout};
+use std::fs;
+
+const POWER: &str = r#"
+    { nemesis = "power", kind = "whole", target = "all", start = "1s", duration = "300ms" },
+    { nemesis = "power", kind = "whole", target = "all", start = "2500ms", duration = "300ms" },
+    { nemesis = "power", kind = "whole", target = "all", start = "4s", duration = "300ms" },"#;
+
+/// Demands that the correct node passes these faults, and that one of a few runs with the bug does not.
+fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
+    let out = crate::folder();
+    let schedule = out.path().join("faults.toml");
+    fs::write(&schedule, format!("version = 1\nfaults = [{faults}]")).unwrap();
+    let test =
+        format!("test --system raft-black-box --nodes 3 --time-limit 5s --schedule {} {options}", schedule.display());
+    let output = run(&format!("{test} --seed 1"), out.path());
+    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
+    let is_found = |seed| run(&format!("{test} --bug {bug} --seed {seed}"), out.path()).status.code() == Some(1);
+    assert!((1..=8).any(is_found), "{bug}: {}", results(&latest(out.path()))["reason"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_power_failure_takes_what_was_acknowledged_before_its_sync() {
+    shows_only_the_bug("ack-before-fsync", POWER, "--rate 500");
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn posix_takes_a_segment_whose_name_was_not_synced() {
+    shows_only_the_bug("no-directory-sync", POWER, "--rate 500 --file-system posix");
+}
+
+/// The leader is cut off while it has a lease. One follower restarts, and the clock of the other makes it stand early.
+#[test]
+#[cfg(target_arch = "x86_64")]
+#[ignore = "needs a sandbox"]
+fn a_fast_clock_shows_a_forgotten_promise() {
+    let faults = r#"
+        { nemesis = "membership", kind = "transfer", nodes = ["n1"], start = "100ms", duration = "3s" },
+        { nemesis = "partition", nodes = ["n1"], when = "fault 1 is healed", start = "300ms", duration = "2500ms" },
+        { nemesis = "kill", nodes = ["n2"], when = "fault 2 has begun", start = 0, duration = "50ms" },
+        { nemesis = "clock", kind = "drift", nodes = ["n3"], rate = 10.0, when = "fault 2 has begun", start = 0, duration = "2s" },"#;
+    shows_only_the_bug("forget-promise", faults, "--rate 500 --reads lease --election-timeout 2s..3s --concurrency 30");
+}
