@@ -23,6 +23,11 @@ jobs:
       # Some tests need a sandbox, and .ci/run changes no setting of the machine.
       - run: .ci/allow-sandbox
       - run: .ci/run
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failed-tests
+          path: /tmp/whitewater-test-*
 
   # Each nemesis alone and all together, for a minute each, with new seeds. Any exit code but 0 fails the job.
   faults:
