@@ -53,6 +53,7 @@ impl<I, O> Call<I, O> {
 
 /// Decides whether the calls, in any order, are a linearizable history of one object. Calls that begin and end at the
 /// same time count as concurrent. Independent objects, such as the keys of a map, are much faster to check one by one.
+/// The memory in the budget does not count what states keep on the heap.
 ///
 /// # Panics
 /// If an operation changes the state although [`Specification::is_read`] says that it does not.
