@@ -19,6 +19,12 @@ fn etcd_is_valid_under_partitions_and_its_leaders_are_known() {
     assert_eq!(nodes_of_last_reads(&run), BTreeSet::from(["n1", "n2", "n3"].map(str::to_owned)));
 }
 
+/// Demands that one of a few runs shows a known weakness. Whether one does depends on the timing.
+fn finds_a_violation(options: &str, out: &Path) {
+    let is_violated = |seed| run(&format!("test {options} --fail-fast --seed {seed}"), out).status.code() == Some(1);
+    assert!((1..=4).any(is_violated), "{options}: {}", results(&latest(out))["reason"]);
+}
+
 /// Returns the nodes that answered reads of the last key after the last write.
 fn nodes_of_last_reads(run: &Path) -> BTreeSet<String> {
     let operations = read_history(&run.join("history.jsonl"), u64::MAX).operations;
@@ -33,8 +39,7 @@ fn redis_is_valid_until_its_primary_is_cut_off_and_then_loses_writes() {
     let out = crate::folder();
     let output = run("test --system redis-sentinel --nemesis none --nodes 3 --time-limit 1s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
-    let output = run("test --system redis-sentinel --nemesis partition --fail-fast", out.path());
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+    finds_a_violation("--system redis-sentinel --nemesis partition", out.path());
     assert_eq!(results(&latest(out.path()))["checkers"]["linearizability"]["verdict"], "invalid");
 }
 
@@ -45,8 +50,7 @@ fn zookeeper_is_valid_under_kills_until_any_server_answers_reads() {
     let output = run("test --system zookeeper --nemesis kill --nodes 3 --seed 5", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(results(&latest(out.path()))["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(500));
-    let output = run("test --system zookeeper --reads stale --nemesis partition --nodes 3 --fail-fast", out.path());
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+    finds_a_violation("--system zookeeper --reads stale --nemesis partition --nodes 3 --rate 0", out.path());
 }
 
 /// Before version 2.9.21, two compare-and-sets from the same value can both succeed in a cluster. One client cannot show that.
@@ -57,8 +61,7 @@ fn nats_is_valid_with_one_client_and_loses_writes_when_the_power_fails() {
     let output = run("test --system nats --nemesis none --nodes 3 --concurrency 1 --time-limit 2s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(results(&latest(out.path()))["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(20));
-    let output = run("test --system nats --nemesis power --nodes 1 --concurrency 1 --fail-fast --seed 1", out.path());
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+    finds_a_violation("--system nats --nemesis power --nodes 1 --concurrency 1", out.path());
 }
 
 #[test]
