@@ -86,8 +86,9 @@ impl<'a> Watchers<'a> {
         }
     }
 
-    fn scan(&self, cluster: &Cluster) {
-        let found = cluster.leaks();
+    async fn scan(&self, cluster: &Cluster) {
+        // The faults run in this task, too, and must not wait for the scan.
+        let found = tokio::task::spawn_blocking(cluster.leak_scan()).await.unwrap_or_else(|error| Err(error.into()));
         let mut scans = lock(&self.scans);
         match found {
             Ok(leaks) => {
@@ -255,7 +256,7 @@ async fn ask(
         }
         let begin = Instant::now();
         if begin >= next_scan {
-            watchers.scan(cluster);
+            watchers.scan(cluster).await;
             next_scan = begin + SCAN_SHARE * begin.elapsed();
         }
         let asked = Instant::now();

@@ -33,6 +33,8 @@ pub struct NodeCommands {
     pub others: Vec<(String, Command)>,
 }
 
+pub type LeakScan = Box<dyn FnOnce() -> io::Result<BTreeSet<Link>> + Send>;
+
 /// The environment of a cluster. Dropping it ends every process.
 ///
 /// The processes of a node are those of its [`NodeCommands`] and, in a sandbox, all that they have started.
@@ -62,7 +64,12 @@ pub trait World: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the connections cannot be determined.
-    fn leaks(&self) -> io::Result<BTreeSet<Link>>;
+    fn leaks(&self) -> io::Result<BTreeSet<Link>> {
+        self.leak_scan()()
+    }
+
+    /// Returns [`World::leaks`] as work for another thread. It can take a second on a machine with many connections.
+    fn leak_scan(&self) -> LeakScan;
 
     /// Returns how many corrupted messages the kernel has rejected for a node since the start, or `None` if the node has
     /// to reject them itself.

@@ -13,8 +13,8 @@ use std::{
 };
 
 /// A node to be checked.
-pub(super) struct Suspect<'a> {
-    pub name: &'a str,
+pub(super) struct Suspect {
+    pub name: String,
     pub pids: Vec<u32>,
     /// The addresses at which the node listens.
     pub addresses: [SocketAddr; 2],
@@ -22,14 +22,14 @@ pub(super) struct Suspect<'a> {
 
 /// Returns the pairs of nodes that are connected directly at this moment. A process that ends in the meantime has no
 /// connections.
-pub(super) fn find(suspects: &[Suspect<'_>]) -> io::Result<BTreeSet<Link>> {
+pub(super) fn find(suspects: &[Suspect]) -> io::Result<BTreeSet<Link>> {
     let sockets = established(&fs::read_to_string("/proc/net/tcp")?);
     let mut leaks = BTreeSet::new();
     for from in suspects {
         for inode in from.pids.iter().copied().flat_map(inodes) {
             let Some(remote) = sockets.get(&inode) else { continue };
             let to = suspects.iter().find(|to| to.name != from.name && to.addresses.contains(remote));
-            leaks.extend(to.map(|to| Link { from: from.name.to_owned(), to: to.name.to_owned() }));
+            leaks.extend(to.map(|to| Link { from: from.name.clone(), to: to.name.clone() }));
         }
     }
     Ok(leaks)
@@ -73,8 +73,8 @@ mod tests {
         let address = listener.local_addr().expect("an address");
         let nowhere = "127.0.0.1:1".parse().expect("an address");
         let suspects = [
-            Suspect { name: "n1", pids, addresses: [nowhere, nowhere] },
-            Suspect { name: "n2", pids: vec![], addresses: [nowhere, address] },
+            Suspect { name: "n1".to_owned(), pids, addresses: [nowhere, nowhere] },
+            Suspect { name: "n2".to_owned(), pids: vec![], addresses: [nowhere, address] },
         ];
         let found = || find(&suspects).expect("a list of sockets").into_iter().map(|link| link.to_string());
         assert_eq!(found().count(), 0, "who listens is not connected");

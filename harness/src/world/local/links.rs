@@ -5,17 +5,11 @@ use super::{
     leak::{self, Suspect},
 };
 use crate::{
-    history::Link,
     net::{ClientProxies, ClientProxyCounters, LinkTable, Links, Network},
+    world::LeakScan,
     world::processes::NodeNetwork,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    io,
-    net::SocketAddr,
-    ops::Deref,
-    process::Command,
-};
+use std::{collections::BTreeMap, net::SocketAddr, ops::Deref, process::Command};
 
 pub(super) struct LocalLinks {
     pub network: Network,
@@ -75,11 +69,10 @@ impl NodeNetwork for LocalLinks {
         client
     }
 
-    fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> io::Result<BTreeSet<Link>> {
-        let nodes = self.ports.keys();
-        let suspects: Vec<Suspect<'_>> =
-            nodes.map(|name| Suspect { name, pids: pids(name), addresses: self.addresses(name) }).collect();
-        leak::find(&suspects)
+    fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
+        let suspect = |name: &String| Suspect { name: name.clone(), pids: pids(name), addresses: self.addresses(name) };
+        let suspects: Vec<Suspect> = self.ports.keys().map(suspect).collect();
+        Box::new(move || leak::find(&suspects))
     }
 
     fn checksum_errors(&self, _: &str) -> Option<u64> {

@@ -15,19 +15,19 @@ use crate::{
     clock::NodeClock,
     disk::{NodeDisk, refusal},
     future::BoxFuture,
-    history::Link,
     net::Links,
     seed,
     store::RunDir,
     test::{NodeSpec, PeerSpec, Test},
     threads::kill_together,
+    world::LeakScan,
 };
 use launcher::Launcher;
 use member::Member;
 use nix::sys::signal::Signal;
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs, io,
+    collections::BTreeMap,
+    fs,
     net::SocketAddr,
     process::Command,
     sync::Arc,
@@ -57,8 +57,8 @@ pub(super) trait NodeNetwork: Send + Sync {
     /// See [`World::control_address`].
     fn control_address(&self, node: &str) -> SocketAddr;
 
-    /// See [`World::leaks`]. `pids` returns the processes of a node.
-    fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> io::Result<BTreeSet<Link>>;
+    /// See [`World::leak_scan`]. `pids` returns the processes of a node.
+    fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> LeakScan;
 
     /// See [`World::checksum_errors`].
     fn checksum_errors(&self, node: &str) -> Option<u64>;
@@ -209,7 +209,7 @@ impl World for ProcessWorld {
         self.network.links()
     }
 
-    fn leaks(&self) -> io::Result<BTreeSet<Link>> {
+    fn leak_scan(&self) -> LeakScan {
         self.network.leaks(&|node| self.pids(node))
     }
 

@@ -25,11 +25,11 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{self, NodeDisk},
-    history::Link,
     net::{Links, Subnet, Switch},
     store::RunDir,
     test::Test,
     view::{self, Registration},
+    world::LeakScan,
 };
 use bridge::Bridge;
 use mounts::Host;
@@ -213,9 +213,9 @@ impl NodeNetwork for SwitchedNetwork {
         }
     }
 
-    fn leaks(&self, _: &dyn Fn(&str) -> Vec<u32>) -> io::Result<BTreeSet<Link>> {
+    fn leaks(&self, _: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
         // All ways out of a node's network have the faults of the switch.
-        Ok(BTreeSet::new())
+        Box::new(|| Ok(BTreeSet::new()))
     }
 
     fn checksum_errors(&self, node: &str) -> Option<u64> {
