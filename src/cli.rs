@@ -163,7 +163,7 @@ pub struct TestOptions {
     /// How the nodes are connected: through `proxies`, or in a `sandbox` in which each node has an IP address of its own [default: proxies, if the system can use them]
     #[arg(long, value_name = "KIND")]
     pub network: Option<NetworkKind>,
-    /// What a power failure may take from another system than `raft`: only what `ext4` can lose, more with `ordered`, or all that `posix` allows
+    /// The file system whose losses a power failure imitates, for all systems but `raft`: `ext4` loses the least, `ordered` more, and `posix` the most
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
     /// The number of nodes

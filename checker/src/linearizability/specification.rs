@@ -9,7 +9,7 @@ use crate::{
 use serde_json::Value;
 use std::{fmt::Debug, hash::Hash, ops::Range, sync::Arc, time::Duration};
 
-/// What a correct object does if it executes one operation at a time.
+/// The rules by which a correct object executes one operation at a time.
 pub trait Specification {
     type State: Clone + Eq + Hash + Debug;
     /// An operation with its arguments.
