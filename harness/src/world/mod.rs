@@ -64,12 +64,13 @@ pub trait World: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if the connections cannot be determined.
-    fn leaks(&self) -> io::Result<BTreeSet<Link>> {
-        self.leak_scan()()
-    }
+    fn leaks(&self) -> io::Result<BTreeSet<Link>>;
 
     /// Returns [`World::leaks`] as work for another thread. It can take a second on a machine with many connections.
-    fn leak_scan(&self) -> LeakScan;
+    fn leak_scan(&self) -> LeakScan {
+        let found = self.leaks();
+        Box::new(|| found)
+    }
 
     /// Returns how many corrupted messages the kernel has rejected for a node since the start, or `None` if the node has
     /// to reject them itself.

@@ -15,6 +15,7 @@ use crate::{
     clock::NodeClock,
     disk::{NodeDisk, refusal},
     future::BoxFuture,
+    history::Link,
     net::Links,
     seed,
     store::RunDir,
@@ -26,8 +27,8 @@ use launcher::Launcher;
 use member::Member;
 use nix::sys::signal::Signal;
 use std::{
-    collections::BTreeMap,
-    fs,
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
     net::SocketAddr,
     process::Command,
     sync::Arc,
@@ -207,6 +208,10 @@ impl World for ProcessWorld {
 
     fn links(&self) -> &dyn Links {
         self.network.links()
+    }
+
+    fn leaks(&self) -> io::Result<BTreeSet<Link>> {
+        self.leak_scan()()
     }
 
     fn leak_scan(&self) -> LeakScan {
