@@ -148,6 +148,10 @@ pub struct TestOptions {
     /// What clients do
     #[arg(long, value_name = "NAME")]
     pub workload: Option<String>,
+    /// The promise of the system, such as snapshot-isolation or eventual. Anomalies that it allows are counted, and are no violation
+    /// [default: the strongest one]
+    #[arg(long, value_name = "NAME")]
+    pub consistency: Option<String>,
     /// The faults to inject together, separated by commas; also `none`, `all`, or `swarm` for a random selection
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]
@@ -413,6 +417,9 @@ pub struct CheckOptions {
     /// The kind of object that the operations act on, one of those below [default: cas-register, or the workload of a run]
     #[arg(long, value_name = "NAME")]
     pub model: Option<String>,
+    /// The promise to judge by, such as snapshot-isolation or eventual [default: that of a run, or else the strongest one]
+    #[arg(long, value_name = "NAME")]
+    pub consistency: Option<String>,
     /// The initial value of the object, in JSON or EDN [default: depends on the model, see below]
     #[arg(long, value_name = "VALUE", default_value = "null", hide_default_value = true)]
     pub initial: String,

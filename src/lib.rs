@@ -24,6 +24,7 @@ mod interrupt;
 mod out_of_memory;
 mod plan;
 mod program;
+mod promise;
 mod recipe;
 mod recorded;
 mod registry;

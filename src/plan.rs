@@ -3,7 +3,7 @@
 use crate::{
     cli::TestOptions,
     config::{self, Span, SpanRange},
-    registry, schedule, system_file,
+    promise, registry, schedule, system_file,
     times::{self, Times},
 };
 use harness::{
@@ -125,11 +125,13 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     let duration = settings.nemesis_duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
     let upgrade_to = binaries("--upgrade-to", &*system, &settings.upgrade_to.expect(BUILT_IN))?;
     let usual_network = if system.needs_sandbox() { NetworkKind::Sandbox } else { NetworkKind::Proxies };
+    let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
     let mut test = Test {
         version: 1,
         system: system.name().to_owned(),
         system_file,
-        workload: registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?.to_owned(),
+        workload: workload.to_owned(),
+        consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
@@ -309,6 +311,7 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     let unless_usual = |usual: Duration, ms: u64| unless(usual.as_millis() == ms.into(), ms);
     let settings = [
         ("system", system),
+        ("consistency", test.consistency.clone().unwrap_or_default()),
         ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
         ("file_system", test.file_system.name().to_owned()),
         ("binary", files(&test.binaries)),
@@ -388,7 +391,8 @@ mod tests {
              --operation-timeout 2s --nemesis-interval 700ms --nemesis-duration 1s100ms --nemesis-intensity 0 \
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
-             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix",
+             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
+             --consistency eventual",
         );
         let names = toml::Table::try_from(&given).expect("settings");
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();

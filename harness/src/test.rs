@@ -19,6 +19,9 @@ pub struct Test {
     pub system_file: Option<SystemFile>,
     /// The name of the workload.
     pub workload: String,
+    /// The promise by which the history is judged; `None` for the strongest one of the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consistency: Option<String>,
     /// The names of the nemeses; empty for `none`.
     pub nemesis: Vec<String>,
     /// The names of the kinds of faults that the nemeses leave out.
@@ -225,6 +228,7 @@ impl Test {
             system: "raft".to_string(),
             system_file: None,
             workload: "register".to_string(),
+            consistency: None,
             nemesis: vec![],
             skip_faults: vec![],
             network: NetworkKind::Proxies,

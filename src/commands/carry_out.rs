@@ -5,7 +5,7 @@ use crate::{
     Failure,
     exit::Exit,
     interrupt::{self, is_interrupted},
-    registry, system_file,
+    promise, system_file,
 };
 use harness::{
     checker::Results,
@@ -102,7 +102,7 @@ impl Host for Program {
         let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
         Box::pin(async move {
             let system = system_file::system(&test).map_err(|error| (Exit::BadInput, error))?;
-            let workload = registry::workload(&test.workload);
+            let workload = promise::workload(&test);
             let workload = workload.ok_or_else(|| (Exit::BadInput, "the workload has no constructor".to_owned()))?;
             let ended = runner::run(test, system, workload, faults, console.as_slice(), interrupt).await;
             ended.map_err(|error| match error {

@@ -35,6 +35,7 @@ mod network;
 mod nodes;
 mod own_system;
 mod processes;
+mod promises;
 mod quoting;
 mod rolling;
 mod runs;

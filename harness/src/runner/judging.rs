@@ -133,6 +133,10 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     }
     let is_broken = verdict == Verdict::Invalid || facts.not_recovered.is_some();
     let reason = if facts.sources.test.beyond_contract && is_broken { format!("{BEYOND}. {reason}") } else { reason };
+    let reason = match &facts.sources.test.consistency {
+        Some(promise) => format!("as {promise}: {reason}"),
+        None => reason,
+    };
     if !are_named {
         facts.warnings.extend(untested);
     }

@@ -1,0 +1,1 @@
+//! Systems that promise less than the strongest consistency.
