@@ -76,7 +76,7 @@ pub enum Command {
     /// Test a cluster under faults, and write a report
     Test(TestCommandOptions),
     /// Write a file that describes a system of your own, with a client and a small server to try
-    Init(InitOptions),
+    Init(crate::commands::init::InitOptions),
     /// Test each workload with each nemesis (kind of fault)
     TestAll(TestAllOptions),
     /// Start a cluster, keep it running, and inject faults into it by hand
@@ -310,14 +310,6 @@ pub struct FindingsOptions {
     /// How to print the table
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
-}
-
-/// Options of `init`.
-#[derive(Debug, Args)]
-pub struct InitOptions {
-    /// Where to write the files
-    #[arg(value_name = "DIR", default_value = ".")]
-    pub folder: PathBuf,
 }
 
 /// Options of `test-all`: those of `test`, and how many.

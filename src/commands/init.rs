@@ -1,9 +1,17 @@
 //! `whitewater init`: writes the description of a small system, its server and its client, to start from.
 
 use super::print;
-use crate::{Failure, cli::InitOptions, exit::Exit};
+use crate::{Failure, exit::Exit};
 use harness::shell::quote;
-use std::{fs, io::Write};
+use std::{fs, io::Write, path::PathBuf};
+
+/// Options of `init`.
+#[derive(Debug, clap::Args)]
+pub struct InitOptions {
+    /// Where to write the files
+    #[arg(value_name = "DIR", default_value = ".")]
+    pub folder: PathBuf,
+}
 
 const FILES: [(&str, &str); 3] = [
     ("mykv.toml", include_str!("../../examples/mykv/mykv.toml")),

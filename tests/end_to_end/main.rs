@@ -16,6 +16,7 @@ mod compare;
 mod described_system;
 mod disks;
 mod endings;
+mod examples;
 mod explain;
 mod fail_overs;
 mod file_systems;
