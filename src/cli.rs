@@ -9,7 +9,13 @@ use crate::{
     registry,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
-use harness::{checker::Budget, disk::FileSystem, nemesis::Targets, shell, test::NetworkKind};
+use harness::{
+    checker::Budget,
+    disk::FileSystem,
+    nemesis::Targets,
+    shell,
+    test::{KeepData, NetworkKind},
+};
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
 use std::{ops::Not, path::PathBuf};
@@ -115,8 +121,9 @@ pub enum Command {
     List(ListOptions),
     /// Print all settings with their defaults, to be saved as a file for --config
     Config,
-    /// Print whether this machine supports all kinds of tests, and how to enable what is missing
-    Doctor,
+    /// Print whether this machine supports all kinds of tests, and how to enable what is missing. With --system, try the description
+    /// of a system
+    Doctor(crate::commands::doctor::DoctorOptions),
     /// Print a script with which a shell completes commands and options
     Completions(CompletionsOptions),
     /// Write a manual page for each command
@@ -136,6 +143,9 @@ pub struct TestOptions {
     /// of your own, such as mykv.toml
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
+    /// The variant of the system's settings, one of those in its file [default: the seed chooses]
+    #[arg(long, value_name = "NAME")]
+    pub variant: Option<String>,
     /// Files to start in place of the installed programs of the system, separated by commas, such as etcd=./etcd
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]
@@ -160,6 +170,12 @@ pub struct TestOptions {
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]
     pub skip_faults: Option<Vec<String>>,
+    /// Aim the faults only at the nodes of this role in the system's file
+    #[arg(long, value_name = "NAME")]
+    pub role: Option<String>,
+    /// Let `kill` and `pause` hit only this process of a node: `main`, or the name of another one
+    #[arg(long, value_name = "NAME")]
+    pub process: Option<String>,
     /// A file with the faults to inject, in TOML or JSON; replaces --nemesis. `examples/by-hand.toml` is one
     #[arg(long, value_name = "FILE")]
     #[serde(skip)]
@@ -241,6 +257,9 @@ pub struct TestOptions {
     /// The folder for the results. Each run gets a folder in it, and `latest` is a link to the newest
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
+    /// When the data folders of the nodes stay on the disk after a run: `never`, `failed` (if the exit code is not 0) or `always`
+    #[arg(long, value_name = "WHEN")]
+    pub keep_data: Option<KeepData>,
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     #[serde(skip)]
@@ -335,6 +354,9 @@ pub struct UpOptions {
     /// The system to start, or a file that describes one
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
+    /// The variant of the system's settings, as for `test`
+    #[arg(long, value_name = "NAME")]
+    pub variant: Option<String>,
     /// Files to start in place of the installed programs of the system, separated by commas, such as etcd=./etcd
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
     pub binary: Option<Vec<String>>,

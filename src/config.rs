@@ -1,10 +1,11 @@
-//! The settings of a test. The command line overrides the configuration file, which overrides the built-in defaults.
+//! The settings of a test. The command line overrides the configuration file, which overrides the defaults of
+//! the system's file, and then the built-in ones.
 //!
 //! To add a setting, add a field to [`TestOptions`], which defines the option, its help and its form in a file, and an
 //! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]: `plan.rs`
 //! fills it in, and writes it into the command that repeats a run.
 
-use crate::{cli::TestOptions, toml_text};
+use crate::{cli::TestOptions, registry, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
 use serde::{Deserialize, Serialize};
@@ -14,13 +15,15 @@ use toml::{Table, Value};
 /// The built-in defaults, with a comment on each setting.
 pub const DEFAULT: &str = include_str!("default.toml");
 
-/// Returns the options, with missing settings taken from the configuration file, or else from the built-in defaults.
+/// Returns the options, with missing settings taken from the configuration file, or else from the defaults of
+/// the system or the built-in ones.
 /// Options that are no settings, such as the seed, are left out.
 ///
 /// # Errors
 /// If the file cannot be read or is invalid. The error is a sentence that names the file and the line or the setting.
-pub fn complete(options: &TestOptions) -> Result<TestOptions, String> {
+pub fn complete(options: &TestOptions, of_system: Table) -> Result<TestOptions, String> {
     let mut settings = built_in();
+    settings.extend(of_system);
     if let Some(path) = &options.config {
         settings.extend(read(path).map_err(|error| format!("--config {}: {error}", path.display()))?);
     }
@@ -61,10 +64,24 @@ fn read(path: &Path) -> Result<Table, String> {
 fn parse(text: &str) -> Result<Table, String> {
     let settings: Table = toml_text::parse(text)?;
     typed(settings.clone())?;
-    match settings.keys().find(|name| !names().any(|known| known == *name)) {
-        Some(name) => Err(format!("no setting is named `{name}`{}", nearest(name, names()))),
-        None => Ok(settings),
-    }
+    settings.keys().try_for_each(|name| check_name(name)).map(|()| settings)
+}
+
+fn check_name(name: &str) -> Result<(), String> {
+    let is_known = names().any(|known| known == name);
+    if is_known { Ok(()) } else { Err(format!("no setting is named `{name}`{}", nearest(name, names()))) }
+}
+
+/// Checks one setting by itself.
+///
+/// # Errors
+/// If its name or a name in its value is unknown, or its value has a wrong type.
+pub fn check(name: &str, value: &Value) -> Result<(), String> {
+    check_name(name)?;
+    let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?;
+    registry::WORKLOADS.find_all("workload", setting.workload.as_slice())?;
+    registry::nemeses().find_all("nemesis", &setting.nemesis.unwrap_or_default())?;
+    registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }
 
 fn typed(settings: Table) -> Result<TestOptions, String> {

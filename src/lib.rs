@@ -30,6 +30,7 @@ mod recorded;
 mod registry;
 mod rust_test;
 mod schedule;
+mod system_defaults;
 mod system_file;
 mod times;
 mod toml_text;

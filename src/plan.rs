@@ -3,7 +3,9 @@
 use crate::{
     cli::TestOptions,
     config::{self, Span, SpanRange},
-    promise, registry, schedule, system_file,
+    promise, registry, schedule,
+    system_defaults::SystemDefaults,
+    system_file,
     times::{self, Times},
 };
 use harness::{
@@ -19,6 +21,7 @@ use std::{
     path::{Path, PathBuf},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
+use toml::Table;
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
 const NODES_MAX: usize = 15;
@@ -37,10 +40,21 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
         if let Some(fault) = faults.iter().find(|fault| test.skips(fault.kind.name)) {
             return Err(format!("--skip-faults leaves no fault of nemesis {}", fault.kind.family().name));
         }
+        if let Some(process) = &test.process
+            && !faults.is_empty()
+            && faults.iter().all(|fault| fault.parameters.name("process").is_none())
+        {
+            return Err(format!("--process {process}: only the nemeses kill and pause can hit one process"));
+        }
         return Ok((test, faults));
     };
-    for (option, names) in [("--nemesis", &options.nemesis), ("--skip-faults", &options.skip_faults)] {
-        if names.is_some() {
+    for (option, is_given) in [
+        ("--nemesis", options.nemesis.is_some()),
+        ("--skip-faults", options.skip_faults.is_some()),
+        ("--role", options.role.is_some()),
+        ("--process", options.process.is_some()),
+    ] {
+        if is_given {
             return Err(format!(
                 "{option} cannot be combined with --schedule, whose faults are injected instead of drawn ones"
             ));
@@ -51,6 +65,7 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
         return Err(refusal);
     }
     (test.nemesis, test.skip_faults, test.swarm, test.pacing) = (families(&faults), Vec::new(), false, None);
+    (test.role, test.process) = (None, None);
     test.reproduce = reproduce(&test, &format!("--schedule {}", quote(path)));
     Ok((test, faults))
 }
@@ -67,8 +82,12 @@ pub fn families(faults: &[PlannedFault]) -> Vec<String> {
 /// # Errors
 /// See [`plan`].
 pub fn test(options: &TestOptions) -> Result<Test, String> {
-    let settings = config::complete(options)?;
     let seed = options.seed.unwrap_or_else(random_seed);
+    let given = config::complete(options, Table::new())?;
+    let (system, system_file) = system_file::chosen(given.system.as_ref().expect(BUILT_IN))?;
+    let defaults = SystemDefaults::of(system_file.as_ref())?;
+    let variant = defaults.variant(given.variant.as_deref(), seed)?;
+    let settings = config::complete(options, defaults.settings(variant.as_deref()))?;
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
     let Span(heartbeat) = settings.heartbeat.expect(BUILT_IN);
@@ -91,7 +110,6 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     if reads != STALE_READS {
         read_mode(&reads).map_err(|error| format!("--reads {error}"))?;
     }
-    let (system, system_file) = system_file::chosen(settings.system.as_ref().expect(BUILT_IN))?;
     let is_own = system.name() == registry::RAFT && system_file.is_none();
     // The time of a system may depend on the election timeout.
     let election_timeout_ms_max = election_max.as_millis() as u64;
@@ -126,10 +144,20 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     let upgrade_to = binaries("--upgrade-to", &*system, &settings.upgrade_to.expect(BUILT_IN))?;
     let usual_network = if system.needs_sandbox() { NetworkKind::Sandbox } else { NetworkKind::Proxies };
     let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
+    let roles = system.roles();
+    let other_nodes = roles.iter().filter_map(|role| role.count).fold(0, usize::saturating_add);
+    if other_nodes >= NODES_MAX {
+        return Err(format!("the roles of {} have more than {NODES_MAX} nodes together", system.name()));
+    }
     let mut test = Test {
         version: 1,
         system: system.name().to_owned(),
         system_file,
+        variant,
+        roles,
+        role: settings.role,
+        process: settings.process,
+        keep_data: settings.keep_data.expect(BUILT_IN),
         workload: workload.to_owned(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
@@ -137,7 +165,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         swarm: names == [registry::SWARM],
         network: settings.network.unwrap_or(usual_network),
         file_system: settings.file_system.expect(BUILT_IN),
-        nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX)?,
+        nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX - other_nodes)? + other_nodes,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
         time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
@@ -169,6 +197,9 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         host: host(),
         clients: None,
     };
+    if let Some(role) = &test.role {
+        nemesis::nodes_of_role(role, &test).map_err(|error| format!("--role {role}: {error}"))?;
+    }
     let nemesis = match test.nemesis.join(",") {
         _ if test.swarm => registry::SWARM.to_owned(),
         _ if nemesis::are_all(&test.nemesis) => registry::ALL.to_owned(),
@@ -308,29 +339,39 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     // Faults that are given a time do not follow the system.
     let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
     let fail_over = (!is_own(test)).then(|| test.fail_over());
-    let unless_usual = |usual: Duration, ms: u64| unless(usual.as_millis() == ms.into(), ms);
+    // A setting for which the system's file has a default is always written, because the built-in one does not apply.
+    let of_system = SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default().settings(test.variant.as_deref());
+    let unless_usual = |name, usual: Duration, ms: u64| {
+        (name, unless(usual.as_millis() == ms.into() && !of_system.contains_key(name), ms))
+    };
+    // The faults of a schedule have their own targets.
+    let drawn = |name: &Option<String>| name.clone().filter(|_| !faults.starts_with("--schedule")).unwrap_or_default();
     let settings = [
         ("system", system),
+        ("variant", test.variant.clone().unwrap_or_default()),
+        ("role", drawn(&test.role)),
+        ("process", drawn(&test.process)),
         ("consistency", test.consistency.clone().unwrap_or_default()),
         ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
         ("file_system", test.file_system.name().to_owned()),
         ("binary", files(&test.binaries)),
         ("upgrade_to", files(&test.upgrade_to)),
         ("bug", test.bugs.join(",")),
-        ("nodes", test.nodes.to_string()),
+        ("nodes", test.first_nodes().len().to_string()),
         ("concurrency", test.concurrency.to_string()),
         ("rate", test.rate.unwrap_or(0.0).to_string()),
         ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
         ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
         ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
         ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
-        ("operation_timeout", unless_usual(times::operation_timeout(fail_over), test.operation_timeout_ms)),
-        ("recovery", unless_usual(times::recovery(fail_over), test.recovery_ms)),
+        unless_usual("operation_timeout", times::operation_timeout(fail_over), test.operation_timeout_ms),
+        unless_usual("recovery", times::recovery(fail_over), test.recovery_ms),
         ("election_timeout", SpanRange(election_min, election_max).to_string()),
         ("heartbeat", time(test.heartbeat_ms)),
         ("snapshot_bytes", test.snapshot_bytes.map(|bytes| ByteSize(bytes).to_string()).unwrap_or_default()),
         ("reads", test.reads.clone().unwrap_or_default()),
         ("max_elections", test.elections_max.map(|most| most.to_string()).unwrap_or_default()),
+        ("keep_data", test.keep_data.name().to_owned()),
         ("seed", test.seed.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),
@@ -340,8 +381,10 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     // TOML writes the number 1 as `1.0`.
     let is_default =
         |name: &str, value: &str| defaults.get(name).is_some_and(|usual| usual.trim_end_matches(".0") == value);
-    let is_needed =
-        |(name, value): &(&str, String)| !value.is_empty() && (ALWAYS.contains(name) || !is_default(name, value));
+    let is_needed = |(name, value): &(&str, String)| {
+        let is_always = ALWAYS.contains(name) || of_system.contains_key(*name) && value != "false";
+        !value.is_empty() && (is_always || !is_default(name, value))
+    };
     let options: String = settings.into_iter().filter(is_needed).map(|(name, value)| option(name, &value)).collect();
     format!("{} test --workload {} {faults}{options}", start_command(), test.workload)
 }
@@ -384,6 +427,32 @@ mod tests {
         TestOptions::parse(words).expect("options of test")
     }
 
+    fn system_with_defaults(folder: &Path) -> String {
+        let node = "command = ['a'], ready = 'tcp:1'";
+        let text = format!(
+            "node = {{ {node} }}\nroles.proxy = {{ {node}, count = 2 }}\nclient = {{ protocol = 'redis', port = 1 }}\n\
+             test = {{ nodes = 3, rate = 7, concurrency = 2, recovery = '1m', keep_data = 'never' }}\n\
+             variants = {{ small = {{}}, large.test = {{ rate = 8, concurrency = 3 }} }}"
+        );
+        std::fs::write(folder.join("system.toml"), text).expect("a file");
+        folder.join("system.toml").display().to_string()
+    }
+
+    #[test]
+    fn the_seed_chooses_a_variant_whose_defaults_override_those_of_the_system() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let system = system_with_defaults(folder.path());
+        let planned = |more: &str| test(&options(&format!("--system {system} {more}")));
+        let drawn = (0..20).map(|seed| planned(&format!("--seed {seed}")).expect("a plan"));
+        let drawn: BTreeSet<_> = drawn.map(|test| (test.variant.expect("a variant"), test.concurrency)).collect();
+        assert_eq!(drawn, [("large".to_owned(), 3), ("small".to_owned(), 2)].into());
+        let named = planned("--variant large --concurrency 4").expect("a plan");
+        assert_eq!((named.nodes, named.rate, named.concurrency), (5, Some(8.0), 4));
+        assert!(planned("--variant lage").expect_err("a typo").ends_with("did you mean `large`?"));
+        assert!(planned("--role prox").expect_err("a typo").ends_with("did you mean `proxy`?"));
+        assert!(planned("--nodes 14").expect_err("too many").ends_with("between 1 and 13"));
+    }
+
     #[test]
     fn the_command_that_repeats_a_test_contains_every_setting() {
         let given = options(
@@ -392,14 +461,20 @@ mod tests {
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
              --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
-             --consistency eventual",
+             --consistency eventual --keep-data failed --process main",
         );
-        let names = toml::Table::try_from(&given).expect("settings");
+        let folder = tempfile::tempdir().expect("a folder");
+        let described = options(&format!(
+            "--system {} --variant large --role proxy --recovery 20s --keep-data always",
+            system_with_defaults(folder.path())
+        ));
+        let mut names = Table::try_from(&given).expect("settings");
+        names.extend(Table::try_from(&described).expect("settings"));
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
         assert_eq!(names, config::names().collect());
 
         let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
-        for given in [given, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")] {
+        for given in [given, described, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")] {
             let first = test(&given).expect("a plan");
             let (_, words) = first.reproduce.split_once(" test ").expect("a command");
             let second = test(&options(words)).expect("a plan");

@@ -63,7 +63,7 @@ fn dispatch(command: Command) -> Result<u8, Failure> {
             commands::print(config::DEFAULT);
             Ok(Exit::Valid.code())
         }
-        Command::Doctor => commands::doctor::run().map(Exit::code),
+        Command::Doctor(options) => commands::doctor::run(&options).map(Exit::code),
         Command::Completions(options) => Ok(commands::completions::run(&options).code()),
         Command::Man(options) => commands::completions::write_manual(&options).map(Exit::code),
         Command::Node(arguments) => commands::node::run(arguments),

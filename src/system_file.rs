@@ -1,9 +1,12 @@
 //! Systems that users describe in files.
 
-use crate::{plan::absolute, registry, toml_text};
+use crate::{plan::absolute, registry, system_defaults::SystemDefaults, toml_text};
 use harness::{
     store::read_text,
-    system::{System, described::DescribedSystem},
+    system::{
+        System,
+        described::{DescribedSystem, Description},
+    },
     test::{SystemFile, Test},
 };
 use std::{path::Path, sync::Arc};
@@ -43,7 +46,10 @@ fn built_in(name: &str) -> Result<Arc<dyn System>, String> {
 fn described(file: &SystemFile) -> Result<DescribedSystem, String> {
     let name = file.path.file_stem().unwrap_or_default().to_string_lossy();
     let folder = file.path.parent().unwrap_or(Path::new("/"));
-    Ok(DescribedSystem::new(name, toml_text::parse(&file.text)?, folder))
+    let description: Description = toml_text::parse(&file.text)?;
+    description.check().map_err(|mistake| toml_text::at(&file.text, &mistake.path, &mistake.sentence))?;
+    SystemDefaults::of(Some(file))?;
+    Ok(DescribedSystem::new(name, description, folder))
 }
 
 #[cfg(test)]
@@ -87,5 +93,47 @@ mod tests {
             client("protocol = \"rediss\"").starts_with("line 5: the name `rediss` is unknown; did you mean `redis`?")
         );
         assert!(client("port = 1").starts_with("line 4: a client has either"));
+    }
+
+    #[test]
+    fn a_mistake_in_the_other_tables_is_answered_with_its_line() {
+        let proxy = "[roles.proxy]\ncommand = [\"a\"]\nready = \"tcp:1\"\n";
+        for (lines, expected) in [
+            ("[cluster]\nstup = []".to_owned(), "line 8: the name `stup` is unknown; did you mean `setup`?"),
+            ("[cluster]\nsetup = [\"{history}\"]".to_owned(), "line 8: `{history}`: only `check` can have it"),
+            ("[cluster]\ncheck = [\"{member:host}\"]".to_owned(), "line 8: `{member:host}`: only [members]"),
+            ("[members]\nadd = [\"a\"]\nremove = [\"{member:hots}\"]".to_owned(), "line 9: `{member:hots}`: a member"),
+            (format!("{proxy}setup = [\"{{hosts:prxy}}\"]"), "line 10: no role is named `prxy`; did you mean `proxy`?"),
+            (format!("{proxy}fail_over = \"1s\""), "line 10: only [node] can have `fail_over`"),
+            (format!("{proxy}needs = \"al\""), "line 10: the name `al` is unknown; did you mean `all`?"),
+            (format!("{proxy}count = 0"), "line 10: a role has at least one node"),
+            (format!("{proxy}clients = true\nneeds = \"none\""), "line 1: clients use no role"),
+            ("[actions]\na = [\"{nmae}\"]".to_owned(), "line 8: no placeholder is named `{nmae}`"),
+            ("[actions]\na = { comand = [] }".to_owned(), "line 8: the name `comand` is unknown; did you mean"),
+            ("[actions]\na = { command = [\"a\"], target = \"leader\" }".to_owned(), "line 8: this action runs at"),
+            ("[actions]\na = [\"{variant:n}\"]".to_owned(), "line 8: `{variant:n}`: the file has no [variants]"),
+            ("[variants.a]\nn = 1\n[variants.b]".to_owned(), "line 9: this variant lacks `n`, which `a` has"),
+            ("[variants.a]\n\ntest.rat = 1".to_owned(), "line 9: no setting is named `rat`; did you mean `rate`?"),
+            ("[test]\nvariant = \"smal\"\n[variants.small]".to_owned(), "line 8: no variant is named `smal`; did you"),
+            ("[test]\nworkload = \"sett\"".to_owned(), "line 8: no workload is named `sett`; did you mean `set`?"),
+            ("[test]\nnemesis = [\"kil\"]".to_owned(), "line 8: no nemesis is named `kil`; did you mean `kill`?"),
+            ("[test]\nconsistency = \"eventul\"".to_owned(), "line 8: no promise is named `eventul`; did you mean"),
+            ("[test]\nnodes = \"many\"".to_owned(), "line 8: invalid type"),
+            ("[test]\nout = \"a\"".to_owned(), "line 8: a system file cannot set `out`"),
+            ("[logs]\nviolations = [\"*\"]".to_owned(), "line 8: this pattern matches every line"),
+        ] {
+            let error = read(&format!("{NODE}{CLIENT}{lines}\n")).err().unwrap_or_default();
+            assert!(error.starts_with(expected), "{lines}: {error}");
+        }
+    }
+
+    #[test]
+    fn the_examples_of_the_reference_are_valid() {
+        let page = include_str!("../docs/system-file.md");
+        let blocks: Vec<&str> = page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+        read(blocks[0]).map(drop).expect("the smallest file");
+        let whole = blocks[1..].concat().replace("[node]\n", "[node]\nleader = [\"a\"]\n") + CLIENT;
+        let system = read(&whole).expect("all other blocks together");
+        assert_eq!((system.roles().len(), system.actions().len(), system.membership().is_some()), (3, 3, true));
     }
 }

@@ -2,6 +2,7 @@
 
 use harness::nearest;
 use serde::de::DeserializeOwned;
+use toml::{Spanned, de::DeTable};
 
 /// Parses a text.
 ///
@@ -21,6 +22,20 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
             None => format!("line {number}: {reason}"),
         }
     })
+}
+
+/// Returns a sentence with the number of the line to which these keys lead, or as many of them as the text has.
+pub fn at(text: &str, keys: &[impl AsRef<str>], sentence: &str) -> String {
+    let root = DeTable::parse(text).ok();
+    let (mut table, mut start) = (root.as_ref().map(Spanned::get_ref), 0);
+    for key in keys {
+        let Some((name, value)) = table.and_then(|table| table.iter().find(|(name, _)| name.get_ref() == key.as_ref()))
+        else {
+            break;
+        };
+        (table, start) = (value.get_ref().as_table(), name.span().start);
+    }
+    format!("line {}: {sentence}", text[..start].matches('\n').count() + 1)
 }
 
 /// Names the nearest known name where serde lists all of them: "unknown field `a`, expected `b` or `c`".

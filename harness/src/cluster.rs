@@ -3,6 +3,7 @@
 mod clock;
 mod disk;
 mod leaders;
+mod members;
 pub(crate) mod reservation;
 pub(crate) mod stop;
 
@@ -12,7 +13,7 @@ use crate::{
     machine,
     net::ProxyThread,
     store::RunDir,
-    system::{InnerRequest, NodeStatus, System},
+    system::{InnerRequest, Joining, NodeStatus, System},
     test::{NetworkKind, NodeSpec, Test},
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
@@ -25,13 +26,13 @@ use std::{
     io,
     net::SocketAddr,
     ops::Deref,
+    process::Command,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 use tokio::time::timeout;
 
-/// The least time that nodes get for their first start, and for a later one, however quick their system is.
-const START_LIMIT_MIN: Duration = Duration::from_secs(20);
+/// The least time that a node gets for a restart, however quick its system is.
 const RESTART_LIMIT_MIN: Duration = Duration::from_secs(15);
 /// The least time that a node gets to report its status.
 const STATUS_TIMEOUT_MIN: Duration = Duration::from_millis(300);
@@ -52,6 +53,7 @@ pub struct Cluster {
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
     leaders: Mutex<leaders::Leaders>,
+    joiners: Mutex<members::Joiners>,
     start_time: Duration,
     pub(crate) reservations: reservation::Reservations,
 }
@@ -125,6 +127,7 @@ impl Cluster {
             upgraded: Mutex::default(),
             ends: Mutex::default(),
             leaders: Mutex::default(),
+            joiners: Mutex::default(),
             start_time: Duration::ZERO,
             reservations: Default::default(),
         };
@@ -133,8 +136,15 @@ impl Cluster {
             cluster.sleep(cluster.system.first_start_interval()).await;
         }
         let (start, limit) = (cluster.now(), cluster.start_limit());
-        for node in cluster.nodes() {
-            cluster.wait_answering_since(node, start, limit).await?;
+        let answered = async {
+            for node in cluster.nodes() {
+                cluster.wait_answering_since(node, start, limit).await?;
+            }
+            Ok::<(), WorldError>(())
+        };
+        tokio::select! {
+            answered = answered => answered?,
+            never = cluster.restart_stopped() => match never {},
         }
         cluster.start_time = cluster.now() - start;
         cluster.prepare(limit).await?;
@@ -147,9 +157,10 @@ impl Cluster {
         let (nodes, start) = (self.endpoints(), self.now());
         loop {
             let left = limit.saturating_sub(self.now() - start);
-            let prepared = timeout(left, self.system.prepare(&nodes)).await;
+            let prepared = timeout(left + POLL, self.system.prepare(&nodes)).await;
             match prepared.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
                 Ok(()) => return Ok(()),
+                Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
                 Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
                 Err(_) => self.sleep(POLL).await,
             }
@@ -158,7 +169,7 @@ impl Cluster {
 
     /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
     pub fn start_limit(&self) -> Duration {
-        START_LIMIT_MIN.max(3 * self.system.fail_over(&self.test)).max(Duration::from_millis(self.test.recovery_ms))
+        self.system.start_limit(&self.test)
     }
 
     /// Returns how long the nodes took to answer for the first time.
@@ -168,7 +179,8 @@ impl Cluster {
 
     /// Returns how long a node may take to answer after a restart. It has to read its data first.
     pub fn restart_limit(&self) -> Duration {
-        RESTART_LIMIT_MIN.max(3 * self.start_time).max(Duration::from_millis(self.test.recovery_ms))
+        let usual = RESTART_LIMIT_MIN.max(3 * self.start_time).max(Duration::from_millis(self.test.recovery_ms));
+        usual.max(self.system.stated_start_limit().unwrap_or_default())
     }
 
     /// Returns how long a node may take to report its status. Nodes with traces are Raft nodes that answer at once.
@@ -208,13 +220,22 @@ impl Cluster {
         names.map(|name| Endpoint { name: name.clone(), address: self.client_address(name) }).collect()
     }
 
+    /// Returns the nodes that clients use. A spare node is among them only if it can run before it is a member.
+    pub fn client_endpoints(&self) -> Vec<Endpoint> {
+        let has_spares = self.system.membership().is_none_or(|members| members.joining() == Joining::WithData);
+        let is_used = |Endpoint { name, .. }: &Endpoint| {
+            self.test.role_of(name).is_none_or(|role| role.has_clients) && (has_spares || self.nodes().contains(name))
+        };
+        self.endpoints().into_iter().filter(is_used).collect()
+    }
+
     /// Starts a node that is not running, with the same data and the same addresses. Returns its process ID, without
     /// waiting until the node answers.
     ///
     /// # Errors
     /// Returns an error if the node is running, or cannot be started.
     pub fn restart(&self, node: &str) -> Result<u32, WorldError> {
-        self.start_as(self.spec(node), None)
+        self.start_as(&self.current_spec(node), None)
     }
 
     /// Starts a node as [`Cluster::restart`] does, but with damaged data, so it may fail. `has_trace` must be false for
@@ -229,7 +250,7 @@ impl Cluster {
 
     /// Starts a node as [`Cluster::restart_damaged`] does. The wound is healed if the node stops later.
     pub(crate) fn restart_wounded(&self, node: &str, has_trace: bool, wound: Option<Wound>) -> Result<u32, WorldError> {
-        let mut spec = self.spec(node).clone();
+        let mut spec = self.current_spec(node);
         spec.trace = spec.trace.filter(|_| has_trace);
         self.note_damage(node, wound);
         self.start_as(&spec, self.system.data_files().map(|_| OwnEnd::Failed))
@@ -246,16 +267,37 @@ impl Cluster {
 
     fn start_as(&self, spec: &NodeSpec, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.prepare_data(spec)?;
-        let test = if self.is_upgraded(&spec.name) { self.test.upgraded() } else { self.test.clone() };
-        let main = self.system.command(&test, spec);
-        let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
+        let commands = self.commands(spec, true);
         self.begin_setup(spec);
-        self.follow_clock(&spec.name, &mut commands);
         let pid = self.world.start(&spec.name, commands, may_end)?;
-        if let Some(clock) = self.clock(&spec.name) {
-            clock.adopt(&self.pids(&spec.name));
-        }
+        self.adopt_clock(&spec.name);
         Ok(pid)
+    }
+
+    /// Starts the processes of a node that a fault has killed while its other processes lived on.
+    pub(crate) fn restart_processes(&self, node: &str) -> Result<(), WorldError> {
+        let is_started = std::cell::Cell::new(false);
+        self.world.start_killed(node, &|has_main| {
+            is_started.set(true);
+            self.commands(&self.current_spec(node), has_main)
+        })?;
+        if is_started.get() {
+            self.adopt_clock(node);
+        }
+        Ok(())
+    }
+
+    /// A system takes the request for the main command for a start of the node. Without `has_main`, it is not asked.
+    fn commands(&self, spec: &NodeSpec, has_main: bool) -> NodeCommands {
+        let test = if self.is_upgraded(&spec.name) { self.test.upgraded() } else { self.test.clone() };
+        let main = if has_main { self.system.command(&test, spec) } else { Command::new("") };
+        let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
+        self.follow_clock(&spec.name, &mut commands);
+        commands
+    }
+
+    fn adopt_clock(&self, node: &str) {
+        self.clock(node).inspect(|clock| clock.adopt(&self.pids(node)));
     }
 
     /// Waits until a node answers at its client address. Returns an error as soon as its process has ended.

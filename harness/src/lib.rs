@@ -12,6 +12,7 @@ mod nearest;
 pub mod nemesis;
 pub mod net;
 pub mod outcome;
+mod pattern;
 pub mod program;
 pub mod runner;
 pub mod series;

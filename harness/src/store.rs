@@ -18,6 +18,10 @@ impl RunDir {
     pub fn new(path: impl Into<PathBuf>) -> RunDir {
         RunDir(path.into())
     }
+    /// Returns the run in which a node has this data directory.
+    pub(crate) fn of_node_data(data: &Path) -> RunDir {
+        RunDir::new(data.ancestors().nth(3).unwrap_or(data))
+    }
     /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
         &self.0
@@ -41,6 +45,10 @@ impl RunDir {
     /// Returns the path of the messages between nodes before the first violation. It exists if there is one.
     pub fn messages(&self) -> PathBuf {
         self.0.join("messages.jsonl")
+    }
+    /// Returns the path of the standard error of all client programs. It exists if one has printed something.
+    pub fn client_log(&self) -> PathBuf {
+        self.0.join("clients.log")
     }
     /// Returns the path of the verdict.
     pub fn results(&self) -> PathBuf {

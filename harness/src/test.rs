@@ -1,11 +1,18 @@
 //! The plan of a run, and of each node in it.
 
+mod role;
+
+pub use role::{Needs, Role};
+
 use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
 
 /// The name of the nemesis that adds and removes nodes.
 pub(crate) const MEMBERSHIP: &str = "membership";
+
+/// The name of a node's main process, for faults that hit only one process.
+pub const MAIN_PROCESS: &str = "main";
 
 /// A test: all parameters that determine a run. It is saved as `test.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -17,6 +24,21 @@ pub struct Test {
     /// The file that describes the system; `None` for a built-in one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system_file: Option<SystemFile>,
+    /// The name of the variant of the system's settings, if its file has variants.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
+    /// The roles of the system, in the order of their nodes; empty if all nodes are alike, and a majority of them serves.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<Role>,
+    /// The role at which the drawn faults aim; `None` for all nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
+    /// The only process of a node that the drawn kills and pauses hit; `None` for all its processes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<String>,
+    /// The runs after which the data folders of the nodes stay.
+    #[serde(default, skip_serializing_if = "KeepData::is_always")]
+    pub keep_data: KeepData,
     /// The name of the workload.
     pub workload: String,
     /// The promise by which the history is judged; `None` for the strongest one of the workload.
@@ -33,7 +55,7 @@ pub struct Test {
     /// What a power failure may take from the disks that the harness serves.
     #[serde(default = "FileSystem::unnamed")]
     pub file_system: FileSystem,
-    /// The number of nodes.
+    /// The number of nodes, of all roles together.
     pub nodes: usize,
     /// The number of client processes that run at a time.
     pub concurrency: usize,
@@ -169,6 +191,41 @@ impl FromStr for NetworkKind {
     }
 }
 
+/// The runs after which the data folders of the nodes stay on the disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum KeepData {
+    Never,
+    /// The runs whose exit code is not 0.
+    Failed,
+    #[default]
+    Always,
+}
+
+impl KeepData {
+    const ALL: [KeepData; 3] = [KeepData::Never, KeepData::Failed, KeepData::Always];
+
+    /// Returns the name in options and files.
+    pub fn name(self) -> &'static str {
+        ["never", "failed", "always"][self as usize]
+    }
+
+    fn is_always(&self) -> bool {
+        *self == KeepData::Always
+    }
+}
+
+impl FromStr for KeepData {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<KeepData, String> {
+        let found = KeepData::ALL.into_iter().find(|kind| kind.name() == text);
+        found.ok_or_else(|| {
+            format!("the name `{text}` is unknown{}", crate::nearest(text, KeepData::ALL.map(KeepData::name)))
+        })
+    }
+}
+
 /// The value of [`Test::reads`] with which any node answers reads with its own state.
 pub const STALE_READS: &str = "stale";
 
@@ -227,6 +284,11 @@ impl Test {
             version: 1,
             system: "raft".to_string(),
             system_file: None,
+            variant: None,
+            roles: vec![],
+            role: None,
+            process: None,
+            keep_data: KeepData::Always,
             workload: "register".to_string(),
             consistency: None,
             nemesis: vec![],

@@ -4,8 +4,10 @@
 //! same paths. They find it by the address at which they reach the node, which no other cluster has.
 
 use nix::{
+    fcntl::{OFlag, open},
     sched::{CloneFlags, setns, unshare},
-    unistd::chdir,
+    sys::stat::Mode,
+    unistd::{chdir, getgid, getuid, write},
 };
 use std::{
     collections::BTreeMap,
@@ -20,6 +22,11 @@ use std::{
 };
 
 static VIEWS: Mutex<BTreeMap<IpAddr, Arc<View>>> = Mutex::new(BTreeMap::new());
+
+/// The variable by which [`leave_root`] marks a command. The program does not get it.
+const LEAVES_ROOT: &str = "WHITEWATER_LEAVES_ROOT";
+/// The ID of the user and the group `nobody`.
+const ORDINARY_ID: u32 = 65534;
 
 struct View {
     namespace: File,
@@ -54,23 +61,51 @@ pub(crate) fn join(address: IpAddr) -> io::Result<()> {
     Ok(setns(&view.namespace, CloneFlags::CLONE_NEWNS)?)
 }
 
+/// Makes a command see itself as an ordinary user if root starts it. That happens when it [enters](enter) its view, because
+/// it cannot enter another namespace afterwards.
+///
+/// It gets a user namespace in which root has another ID. With a real change of the user, it could not read the folder of the
+/// test, and its files would not belong to the user who started the test.
+pub(crate) fn leave_root(command: &mut Command) {
+    command.env(LEAVES_ROOT, "");
+}
+
 /// Makes a command start in the view of this address, if there is one. The folder of the command must not change afterwards.
 #[allow(unsafe_code)]
 pub(crate) fn enter(address: IpAddr, command: &mut Command) {
     let Some(view) = views().get(&address).cloned() else { return };
+    let is_marked = command.get_envs().any(|(name, value)| name == LEAVES_ROOT && value.is_some());
+    if is_marked {
+        command.env_remove(LEAVES_ROOT);
+    }
+    let maps = (is_marked && getuid().is_root()).then(|| {
+        [
+            (c"/proc/self/setgroups", "deny".to_owned()),
+            (c"/proc/self/uid_map", format!("{ORDINARY_ID} 0 1")),
+            (c"/proc/self/gid_map", format!("{ORDINARY_ID} {} 1", getgid())),
+        ]
+    });
     let folder = path::absolute(command.get_current_dir().unwrap_or(Path::new("."))).ok();
     let folder = folder.and_then(|folder| CString::new(folder.as_os_str().as_bytes()).ok());
     let needs_folder = command.get_current_dir().is_some();
     // SAFETY: between fork and exec, only async-signal-safe functions may be called, and no memory may be allocated.
-    // The closure makes two system calls, and creates its errors from numbers.
+    // The closure makes only system calls, and creates its errors from numbers.
     unsafe {
         command.pre_exec(move || {
             // This moves the process to the root folder.
             setns(&view.namespace, CloneFlags::CLONE_NEWNS)?;
-            match folder.as_deref().map(chdir) {
-                Some(Err(error)) if needs_folder => Err(error.into()),
-                _ => Ok(()),
+            if let Some(Err(error)) = folder.as_deref().map(chdir)
+                && needs_folder
+            {
+                return Err(error.into());
             }
+            if let Some(maps) = &maps {
+                unshare(CloneFlags::CLONE_NEWUSER)?;
+                for (file, text) in maps {
+                    write(open(*file, OFlag::O_WRONLY | OFlag::O_CLOEXEC, Mode::empty())?, text.as_bytes())?;
+                }
+            }
+            Ok(())
         });
     }
 }

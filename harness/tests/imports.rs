@@ -8,7 +8,8 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "future machine memory nearest number parallel program seed shell span statistics threads view";
+const HELPERS: &str =
+    "future machine memory nearest number parallel pattern program seed shell span statistics threads view";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -25,7 +26,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("client", "history outcome"),
     ("store", "checker history outcome test"),
     ("world", "clock disk history net store test"),
-    ("system", "client disk history outcome test"),
+    ("system", "checker client disk history outcome store test"),
     ("cluster", "client clock disk history net store system test world"),
     ("workload", "checker client generator outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),

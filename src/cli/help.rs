@@ -63,6 +63,8 @@ const OPTIONS: &[(&str, &[&str])] = &[
         "Faults",
         &[
             "skip_faults",
+            "role",
+            "process",
             "upgrade_to",
             "schedule",
             "nemesis_interval",
@@ -72,9 +74,12 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "leave_broken",
         ],
     ),
-    ("Nodes", &["network", "file_system", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"]),
+    (
+        "Nodes",
+        &["variant", "network", "file_system", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"],
+    ),
     ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections"]),
-    ("Settings and results", &["config", "out", "format"]),
+    ("Settings and results", &["config", "out", "keep_data", "format"]),
 ];
 
 /// The commands that `-h` describes, each in one line. It only names the others.
@@ -87,7 +92,7 @@ const BRIEF_COMMANDS: &[(&str, &str)] = &[
     ("shrink", "Find the faults that cause a violation"),
     ("check", "Check a recorded history, without a cluster"),
     ("list", "List the workloads, nemeses, systems and other names"),
-    ("doctor", "Say which tests this machine supports"),
+    ("doctor", "Check this machine, or the description of a system"),
 ];
 
 /// The options that `-h` shows for a test, each in one line.

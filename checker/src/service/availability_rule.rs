@@ -105,6 +105,10 @@ fn accuse(record: &Record, outage: &Outage, limit: u64) -> Violation {
     let members: Vec<&str> = members.map(|(_, name)| name.as_str()).collect();
     let members = members.join(", ");
     let (from, to, length) = (seconds(from), seconds(to), seconds(to - from));
+    let enough = match record.quorums.is_empty() {
+        true => format!("a majority of {} nodes", record.nodes.len()),
+        false => "as many of each role as the system needs".to_owned(),
+    };
     Violation {
         property: "Availability".into(),
         summary: format!(
@@ -112,10 +116,9 @@ fn accuse(record: &Record, outage: &Outage, limit: u64) -> Violation {
         ),
         explanation: vec![
             format!(
-                "From {} to {} no fault touched {members} or the links between them, and they are a majority of {} nodes.",
+                "From {} to {} no fault touched {members} or the links between them, and they are {enough}.",
                 seconds(outage.stretch.from),
                 seconds(outage.stretch.to),
-                record.nodes.len()
             ),
             format!("{} operations were tried from {from} to {to}, and none succeeded.", outage.attempts),
             format!(

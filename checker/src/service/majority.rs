@@ -27,11 +27,11 @@ pub fn healthy_stretches(record: &Record, from: u64, to: u64) -> Vec<Stretch> {
     let standstills = standstills(record);
     let edges = record.faults.iter().flat_map(|fault| [fault.started, fault.healed]).flatten();
     let edges = edges.chain(standstills.iter().flat_map(|(from, to)| [*from, *to]));
+    let edges = edges.chain(record.stops.iter().flat_map(|(_, from, to)| [*from, *to]));
     let mut moments: Vec<u64> = edges.filter(|at| (from..to).contains(at)).chain([from, to]).collect();
     moments.sort_unstable();
     moments.dedup();
-    let majority = u32::try_from(count / 2 + 1).unwrap_or(u32::MAX);
-    let sets: Vec<u32> = (0..1u32 << count).filter(|set| set.count_ones() == majority).collect();
+    let sets = smallest_sets(record);
     let mut stretches: Vec<Stretch> = Vec::new();
     let mut running: BTreeMap<u32, u64> = BTreeMap::new();
     for pair in moments.windows(2) {
@@ -52,12 +52,26 @@ pub fn healthy_stretches(record: &Record, from: u64, to: u64) -> Vec<Stretch> {
     stretches
 }
 
+/// Returns the smallest sets of nodes that are enough to serve, as bits.
+fn smallest_sets(record: &Record) -> Vec<u32> {
+    let all = [(record.nodes.clone(), record.nodes.len() / 2 + 1)];
+    let bits = |group: &[String]| -> u32 {
+        record.nodes.iter().enumerate().filter(|(_, node)| group.contains(node)).map(|(place, _)| 1 << place).sum()
+    };
+    let quorums = if record.quorums.is_empty() { &all } else { record.quorums.as_slice() };
+    let quorums: Vec<(u32, usize)> = quorums.iter().map(|(group, needed)| (bits(group), *needed)).collect();
+    let is_smallest = |set: &u32| quorums.iter().all(|(group, needed)| (set & group).count_ones() as usize == *needed);
+    (1..1u32 << record.nodes.len()).filter(is_smallest).collect()
+}
+
 /// Returns, for each node, the nodes with which it can exchange messages just after `time`, including itself, as bits.
 /// A node that is down has none.
 fn peers(record: &Record, time: u64) -> Vec<u32> {
     let count = record.nodes.len();
     let position = |name: &String| record.nodes.iter().position(|node| node == name);
     let mut peers = vec![(1u32 << count) - 1; count];
+    let stopped = record.stops.iter().filter(|(_, from, to)| (*from..*to).contains(&time));
+    stopped.filter_map(|(node, ..)| position(node)).for_each(|node| peers[node] = 0);
     for fault in record.faults.iter().filter(|fault| is_in_force(fault, time)) {
         // A link fault lists the links on which no service can be demanded. Any other fault that stops no node, such as
         // a slow disk, may have the same effect. While it is in force, no service is demanded of the nodes that it

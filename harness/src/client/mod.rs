@@ -86,3 +86,11 @@ pub struct Endpoint {
     /// The address on which the node accepts clients.
     pub address: SocketAddr,
 }
+
+impl Endpoint {
+    /// Returns the node that a program has given by its name or its address, with or without a port.
+    pub(crate) fn named<'a>(nodes: &'a [Endpoint], text: &str) -> Option<&'a Endpoint> {
+        let host = text.split(':').next()?;
+        nodes.iter().find(|node| node.name == host || node.address.ip().to_string() == host)
+    }
+}

@@ -26,7 +26,8 @@ impl Cluster {
 
     /// Makes the files durable with which a node is set up for its first start. The node cannot be blamed for their loss.
     pub(super) fn begin_setup(&self, spec: &NodeSpec) {
-        if let Some(disk) = self.disk(&spec.name).filter(|_| self.state(&spec.name) == ProcessState::NotStarted) {
+        let is_first = self.take_erased(&spec.name) || self.state(&spec.name) == ProcessState::NotStarted;
+        if let Some(disk) = self.disk(&spec.name).filter(|_| is_first) {
             match self.system.setup_mark(&self.test, spec) {
                 Some(mark) => disk.set_up_until(mark),
                 None => disk.sync_all(),

@@ -1,5 +1,5 @@
-//! Nodes that stop after an error of their disk, or with a damaged file. They may do so in any way and at any time, and are
-//! started again, as an operator would do it.
+//! Nodes that stop after an error of their disk, with a damaged file, or after they have announced it. They may do so in any
+//! way and at any time, and are started again, as an operator would do it.
 
 use super::{Cluster, POLL, reservation::Reservation};
 use crate::{
@@ -8,19 +8,23 @@ use crate::{
     world::{ProcessState, UnexpectedExit},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     convert::Infallible,
     future::pending,
     sync::{MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
 
-/// The end of a process that a fault of its disk or its files may have caused.
+/// How long a node stays down after a stop that it has announced.
+const ANNOUNCED_PAUSE: Duration = Duration::from_millis(500);
+
+/// The end of a process that it has announced, or that a fault of its disk or its files may have caused.
 #[derive(Clone)]
 pub(crate) struct Stop {
     pub exit: UnexpectedExit,
     /// The last error before the end; `None` if the node had a damaged file, which it may notice at any time.
     pub error: Option<DiskError>,
+    pub is_announced: bool,
     /// When the node answered again.
     pub back: Option<Instant>,
     is_restarted: bool,
@@ -31,6 +35,10 @@ pub(crate) struct Stop {
 pub(super) struct Ends {
     stops: Vec<Stop>,
     crashes: Vec<UnexpectedExit>,
+    /// The nodes that may end because they are being removed or added, their ends, and the nodes with a new one.
+    excused: BTreeSet<String>,
+    excused_ends: Vec<UnexpectedExit>,
+    newly_ended: BTreeSet<String>,
     /// The damage that the files of each node have, the oldest first; `None` for damage that is no wound.
     damage: BTreeMap<String, Vec<Option<Wound>>>,
 }
@@ -54,6 +62,26 @@ impl Cluster {
 
     pub(crate) fn stops(&self) -> Vec<Stop> {
         self.ends().stops.clone()
+    }
+
+    /// Declares whether a node may end by itself because it is being removed or added. It must still not crash.
+    pub(crate) fn excuse_ends(&self, node: &str, are_excused: bool) {
+        let mut ends = self.ends();
+        ends.newly_ended.remove(node);
+        if are_excused {
+            ends.excused.insert(node.to_owned())
+        } else {
+            ends.excused.remove(node)
+        };
+    }
+
+    pub(crate) fn is_excused(&self, node: &str) -> bool {
+        self.ends().excused.contains(node)
+    }
+
+    /// Returns whether an excused node has ended by itself since the last call.
+    pub(crate) fn take_excused_end(&self, node: &str) -> bool {
+        self.ends().newly_ended.remove(node)
     }
 
     /// Returns whether a fault has damaged or destroyed files of a node, so that it may rightly refuse to start.
@@ -82,6 +110,10 @@ impl Cluster {
     async fn attend(&self, node: &str) {
         loop {
             self.sleep(POLL).await;
+            let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + ANNOUNCED_PAUSE > self.now();
+            if self.ends().open(node).any(is_new) {
+                continue;
+            }
             if self.is_due(node) {
                 // The main process may have outlived the one that has stopped.
                 let _dead_already = self.kill(node).await;
@@ -111,7 +143,7 @@ impl Cluster {
         let mut has_noticed = false;
         for stop in self.ends().open(node).filter(|stop| !stop.is_restarted) {
             stop.is_restarted = true;
-            has_noticed |= stop.error.is_none();
+            has_noticed |= stop.error.is_none() && !stop.is_announced;
         }
         has_noticed
     }
@@ -133,14 +165,24 @@ impl Cluster {
     fn ends(&self) -> MutexGuard<'_, Ends> {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         for exit in self.world.unexpected_exits() {
-            if ends.crashes.contains(&exit) || ends.stops.iter().any(|stop| stop.exit == exit) {
+            let is_known = ends.crashes.contains(&exit) || ends.excused_ends.contains(&exit);
+            if is_known || ends.stops.iter().any(|stop| stop.exit == exit) {
+                continue;
+            }
+            let is_announced = self.system.has_announced_stop(&exit.node, &exit.last_output);
+            if ends.excused.contains(&exit.node) && (is_announced || !exit.is_crash()) {
+                ends.newly_ended.insert(exit.node.clone());
+                ends.excused_ends.push(exit);
                 continue;
             }
             // A system whose files are known has to refuse them in its own way, which the world expects.
             let is_damaged = ends.is_damaged(&exit.node) && self.system.data_files().is_none();
             match self.disk(&exit.node).and_then(|disk| disk.last_error()).filter(|_| !is_damaged) {
-                None if !is_damaged => ends.crashes.push(exit),
-                error => ends.stops.push(Stop { exit, error, back: None, is_restarted: false }),
+                None if !is_damaged && !is_announced => ends.crashes.push(exit),
+                error => {
+                    let is_announced = is_announced && !is_damaged;
+                    ends.stops.push(Stop { exit, error, is_announced, back: None, is_restarted: false });
+                }
             }
         }
         ends

@@ -29,18 +29,7 @@ impl DiskStep {
 /// file's name, or with the path if it contains a `/`. `*` stands for any letters.
 pub fn is_meant(pattern: &str, path: &Path) -> bool {
     let name = if pattern.contains('/') { Some(path.as_os_str()) } else { path.file_name() };
-    name.is_some_and(|name| matches(pattern, &name.to_string_lossy()))
-}
-
-fn matches(pattern: &str, name: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let Some(mut rest) = parts.next().and_then(|first| name.strip_prefix(first)) else { return false };
-    let Some(last) = parts.next_back() else { return rest.is_empty() };
-    for part in parts {
-        let Some((_, after)) = rest.split_once(part) else { return false };
-        rest = after;
-    }
-    rest.ends_with(last)
+    name.is_some_and(|name| crate::pattern::matches(pattern, &name.to_string_lossy()))
 }
 
 #[cfg(test)]

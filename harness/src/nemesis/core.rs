@@ -41,8 +41,13 @@ impl NemesisContext<'_> {
                     .any(|grip| self.reservations.is_held(node, grip));
                 u32::from(is_down) * 100 + cut.iter().filter(|link| link.from == node || link.to == node).count() as u32
             };
+            let test = self.cluster.test();
             let nodes: Vec<String> = self.cluster.nodes().iter().chain(self.cluster.spares()).cloned().collect();
-            let core = choose(&nodes, &self.voters(), harm, self.cluster.test().seed);
+            let needs = test.roles.first().map(|role| role.needs).unwrap_or_default();
+            let quorum = |voters: BTreeSet<String>| (voters.iter().cloned().collect(), needs.of(voters.len()));
+            let quorums: Vec<_> =
+                self.voters().into_iter().map(quorum).chain(test.quorums().into_iter().skip(1)).collect();
+            let core = choose(&nodes, &quorums, harm, test.seed);
             self.sink.core_chosen(&core);
             core
         })
@@ -67,12 +72,12 @@ impl NemesisContext<'_> {
     }
 }
 
-/// Chooses the smallest set of nodes that contains a majority of each set of voters. Among several of that size, it
+/// Chooses the smallest set of nodes that contains the needed number of each group. Among several of that size, it
 /// takes one with the least total harm; among equals, `random` decides.
 ///
 /// # Panics
 /// Panics if there are 20 nodes or more, because every subset of them is tried.
-fn choose(nodes: &[String], voters: &[BTreeSet<String>], harm: impl Fn(&str) -> u32, random: u64) -> Vec<String> {
+fn choose(nodes: &[String], quorums: &[(Vec<String>, usize)], harm: impl Fn(&str) -> u32, random: u64) -> Vec<String> {
     assert!(nodes.len() < 20, "every choice of {} nodes is weighed", nodes.len());
     let mut order = nodes.to_vec();
     order.shuffle(&mut seed::rng(random, "core"));
@@ -80,7 +85,7 @@ fn choose(nodes: &[String], voters: &[BTreeSet<String>], harm: impl Fn(&str) -> 
         order.iter().enumerate().filter(move |(place, _)| (choice >> place) & 1 == 1).map(|(_, node)| node)
     };
     let is_enough = |choice: &u32| {
-        voters.iter().all(|voters| 2 * chosen(*choice).filter(|node| voters.contains(*node)).count() > voters.len())
+        quorums.iter().all(|(group, needed)| chosen(*choice).filter(|node| group.contains(node)).count() >= *needed)
     };
     let cost = |choice: &u32| (choice.count_ones(), chosen(*choice).map(|node| harm(node)).sum::<u32>());
     let best = (1..1_u32 << order.len()).filter(is_enough).min_by_key(cost);
@@ -101,7 +106,7 @@ mod tests {
     fn the_core_is_a_majority_of_those_with_the_least_harm() {
         let nodes = names(1..=5);
         let choose = |hurt: &[&str], random| {
-            choose(&nodes, &[nodes.iter().cloned().collect()], |node| u32::from(hurt.contains(&node)), random)
+            choose(&nodes, &[(nodes.clone(), 3)], |node| u32::from(hurt.contains(&node)), random)
         };
         assert_eq!(choose(&["n1", "n4"], 7), ["n2", "n3", "n5"]);
         let most = choose(&["n1", "n2", "n4", "n5"], 7);
@@ -113,15 +118,15 @@ mod tests {
     #[test]
     fn the_core_is_a_majority_of_whoever_may_vote() {
         let nodes = names(1..=6);
-        let sets = [names(1..=5), names(2..=5), names(2..=6)].map(|voters| voters.into_iter().collect::<BTreeSet<_>>());
+        let sets = [names(1..=5), names(2..=5), names(2..=6)].map(|voters| (voters, 3));
         for random in 0..50 {
             let core = choose(&nodes, &sets, |node| u32::from(node == "n2"), random);
-            for voters in &sets {
+            for (voters, _) in &sets {
                 let count = core.iter().filter(|node| voters.contains(*node)).count();
                 assert!(2 * count > voters.len(), "{core:?} of {voters:?}");
             }
             assert_eq!(core, names(3..=5), "no other three are enough without the one that is harmed");
         }
-        assert_eq!(choose(&names([1]), &[names([1]).into_iter().collect()], |_| 1, 7), ["n1"]);
+        assert_eq!(choose(&names([1]), &[(names([1]), 1)], |_| 1, 7), ["n1"]);
     }
 }

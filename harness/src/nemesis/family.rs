@@ -2,8 +2,8 @@
 //! faults. Everything else about a kind is in its own file.
 
 use super::{
-    Aim, FaultKind, Need, at_rest, clients, clock, corrupt, crash, delay, disk, duplicate, file_crash, file_damage,
-    flap, kill, loss, membership, partition, pause, power, rate, reorder, reset, restart, starve, upgrade,
+    Aim, FaultKind, Need, action, at_rest, clients, clock, corrupt, crash, delay, disk, duplicate, file_crash,
+    file_damage, flap, kill, loss, membership, partition, pause, power, rate, reorder, reset, restart, starve, upgrade,
 };
 
 /// A group of kinds of faults that affect the same part of the system.
@@ -41,6 +41,7 @@ pub static FAMILIES: &[Family] = &[
         summary: "add, remove and replace nodes, and transfer the leadership",
         kinds: &membership::KINDS,
     },
+    Family::of(&[&action::ACTION]),
     Family {
         name: "clock",
         summary: "the clocks of nodes jump, drift, strobe or stand still",
@@ -87,7 +88,8 @@ pub fn usual_families() -> impl Iterator<Item = &'static Family> {
 /// need not be tested individually.
 pub fn are_all(names: &[String]) -> bool {
     // Whitewater's own nodes can have all others.
-    let are_for_others = |family: &&Family| family.kinds.iter().all(|kind| kind.needs == Need::ServedDisk);
+    let are_for_others =
+        |family: &&Family| family.kinds.iter().all(|kind| matches!(kind.needs, Need::ServedDisk | Need::Actions));
     usual_families().filter(|family| !are_for_others(family)).all(|family| names.iter().any(|name| name == family.name))
 }
 
@@ -153,7 +155,7 @@ mod tests {
                         least <= mild.min(severe) && mild.max(severe) <= most
                     }
                     (Domain::Words(all), Domain::Words(some)) => some.iter().all(|word| all.contains(word)),
-                    (Domain::Files, Domain::Files) => true,
+                    (Domain::Files, Domain::Files) | (Domain::Name, Domain::Name) => true,
                     _ => false,
                 };
                 assert!(is_within, "{kind:?}: what is drawn of {} is allowed", parameter.name);

@@ -1,7 +1,9 @@
 //! Kills. To undo the fault, the node is started again with the same data, which is complete when the node answers. The
 //! evidence is the wait status of the killed process, and the ID of the new one.
 
-use super::{Aim, Aims, FaultKind, Need, PlannedFault, Target, reservation::Reservation, run::NemesisContext};
+use super::{
+    Aim, Aims, FaultKind, Need, PlannedFault, Target, reservation::Reservation, role::PROCESS, run::NemesisContext,
+};
 use crate::{
     future::join_all,
     history::{Effect, Fault},
@@ -13,7 +15,7 @@ pub(super) static KILL: FaultKind = FaultKind {
     name: "kill",
     summary: "kill nodes with SIGKILL, and start them again",
     needs: Need::Processes,
-    parameters: &[],
+    parameters: &[PROCESS],
     aims: Aims::Nodes(&{
         use Target::{All, Leader, Majority, Minority, One};
         [Leader, Leader, One, One, Minority, Majority, All]
@@ -51,9 +53,13 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     fault.started = Some(context.now());
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));
-    let kills = join_all(nodes.iter().map(|node| cluster.kill(node))).await;
+    let process = planned.parameters.name(PROCESS.name);
+    process.inspect(|process| fault.summary += &format!(" ({process})"));
+    let kill = |node| process.map_or_else(|| cluster.kill(node), |process| cluster.kill_process(node, process));
+    let kills = join_all(nodes.iter().map(|node| kill(node))).await;
     let killed = weigh(fault, kills, &mut notes);
-    fault.nodes_down = nodes.iter().filter(|node| cluster.state(node) == ProcessState::Dead).cloned().collect();
+    let is_down = |node: &&String| process.is_some() || cluster.state(node) == ProcessState::Dead;
+    fault.nodes_down = nodes.iter().filter(is_down).cloned().collect();
     fault.evidence.effect = if killed > 0 { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.note = format!("{killed} of {} processes killed by SIGKILL", nodes.len());
     context.keep_in_force(planned, fault).await;
@@ -127,6 +133,9 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         return Return::Held(format!("{node} stays dead for another fault"));
     }
     let (start, mut is_started) = (cluster.now(), false);
+    if let Err(error) = cluster.restart_processes(node) {
+        return Return::Failed(error);
+    }
     loop {
         // A program may take a moment to end after an error of its disk.
         if !is_started && cluster.state(node) == ProcessState::Dead {

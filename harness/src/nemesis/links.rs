@@ -1,6 +1,6 @@
 //! The choice of the links that a fault hits.
 
-use super::{Aim, PlannedFault, run::NemesisContext};
+use super::{Aim, PlannedFault, role, run::NemesisContext};
 use crate::{
     history::{Fault, Link},
     net::grudge::{self, Grudge, Shape},
@@ -57,14 +57,20 @@ impl NemesisContext<'_> {
         let cluster = self.cluster;
         let leader = if shape.wants_leader() { cluster.leader().await } else { None };
         let leader = leader.map(|(node, _)| node);
-        let down: Vec<String> = cluster.nodes().iter().filter(|node| !self.lives(node)).cloned().collect();
-        let grudge = grudge::draw(shape, cluster.nodes(), leader.as_deref(), &down, planned.random);
+        let nodes = role::candidates(planned, cluster.system(), cluster.test());
+        if nodes.len() == 1 {
+            // A role with a single node has links only to other roles.
+            return named(None, cluster.nodes(), &PlannedFault { nodes, ..planned.clone() }, fault);
+        }
+        let leader = leader.filter(|leader| nodes.contains(leader));
+        let down: Vec<String> = nodes.iter().filter(|node| !self.lives(node)).cloned().collect();
+        let grudge = grudge::draw(shape, &nodes, leader.as_deref(), &down, planned.random);
         let note = if grudge.shape == shape {
             String::new()
-        } else if shape.among(cluster.nodes().len()) == shape {
+        } else if shape.among(nodes.len()) == shape {
             "; no leader was known, so chance has chosen".to_owned()
         } else {
-            format!("; {} nodes are too few for {}", cluster.nodes().len(), shape.name())
+            format!("; {} nodes are too few for {}", nodes.len(), shape.name())
         };
         fault.target = grudge.target.to_owned();
         Chosen { note, ..enter(grudge, fault) }

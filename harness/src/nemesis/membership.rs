@@ -6,12 +6,15 @@
 //! If it is never seen in effect, it is unknown whether it took place.
 //!
 //! A node that is removed continues to run, and returns with the data that it had. A node that is added has a process
-//! only while it is needed. Its data directory is empty the first time.
+//! only while it is needed. Its data directory is empty the first time. `rejoin.rs` has the steps for systems that do not
+//! allow this.
 
-use super::{Aims, FaultKind, Need, PlannedFault, Target, run::NemesisContext};
+use super::{
+    Aims, FaultKind, Need, PlannedFault, Target, rejoin::Rejoiner, reservation::Reservation, run::NemesisContext,
+};
 use crate::{
     history::{Effect, Fault},
-    system::{Change, NodeStatus},
+    system::{Change, Joining, NodeStatus},
     world::ProcessState,
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -60,7 +63,7 @@ pub(super) static KINDS: [&FaultKind; 5] = [
     &FaultKind {
         name: "transfer",
         summary: "transfer the leadership to another node",
-        needs: Need::Members,
+        needs: Need::Transfer,
         parameters: &[],
         aims: Aims::Nodes(&[Target::One]),
         inject: |context, planned, fault| Box::pin(transfer(context, planned, fault)),
@@ -74,21 +77,30 @@ enum Wish {
     Replace,
 }
 
-type Members = BTreeSet<String>;
+pub(super) type Members = BTreeSet<String>;
 
 async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &PlannedFault, fault: &mut Fault) {
     let (mut are_changed, cluster) = (context.operator.lock().await, context.cluster);
-    let founders: Members = cluster.nodes().iter().cloned().collect();
+    let founders: Members = cluster.test().first_nodes().into_iter().collect();
+    let rejoins = cluster.system().membership().is_some_and(|members| members.joining() != Joining::WithData);
     let mut wanted = founders.clone();
     let mut notes = Vec::new();
     if let Some(reason) = obstacle(context, planned, if wish == Wish::Grow { 1 } else { 3 }) {
         fault.evidence.note = reason;
         return;
     }
+    if rejoins && *are_changed {
+        fault.evidence.note = "an earlier change was not confirmed, so the members are not known".to_owned();
+        return;
+    }
     if wish != Wish::Grow {
-        for node in context.choose(|_| true, planned, fault, &mut notes).await {
-            wanted.remove(&node);
-        }
+        // The data of a node cannot be deleted while another fault works on it.
+        let is_free = |node: &str| !(rejoins && context.reservations.is_held(node, Reservation::Killed));
+        let is_eligible = |node: &str| founders.contains(node) && is_free(node);
+        let Some((_, nodes)) = context.choose_awaited("lived", is_eligible, planned, fault, &mut notes).await else {
+            return;
+        };
+        wanted.retain(|node| !nodes.contains(node));
     }
     if wish != Wish::Shrink {
         let spare = &cluster.spares()[0];
@@ -98,12 +110,13 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
 
     fault.started = Some(context.now());
     let mut operator = Operator::new(context);
+    operator.rejoiner = rejoins.then(|| Rejoiner::new(context, founders.clone()));
     let left = Duration::from_nanos(planned.end_ns.saturating_sub(context.now()));
     let reached = operator.reach(&wanted, left).await;
     // If no request was necessary, the members were already as wanted.
     let is_changed = reached.is_ok() && operator.requests > 0;
     fault.evidence.effect = if is_changed { Effect::Installed } else { Effect::Indeterminate };
-    fault.evidence.note = told("voters", &wanted, &reached);
+    fault.evidence.note = told("voters", &wanted, &reached, rejoins);
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
     context.keep_in_force(planned, fault).await;
     if context.leaves() {
@@ -116,7 +129,7 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
     *are_changed = restored.is_err();
     fault.healed = restored.is_ok().then(|| context.now());
     fault.evidence.numbers.insert("requests until undone".to_owned(), operator.requests);
-    fault.evidence.note += &format!("; then {}", told("voters", &founders, &restored));
+    fault.evidence.note += &format!("; then {}", told("voters", &founders, &restored, rejoins));
     if restored.is_ok() && operator.stop_spares().await {
         notes.push("the process of who was added is gone".to_owned());
     }
@@ -149,23 +162,25 @@ async fn transfer(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &
     fault.evidence.effect = if is_taken { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
     let before = before.as_deref().unwrap_or("nobody");
-    fault.evidence.note = format!("{before} led; {}", told("leader", &[target.clone()].into(), &outcome));
+    fault.evidence.note = format!("{before} led; {}", told("leader", &[target.clone()].into(), &outcome, false));
     fault.healed = Some(context.now());
 }
 
 /// Returns the reason why a change cannot be made, if there is one.
 fn obstacle(context: &NemesisContext<'_>, planned: &PlannedFault, nodes_min: usize) -> Option<String> {
     let cluster = context.cluster;
-    if cluster.nodes().len() < nodes_min {
-        return Some(format!("{} nodes are too few", cluster.nodes().len()));
+    let nodes = cluster.test().first_nodes().len();
+    if nodes < nodes_min {
+        return Some(format!("{nodes} nodes are too few"));
     }
     (context.now() >= planned.end_ns).then(|| "the change before was under way until the end".to_owned())
 }
 
 /// Describes an outcome: `voters n1 n2, read back`, or why it was not reached.
-fn told(what: &str, wanted: &Members, outcome: &Result<(), String>) -> String {
+fn told(what: &str, wanted: &Members, outcome: &Result<(), String>, is_only_confirmed: bool) -> String {
     let names = wanted.iter().cloned().collect::<Vec<_>>().join(" ");
     match outcome {
+        Ok(()) if is_only_confirmed => format!("{what} {names}, confirmed by the system"),
         Ok(()) => format!("{what} {names}, read back"),
         Err(error) => format!("{what} {names} wanted and not seen: {error}"),
     }
@@ -175,11 +190,13 @@ fn told(what: &str, wanted: &Members, outcome: &Result<(), String>) -> String {
 struct Operator<'a> {
     context: &'a NemesisContext<'a>,
     requests: u64,
+    /// Changes the members in place of this operator, if removed nodes cannot return with their data.
+    rejoiner: Option<Rejoiner<'a>>,
 }
 
 impl<'a> Operator<'a> {
     fn new(context: &'a NemesisContext<'a>) -> Operator<'a> {
-        Operator { context, requests: 0 }
+        Operator { context, requests: 0, rejoiner: None }
     }
 
     /// Sends one request to the leader. After an error it is unknown whether the change will take place.
@@ -214,6 +231,11 @@ impl<'a> Operator<'a> {
     /// are removed before others are added. This keeps the number of voters low, so a majority of the nodes that stay
     /// is always sufficient.
     async fn reach(&mut self, wanted: &Members, limit: Duration) -> Result<(), String> {
+        if let Some(rejoiner) = &mut self.rejoiner {
+            let reached = rejoiner.reach(wanted).await;
+            self.requests = rejoiner.requests;
+            return reached;
+        }
         let cluster = self.context.cluster;
         let start = cluster.now();
         let mut last = "there was no time to ask".to_owned();

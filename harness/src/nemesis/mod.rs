@@ -8,6 +8,7 @@
 //!
 //! For other systems than the own store, `paced.rs` times the faults during the run, unless the user has set their times.
 
+mod action;
 mod at_rest;
 mod clients;
 mod clock;
@@ -36,9 +37,11 @@ mod pause;
 mod plan;
 mod power;
 mod rate;
+mod rejoin;
 mod reorder;
 mod reset;
 mod restart;
+mod role;
 mod rule;
 mod run;
 mod schedule;
@@ -53,6 +56,7 @@ mod wait;
 const NOTICEABLE: std::time::Duration = std::time::Duration::from_millis(1);
 
 use crate::cluster::reservation;
+pub(crate) use action::failed_actions;
 pub(crate) use clock::clock_warning;
 pub(crate) use corrupt::UNEXPLAINED;
 pub use family::{FAMILIES, Family, are_all, usual_families};
@@ -63,6 +67,7 @@ pub(crate) use paced::{PacedRun, run_paced};
 pub use parameter::{Domain, Parameter, Parameters, Value};
 pub use plan::{PlannedFault, plan, plan_for};
 pub(crate) use power::STORED_NOTHING;
+pub use role::nodes_of_role;
 pub use run::{Sink, run, run_requested};
 pub use schedule::{Number, Schedule, ScheduledFault, Targets};
 pub(crate) use step::FAIL_OVER_NEMESES;

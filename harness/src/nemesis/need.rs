@@ -26,6 +26,8 @@ pub enum Need {
     ServedDisk,
     DataFiles,
     UnknownFiles,
+    Transfer,
+    Actions,
 }
 
 impl Need {
@@ -36,7 +38,11 @@ impl Need {
             Need::NewProgram => "another version of a program, which --upgrade-to names",
             Need::Links => "nodes that connect to each other at the addresses that they are given",
             Need::ClientLinks => "nodes that redirect clients only to addresses that they were given",
-            Need::Members => "a system whose members can be changed while it runs",
+            Need::Members => {
+                "a system whose members can be changed while it runs: `raft`, `etcd`, or a file with [members]"
+            }
+            Need::Transfer => "a system whose leader can hand over to a chosen node",
+            Need::Actions => "a system with actions of an operator: `etcd`, or a file with [actions]",
             Need::Clock => "nodes whose clock can be made wrong: on x86-64 processors, all in the sandbox",
             Need::Disk => "nodes whose disk can be made to fail",
             Need::Power => "nodes that can lose what they have not synced",
@@ -58,6 +64,8 @@ impl Need {
             Need::NewProgram => has_new_program,
             Need::Links => system.has_links(),
             Need::Members => system.membership().is_some(),
+            Need::Transfer => system.membership().is_some_and(|members| members.can_transfer()),
+            Need::Actions => !system.actions().is_empty(),
             Need::Clock => is_in_sandbox && clock::IS_SUPPORTED || has(NodePart::Clock),
             Need::Disk | Need::Power => is_in_sandbox || has(NodePart::Disk),
             Need::CrashPoints => has(NodePart::Steps),
@@ -91,6 +99,9 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     let mut kinds = faults.iter().map(|fault| fault.kind);
     if let Some(kind) = kinds.find(|kind| !is_suitable(kind, system, test)) {
         return Some(format!("{name} cannot have the fault `{}`: it needs {}", kind.full_name(), kind.needs.summary()));
+    }
+    if let Some(unknown) = faults.iter().find_map(|fault| super::role::unknown_name(fault, system, test)) {
+        return Some(format!("{name}: {unknown}"));
     }
     let waits = |fault: &PlannedFault| fault.when.iter().any(|wait| matches!(wait, Wait::Snapshot(_)));
     let is_refused = !system.has_trace() && faults.iter().any(waits);

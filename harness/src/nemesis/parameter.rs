@@ -35,6 +35,8 @@ pub enum Domain {
     Words(&'static [&'static str]),
     /// Names of files, in which `*` stands for any letters. `*` alone is drawn.
     Files,
+    /// A name that the system defines. None is drawn.
+    Name,
 }
 
 /// A value of a parameter.
@@ -45,6 +47,7 @@ pub enum Value {
     Count(u64),
     Word(&'static str),
     Files(String),
+    Name(String),
 }
 
 /// The values of all parameters of a fault, by name.
@@ -68,7 +71,9 @@ impl Parameters {
             Some(written) => parameter.allowed.read(written).map_err(|why| format!("`{}` {why}", parameter.name)),
             None => Ok(parameter.drawn.draw(seed::derive(random, parameter.name), intensity)),
         };
-        known.iter().map(|parameter| Ok((parameter.name, value(parameter)?))).collect::<Result<_, _>>().map(Parameters)
+        let known =
+            known.iter().filter(|parameter| parameter.drawn != Domain::Name || given.contains_key(parameter.name));
+        known.map(|parameter| Ok((parameter.name, value(parameter)?))).collect::<Result<_, _>>().map(Parameters)
     }
 
     /// Returns the values by name, in the format of a schedule.
@@ -104,6 +109,15 @@ impl Parameters {
         let Some(Value::Files(files)) = self.0.get(name) else { panic!("there are no files {name}") };
         files
     }
+
+    /// Returns the value of a parameter that is a name, if the fault has one.
+    pub fn name(&self, name: &str) -> Option<&str> {
+        if let Value::Name(value) = self.0.get(name)? { Some(value) } else { None }
+    }
+
+    pub(super) fn set_name(&mut self, name: &'static str, value: &str) {
+        self.0.insert(name, Value::Name(value.to_owned()));
+    }
 }
 
 impl Domain {
@@ -129,6 +143,7 @@ impl Domain {
                 (true, Value::Word(word))
             }
             (Domain::Files, Json::String(files)) => (!files.is_empty(), Value::Files(files.clone())),
+            (Domain::Name, Json::String(name)) => (true, Value::Name(name.clone())),
             _ => return Err(format!("is {written}, and not {self}")),
         };
         if is_within { Ok(value) } else { Err(format!("is {written}, and not {self}")) }
@@ -154,6 +169,7 @@ impl Domain {
             Domain::Count(least, most) => Value::Count(between(least as f64, most as f64).round() as u64),
             Domain::Words(words) => Value::Word(words[rng.random_range(0..words.len())]),
             Domain::Files => Value::Files("*".to_owned()),
+            Domain::Name => unreachable!("names are not drawn"),
         }
     }
 }
@@ -176,6 +192,7 @@ impl fmt::Display for Domain {
                 write!(f, "one of {}", names.join(", "))
             }
             Domain::Files => f.write_str("names such as `*.wal`"),
+            Domain::Name => f.write_str("a name"),
         }
     }
 }
@@ -187,7 +204,7 @@ impl Value {
             Value::Number(number) => json!(number),
             Value::Count(count) => json!(count),
             Value::Word(word) => json!(word),
-            Value::Files(files) => json!(files),
+            Value::Files(text) | Value::Name(text) => json!(text),
         }
     }
 }

@@ -1,10 +1,14 @@
 //! Pauses. To undo the fault, the process is continued. The evidence is the process state that the kernel reports:
 //! stopped at the beginning and at the end of the fault, and running afterwards.
 
-use super::{Aims, FaultKind, NOTICEABLE, Need, PlannedFault, Target, reservation::Reservation, run::NemesisContext};
+use super::{
+    Aims, FaultKind, NOTICEABLE, Need, PlannedFault, Target, reservation::Reservation, role::PROCESS,
+    run::NemesisContext,
+};
 use crate::{
     future::join_all,
     history::{Effect, Fault},
+    threads::is_stopped,
     world::ProcessState,
 };
 
@@ -12,7 +16,7 @@ pub(super) static PAUSE: FaultKind = FaultKind {
     name: "pause",
     summary: "stop nodes with SIGSTOP, and continue them with SIGCONT",
     needs: Need::Processes,
-    parameters: &[],
+    parameters: &[PROCESS],
     aims: Aims::Nodes(&{
         use Target::{Leader, Majority, Minority, One};
         [Leader, Leader, Leader, One, One, Minority, Majority]
@@ -27,7 +31,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     fault.started = Some(context.now());
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Paused));
-    let pauses = join_all(nodes.iter().map(|node| cluster.pause(node))).await;
+    let process = planned.parameters.name(PROCESS.name);
+    process.inspect(|process| fault.summary += &format!(" ({process})"));
+    let pause = |node| process.map_or_else(|| cluster.pause(node), |process| cluster.pause_process(node, process));
+    let pauses = join_all(nodes.iter().map(|node| pause(node))).await;
     let mut stopped = Vec::new();
     for (node, outcome) in nodes.iter().zip(pauses) {
         match outcome {
@@ -49,7 +56,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         fault.evidence.note += " for less than a millisecond";
     }
 
-    let is_still = |node: &str, pid| cluster.pid(node) == Some(pid) && cluster.state(node) == ProcessState::Stopped;
+    let is_still = |node: &str, pid| cluster.pids(node).contains(&pid) && is_stopped(pid);
     let still = stopped.iter().filter(|(node, pid)| is_still(node, *pid)).count() as u64;
     let resumes = join_all(nodes.iter().map(|node| bring_back(context, node))).await;
     let (mut running, mut is_healed) = (0, true);
@@ -80,8 +87,8 @@ async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Result<Option<S
         return Ok(Some(format!("{node} stays stopped for another fault")));
     }
     let resumed = match cluster.state(node) {
-        ProcessState::Running => return Ok(None),
-        ProcessState::Stopped => cluster.resume(node).await,
+        ProcessState::Running if !cluster.pids(node).into_iter().any(is_stopped) => return Ok(None),
+        ProcessState::Running | ProcessState::Stopped => cluster.resume(node).await,
         ProcessState::Dead | ProcessState::NotStarted => return Ok(Some(format!("{node} was dead by then"))),
     };
     match resumed {

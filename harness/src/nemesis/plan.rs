@@ -2,7 +2,8 @@
 //! generator, so adding a family does not change the faults of the others.
 
 use super::{
-    Aim, FAMILIES, Family, FaultKind, Parameters, UPGRADE, Wait, contract, need::is_suitable, swarm::FamilySettings,
+    Aim, FAMILIES, Family, FaultKind, Parameters, UPGRADE, Wait, action, contract, need::is_suitable, role,
+    swarm::FamilySettings,
 };
 use crate::{
     history::Link,
@@ -61,7 +62,10 @@ pub fn plan(test: &Test) -> Vec<PlannedFault> {
 /// # Panics
 /// As for [`plan`].
 pub fn plan_for(system: &dyn System, test: &Test) -> Vec<PlannedFault> {
-    draw(test, &|kind| is_suitable(kind, system, test))
+    let mut faults = draw(test, &|kind| is_suitable(kind, system, test));
+    action::assign(&mut faults, &system.actions(), test.seed);
+    role::narrow(&mut faults, test);
+    faults
 }
 
 fn draw(test: &Test, is_possible: &dyn Fn(&FaultKind) -> bool) -> Vec<PlannedFault> {

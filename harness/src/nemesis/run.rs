@@ -5,6 +5,7 @@ use super::{
     Aim, PlannedFault, Target, Wait,
     links::NAMED,
     reservation::{Reservation, Reservations},
+    role::{self, ROLE},
     wait::{ConditionWatcher, Stage},
 };
 use crate::{cluster::Cluster, future::join_all, history::Fault, world::ProcessState};
@@ -104,7 +105,7 @@ impl<'a> NemesisContext<'a> {
             reservations: &cluster.reservations,
             operator: Mutex::default(),
             core: OnceLock::new(),
-            voters: std::sync::Mutex::new(vec![cluster.nodes().iter().cloned().collect()]),
+            voters: std::sync::Mutex::new(vec![cluster.test().first_nodes().into_iter().collect()]),
             epoch,
             stop,
             sink,
@@ -218,7 +219,9 @@ impl NemesisContext<'_> {
             Aim::Nodes(target) if planned.nodes.is_empty() => {
                 let leader = if target == Target::Leader { self.cluster.leader().await } else { None };
                 let leader = leader.as_ref().map(|(node, _)| node.as_str());
-                let (chosen, nodes) = target.choose(self.cluster.nodes(), is_eligible, leader, planned.random);
+                let candidates = self.candidates(target, planned);
+                let leader = leader.filter(|leader| candidates.iter().any(|node| node == leader));
+                let (chosen, nodes) = target.choose(&candidates, is_eligible, leader, planned.random);
                 if target == Target::Leader && chosen == Target::One {
                     notes.push("no leader was known, so a random node was chosen".to_owned());
                 }
@@ -230,6 +233,17 @@ impl NemesisContext<'_> {
         fault.target = target.to_owned();
         fault.summary += &format!(" {names}");
         fault.nodes.clone_from(&nodes);
+        nodes
+    }
+
+    /// Returns the nodes among which a target is chosen. A minority or a majority is one of a single role.
+    fn candidates(&self, target: Target, planned: &PlannedFault) -> Vec<String> {
+        let test = self.cluster.test();
+        let mut nodes = role::candidates(planned, self.cluster.system(), test);
+        if matches!(target, Target::Minority | Target::Majority) && planned.parameters.name(ROLE.name).is_none() {
+            let first = nodes.first().and_then(|node| test.role_of(node));
+            nodes.retain(|node| test.role_of(node) == first);
+        }
         nodes
     }
 
@@ -274,6 +288,11 @@ impl NemesisContext<'_> {
     /// Reports that a fault is in force, and waits until its planned end, or until the run is stopped.
     pub async fn keep_in_force(&self, planned: &PlannedFault, fault: &Fault) {
         self.tell(fault);
+        self.await_end(planned, fault).await;
+    }
+
+    /// Waits until the planned end of a fault, or until the run is stopped.
+    pub async fn await_end(&self, planned: &PlannedFault, fault: &Fault) {
         let mut stages = self.stages.subscribe();
         tokio::select! {
             _ = self.wait_until(planned.end_ns) => {}

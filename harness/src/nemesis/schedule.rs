@@ -2,7 +2,11 @@
 //! TOML. A recorded schedule also contains the outcome of each fault, which is not part of the plan.
 
 use super::{
-    Aim, Aims, FAMILIES, Family, FaultKind, Parameters, PlannedFault, Target, Wait, contract::breach, wait::one_or_more,
+    Aim, Aims, FAMILIES, Family, FaultKind, Parameters, PlannedFault, Target, Wait,
+    action::ACTION,
+    contract::breach,
+    role::{ROLE, nodes_of_role},
+    wait::one_or_more,
 };
 use crate::{
     history::{Fault, Link},
@@ -118,7 +122,7 @@ impl Schedule {
         for (number, fault) in (1..).zip(&self.faults) {
             let mut planned = fault.plan(test, number).map_err(|error| format!("fault {number}: {error}"))?;
             if !test.beyond_contract
-                && let Some(breach) = breach(&planned, test.nodes)
+                && let Some(breach) = breach(&planned, test.first_nodes().len())
             {
                 return Err(format!("fault {number}: {breach}; only --beyond-contract allows that"));
             }
@@ -202,7 +206,7 @@ impl ScheduledFault {
         let families = Family::find(nemesis).map_or(FAMILIES, std::slice::from_ref);
         let kinds = families.iter().flat_map(|family| family.kinds);
         let parameters = kinds.flat_map(|kind| kind.parameters).map(|parameter| parameter.name);
-        ScheduledFault::FIELDS.into_iter().chain(parameters).collect()
+        ScheduledFault::FIELDS.into_iter().chain([ROLE.name]).chain(parameters).collect()
     }
 
     fn of(planned: &PlannedFault) -> ScheduledFault {
@@ -254,7 +258,9 @@ impl ScheduledFault {
         if let Some(link) = self.links.iter().find(|link| link.from == link.to) {
             return Err(format!("`links` has one from {0} to {0}; a link joins two nodes", link.from));
         }
-        let mut nodes = self.nodes.clone();
+        let of_role = self.role()?.map(|role| nodes_of_role(role, test)).transpose()?;
+        let is_whole_role = aim == Aim::Named && self.nodes.is_empty() && self.links.is_empty();
+        let mut nodes = of_role.filter(|_| is_whole_role).unwrap_or_else(|| self.nodes.clone());
         nodes.sort();
         nodes.dedup();
         if matches!(kind.aims, Aims::Links(_)) && nodes.len() == names.len() {
@@ -284,6 +290,11 @@ impl ScheduledFault {
         })
     }
 
+    fn role(&self) -> Result<Option<&str>, String> {
+        let role = self.parameters.get(ROLE.name);
+        role.map(|role| role.as_str().ok_or_else(|| format!("`role` is {role}, and not a name"))).transpose()
+    }
+
     /// Finds the kind of the fault.
     fn kind(&self) -> Result<&'static FaultKind, String> {
         let nemesis = self.nemesis.as_str();
@@ -306,7 +317,8 @@ impl ScheduledFault {
     /// Determines the target, and checks that the fields that describe it do not contradict each other.
     fn aim(&self, kind: &FaultKind) -> Result<Aim, String> {
         let name = kind.name;
-        let is_named = !self.nodes.is_empty() || !self.links.is_empty();
+        // An action has a target of its own.
+        let is_named = !self.nodes.is_empty() || !self.links.is_empty() || self.role()?.is_some() || kind == &ACTION;
         match kind.aims {
             Aims::Links(_) => match &self.shape {
                 _ if self.target.is_some() => {
@@ -332,13 +344,15 @@ impl ScheduledFault {
 
     /// Completes the parameters, and checks that their names are known.
     fn parameters(&self, kind: &FaultKind, random: u64, intensity: f64) -> Result<Parameters, String> {
-        let is_known = |name: &str| kind.parameters.iter().any(|parameter| parameter.name == name);
+        let is_known = |name: &str| kind.parameters.iter().chain([&ROLE]).any(|parameter| parameter.name == name);
         if let Some(unknown) = self.parameters.keys().find(|name| !is_known(name)) {
-            let parameters = kind.parameters.iter().map(|parameter| parameter.name);
+            let parameters = kind.parameters.iter().chain([&ROLE]).map(|parameter| parameter.name);
             let fields = ScheduledFault::FIELDS.into_iter().chain(parameters);
             return Err(format!("a {} has no field `{unknown}`{}", kind.name, nearest(unknown, fields)));
         }
-        Parameters::complete(kind.parameters, &self.parameters, random, intensity)
+        let mut parameters = Parameters::complete(kind.parameters, &self.parameters, random, intensity)?;
+        self.role()?.inspect(|role| parameters.set_name(ROLE.name, role));
+        Ok(parameters)
     }
 }
 

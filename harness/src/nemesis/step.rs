@@ -1,10 +1,11 @@
 //! Turns the drawn faults of a family into the steps of a [paced run](super::paced). This module is pure.
 
-use super::{Aim, Aims, PlannedFault, Target};
+use super::{Aim, Aims, PlannedFault, Target, action};
 use crate::{
     net::grudge::Shape,
     test::{Pacing, Test},
 };
+use std::collections::BTreeSet;
 
 /// The nemeses that a cluster should answer with a fail-over.
 pub(crate) const FAIL_OVER_NEMESES: [&str; 3] = ["partition", "kill", "pause"];
@@ -39,13 +40,14 @@ pub(super) enum Purpose {
 /// nemeses of `all` or a swarm.
 pub(super) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, are_named: bool) -> Vec<Step> {
     let Some(family) = faults.first().map(|fault| fault.kind.family().name) else { return Vec::new() };
-    let wants_fail_over = test.nodes > 1 && FAIL_OVER_NEMESES.contains(&family);
+    let wants_fail_over = test.can_hit_leader() && FAIL_OVER_NEMESES.contains(&family);
     let (turns, turn_ns) =
         if wants_fail_over && !names_leader { turns(family, test, are_named) } else { (Vec::new(), 0) };
+    let actions: BTreeSet<_> = faults.iter().filter_map(|fault| fault.parameters.name(action::NAME.name)).collect();
     let required = match test.pacing {
         Some(Pacing::Open) if !are_named => turns.len().max(1),
         Some(Pacing::Open) if wants_fail_over && names_leader => 2 * AT_LEADER.len(),
-        Some(Pacing::Open) => turns.len() + 2,
+        Some(Pacing::Open) => (turns.len() + 2).max(actions.len()),
         _ => 0,
     };
     let step = |(position, drawn): (usize, &&PlannedFault)| {
@@ -67,7 +69,10 @@ pub(super) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, a
                 Aims::Nodes(_) => Aim::Nodes(Target::Leader),
             };
             step.purpose = Purpose::FailOver;
-        } else if test.nodes > 1 && names_leader && removes_leader(drawn) && !drawn.random.is_multiple_of(ONE_SHORT_IN)
+        } else if test.can_hit_leader()
+            && names_leader
+            && removes_leader(drawn)
+            && !drawn.random.is_multiple_of(ONE_SHORT_IN)
         {
             step.purpose = Purpose::FailOver;
         }
@@ -91,8 +96,8 @@ fn turns(family: &str, test: &Test, are_named: bool) -> (Vec<String>, u64) {
         Some(position) if !are_named => (position, families.len()),
         _ => (0, 1),
     };
-    let count = test.nodes.div_ceil(sharing);
-    let nodes = test.node_names().into_iter().cycle().skip(position * count).take(count).collect();
+    let count = test.first_nodes().len().div_ceil(sharing);
+    let nodes = test.first_nodes().into_iter().cycle().skip(position * count).take(count).collect();
     let (fail_over, gap) = (test.fail_over().as_nanos() as u64, test.nemesis_interval_ms * 1_000_000 / 2);
     // After the fail-over, clients have to work on both sides.
     let ample = fail_over + gap;

@@ -18,6 +18,9 @@ pub(super) const PROCESSES: &str = "processes";
 /// The name of the result of checking the harness's own proxies.
 pub(super) const NETWORK: &str = "network";
 
+/// The name of the result of the system's own check.
+pub(super) const OWN_CHECK: &str = "own-check";
+
 /// The findings that determine the exit code.
 #[derive(Clone, Copy, Debug)]
 pub struct Findings<'a> {
@@ -91,7 +94,8 @@ fn lack(findings: &Findings<'_>) -> Option<String> {
         return Some("no operation succeeded: nothing was tested".to_string());
     }
     // The harness's checks of itself, and the fact that no node crashed, say nothing about the behaviour of the nodes.
-    let others = findings.checkers.iter().filter(|(name, _)| ![RECORD, PROCESSES, NETWORK].contains(&name.as_str()));
+    let besides = [RECORD, PROCESSES, NETWORK, super::logs::LOGS, OWN_CHECK];
+    let others = findings.checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
     let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
     let judges = if others.is_empty() { gates } else { others };
     if judges.iter().all(|(_, result)| !is_judged(result)) {

@@ -76,7 +76,8 @@ pub(super) fn missing(
     leaders: Option<&Leaders>,
     are_scheduled: bool,
 ) -> Option<Missing> {
-    let is_asked_for = test.nodes > 1 && test.nemesis.iter().any(|name| FAIL_OVER_NEMESES.contains(&name.as_str()));
+    let is_asked_for =
+        test.can_hit_leader() && test.nemesis.iter().any(|name| FAIL_OVER_NEMESES.contains(&name.as_str()));
     if !is_asked_for || coverage.iter().any(|situation| situation.name == CHANGED && situation.count > 0) {
         return None;
     }
@@ -86,7 +87,7 @@ pub(super) fn missing(
         None if test.nemesis_duration_ms.is_some() => "--nemesis-duration",
         None => "--nemesis-interval",
     };
-    let (limit, nodes) = (Span(record.fail_over), &record.nodes);
+    let (limit, nodes) = (Span(record.fail_over), &test.first_nodes());
     let is_long = |fault: &&Fault| {
         let length = fault.started.map(|started| fault.healed.unwrap_or(record.workload_end).saturating_sub(started));
         fault.evidence.effect == Effect::Installed && length >= Some(record.fail_over.as_nanos() as u64)

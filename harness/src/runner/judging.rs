@@ -2,11 +2,12 @@
 
 use super::{
     Clock,
-    exit::{Findings, NETWORK, PROCESSES, RECORD, exit_code},
+    exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code},
     fail_over::{self, Leaders},
+    logs::{self, LOGS},
     shown::{Service, never_succeeded, untested, unused_disks},
     traces::Traces,
-    warnings::{forgetful, slow, stopped},
+    warnings::{announced, forgetful, slow, stopped},
     watch::Scans,
 };
 use crate::{
@@ -19,6 +20,7 @@ use crate::{
     nemesis::{self, UNEXPLAINED},
     net::ProxyCost,
     store::{Recorded, RunDir},
+    system::LogRules,
     test::{NetworkKind, Test},
     workload::Workload,
     world::UnexpectedExit,
@@ -56,6 +58,10 @@ pub(super) struct Facts {
     /// `None` if the system does not report its leader.
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
+    /// See [`Record::stops`].
+    pub(super) stops: Vec<(String, u64, u64)>,
+    pub(super) log_rules: LogRules,
+    pub(super) own_check: Option<CheckResult>,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
     pub(super) workload_end: u64,
@@ -99,6 +105,10 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if facts.has_trace && is_fit {
         results.insert(raft_safety::NAME.to_owned(), safety);
     }
+    let nodes = [&record.nodes[..], &record.spares].concat();
+    let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, &mut facts.warnings);
+    results.extend(logs.map(|result| (LOGS.to_owned(), result)));
+    results.extend(facts.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
     let verdict = if is_fit { checker::judge::safety(&results) } else { Verdict::Unknown };
     let half = if facts.trouble.is_some() { Verdict::Unknown } else { Verdict::Valid };
     let verdict = verdict.max(processes.verdict).max(network.verdict).max(half);
@@ -144,6 +154,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     facts.warnings.extend(slow(facts.sources.test.rate, &stats));
     facts.warnings.extend(nemesis::clock_warning(&record.faults));
+    facts.warnings.extend(announced(&record.stops));
     facts.warnings.extend(forgetful(&coverage));
     Results {
         version: 1,
@@ -175,7 +186,8 @@ fn qualify(
         return (code, reason);
     }
     let mut gaps = never_succeeded(record);
-    gaps.extend(unused_disks(record).into_iter().chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
+    let remarks = unused_disks(record).into_iter().chain(nemesis::failed_actions(&record.faults));
+    gaps.extend(remarks.chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
     if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
         return (code, reason);
@@ -218,6 +230,8 @@ fn gather(facts: &mut Facts, traces: Vec<NodeTrace>) -> Record {
         traces,
         nodes: test.node_names(),
         spares: test.spare_names(),
+        quorums: test.quorums(),
+        stops: std::mem::take(&mut facts.stops),
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),

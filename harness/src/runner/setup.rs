@@ -1,14 +1,19 @@
 //! The wait for a cluster whose nodes have started. Faults and clients must not begin before it can serve.
 
 use super::recovery::wait_for_service;
-use crate::{client::DataType, cluster::Cluster, span::Span};
-use std::time::Duration;
+use crate::{
+    client::{DataType, Endpoint},
+    cluster::Cluster,
+    span::Span,
+};
+use std::{sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
 
 const POLL: Duration = Duration::from_millis(50);
 
 /// The reason why a cluster did not come up, in a sentence.
-pub(super) enum NotUp {
+#[derive(Debug)]
+pub enum NotUp {
     /// The system has failed.
     System(String),
     /// The description of the system is wrong.
@@ -16,11 +21,12 @@ pub(super) enum NotUp {
 }
 
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
-pub(super) async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
+pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
     if !system.names_leader() {
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
-        let (nodes, homes) = (cluster.endpoints().into(), cluster.nodes().len());
+        let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
+        let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
         let served = wait_for_service(system, data, &nodes, homes, timeout, limit).await;
         let sentence = |error: String| {
             let option = if error.contains(": timeout") { "--operation-timeout" } else { "--recovery" };
@@ -46,13 +52,13 @@ pub(super) async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(
     let printed = cluster.statuses().await.into_iter().filter_map(|(_, status)| status.ok()?.leader);
     Err(match printed.into_iter().find(|name| !cluster.nodes().contains(name)) {
         Some(text) => NotUp::Description(format!(
-            "the command `leader` printed `{}` after {}, which is no node's name; it has to print one of {}, or nothing",
+            "`leader` gave `{}` after {}, which is no node's name; it has to give one of {}, or nothing",
             text.chars().take(200).collect::<String>().escape_debug(),
             Span(limit),
             cluster.nodes().join(", ")
         )),
         None => NotUp::System(format!(
-            "{sentence}: on no node did the command `leader` print the name of that node; if the election takes longer, raise `fail_over`"
+            "{sentence}: on no node did `leader` give the name of that node; if the election takes longer, raise `fail_over`"
         )),
     })
 }

@@ -17,7 +17,7 @@ use super::{
     watch::{FaultLog, Watchers},
 };
 use crate::{
-    checker::{Aftermath, Results, Verdict, judge::message},
+    checker::{Aftermath, CheckResult, Results, Verdict, judge::message},
     client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
     exit::Exit,
@@ -30,7 +30,7 @@ use crate::{
     span::Span,
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
     system::{self, System},
-    test::{NetworkKind, Pacing, Test},
+    test::{KeepData, NetworkKind, Pacing, Test},
     workload::Workload,
     world::{UnexpectedExit, WorldError},
 };
@@ -153,6 +153,12 @@ pub async fn run(
         time_limit: Duration::from_millis(test.time_limit_ms),
     });
     let results = Box::pin(begin(&test, system, workload.into(), plan, &run, &watchers, interrupt)).await;
+    let is_valid = results.as_ref().is_ok_and(|results| Exit::of(results) == Exit::Valid);
+    if (test.keep_data == KeepData::Never || test.keep_data == KeepData::Failed && is_valid)
+        && let Err(error) = run.delete_data(&test)
+    {
+        watchers.warn(format!("the data of the nodes was not deleted: {error}"));
+    }
     let results = results.map_err(|error| if run.path().exists() { error } else { deleted(run.path()) })?;
     watchers.tell(&RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_path_buf() });
     Ok((results, run))
@@ -184,7 +190,7 @@ async fn begin(
         () = told(&interrupt) => return never_begun(test, run),
     };
     let folders = Folders::hold(run, cluster.nodes())?;
-    let nodes = cluster.endpoints().into();
+    let nodes = cluster.client_endpoints().into();
     let life = TestRun {
         test,
         system: &system,
@@ -238,9 +244,15 @@ pub fn summary(test: &Test) -> String {
         names => names,
     };
     let limit = humantime::format_duration(Duration::from_millis(test.time_limit_ms));
-    let (system, workload, nodes, clients) = (&test.system, &test.workload, test.nodes, test.concurrency);
+    let system = test.variant.as_ref().map_or(test.system.clone(), |variant| format!("{} ({variant})", test.system));
+    let workload =
+        test.consistency.as_ref().map_or(test.workload.clone(), |name| format!("{} as {name}", test.workload));
+    let roles = test.nodes_by_role().into_iter().map(|(role, nodes)| format!("{} {}", role.name, nodes.join(" ")));
+    let roles =
+        if test.roles.len() > 1 { format!(" ({})", roles.collect::<Vec<_>>().join(", ")) } else { String::new() };
+    let (nodes, clients) = (test.nodes, test.concurrency);
     let more = if test.pacing == Some(Pacing::Open) { OR_MORE } else { "" };
-    format!("{system} · {workload} · {nemesis} · {nodes} nodes · {clients} clients · {limit}{more}")
+    format!("{system} · {workload} · {nemesis} · {nodes} nodes{roles} · {clients} clients · {limit}{more}")
 }
 
 /// The data that all phases of a run use.
@@ -268,6 +280,7 @@ struct Progress {
     not_recovered: Option<String>,
     remarks: Vec<String>,
     aftermath: Option<Aftermath>,
+    own_check: Option<CheckResult>,
 }
 
 /// The state that the phases after the workload continue with.
@@ -282,8 +295,10 @@ struct Worked {
 /// The nodes that must serve after the faults have been healed.
 struct Core {
     names: Vec<String>,
-    /// All nodes, starting with those in `names`.
+    /// The nodes that clients use, starting with those in `names`.
     nodes: Arc<[Endpoint]>,
+    /// The number of these that are in `names`.
+    homes: usize,
 }
 
 impl TestRun<'_> {
@@ -348,6 +363,9 @@ impl TestRun<'_> {
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: self.system.names_leader().then_some(leaders),
             exits,
+            stops: Vec::new(),
+            log_rules: self.system.log_rules(),
+            own_check: progress.own_check,
             clock,
             scans: self.watchers.scans(),
             workload_end: progress.workload_end.unwrap_or_else(|| clock.now()),
@@ -407,9 +425,26 @@ impl TestRun<'_> {
                 progress.remarks = shortfalls.remarks;
             }
         }
+        progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         progress.aftermath = Some(self.aftermath(&worked.core, served.as_ref().ok()));
         progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
         Ok(())
+    }
+
+    /// Runs the system's own check, if it has one. A cluster that has not recovered would fail it for that reason alone.
+    async fn own_check(&self, clients: &Clients, has_recovered: bool) -> Result<Option<CheckResult>, RunError> {
+        let first = self.cluster.spec(&self.cluster.nodes()[0]);
+        let Some(check) = self.system.own_check(first, &self.run.history()) else { return Ok(None) };
+        let skipped = |why: &str| CheckResult::not_judged(format!("the check did not run: {why}"));
+        if !has_recovered {
+            return Ok(Some(skipped("the cluster had not recovered")));
+        }
+        clients.history.flush().map_err(|error| self.history_error(error))?;
+        Ok(Some(tokio::select! {
+            biased;
+            () = told(&self.interrupt) => skipped("the test was interrupted"),
+            result = check => result,
+        }))
     }
 
     fn reads(&self) -> ReadConsistency {
@@ -432,7 +467,7 @@ impl TestRun<'_> {
         }
         let successes = clients.history.so_far().into_iter().filter(|operation| operation.outcome == Outcome::Ok);
         let successes: Vec<_> = successes.filter_map(|success| Some((success.call_time, success.end_time?))).collect();
-        let slowest = leaders.slowest(&progress.faults, self.cluster.nodes(), &successes).unwrap_or_default();
+        let slowest = leaders.slowest(&progress.faults, &test.first_nodes(), &successes).unwrap_or_default();
         // The next fail-over may take a little longer.
         let needed = Duration::from_secs((slowest * 3 / 2).as_secs());
         if needed > test.fail_over() {
@@ -486,7 +521,8 @@ impl TestRun<'_> {
         let names = chosen.unwrap_or_else(|| self.cluster.nodes().to_vec());
         let mut nodes = self.nodes.to_vec();
         nodes.sort_by_key(|node| !names.contains(&node.name));
-        Core { names, nodes: nodes.into() }
+        let homes = nodes.iter().filter(|node| names.contains(&node.name)).count();
+        Core { names, nodes: nodes.into(), homes }
     }
 
     /// Returns the final state of the cluster.
@@ -508,7 +544,7 @@ impl TestRun<'_> {
             limit = limit.min(INTERRUPTED_RECOVERY_MAX);
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
-        let (data, homes) = (self.workload.data(), core.names.len());
+        let (data, homes) = (self.workload.data(), core.homes);
         let served = wait_for_service(&**self.system, data, &core.nodes, homes, timeout, limit);
         tokio::select! {
             served = served => served.map_err(|error| {
@@ -537,7 +573,7 @@ impl TestRun<'_> {
         let clients = Clients {
             system: Arc::clone(&clients.system),
             nodes: Arc::clone(&worked.core.nodes),
-            homes: worked.core.names.len(),
+            homes: worked.core.homes,
             workload: Arc::clone(&clients.workload),
             history: Arc::clone(&clients.history),
             counts: Arc::clone(&clients.counts),

@@ -27,6 +27,12 @@ pub(super) fn forgetful(coverage: &[Situation]) -> Option<String> {
     })
 }
 
+/// Returns a warning if nodes have stopped after they announced it.
+pub(super) fn announced(stops: &[(String, u64, u64)]) -> Option<String> {
+    let ((node, time, _), count) = (stops.first()?, stops.len());
+    Some(format!("{node} stopped at {:.1} s, as it had announced (intended stops: {count})", *time as f64 / 1e9))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

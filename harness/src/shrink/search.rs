@@ -270,7 +270,7 @@ impl<R: TrialRunner> Search<'_, R> {
         self.remove_faults()?;
         self.save_time()?;
         for nodes in [3, 5, 7] {
-            if let Some(fewer) = self.current().with_nodes(nodes)
+            if let Some(fewer) = self.current().with_nodes(nodes).filter(|_| self.runner.are_nodes_alike())
                 && self.attempt(&format!("with {nodes} nodes"), fewer)?
             {
                 break;

@@ -104,6 +104,10 @@ pub trait TrialRunner {
     fn tempo(&self) -> Tempo {
         Tempo::default()
     }
+    /// Returns whether any nodes of the system can be left out, and the others renamed.
+    fn are_nodes_alike(&self) -> bool {
+        true
+    }
     /// Receives the result of a candidate, for progress reports.
     fn tell(&mut self, step: &Step) {
         let _ = step;

@@ -57,6 +57,15 @@ impl RunDir {
         File::open(self.test()).is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
     }
 
+    /// Deletes the data directories of all nodes. Their output and their traces remain.
+    ///
+    /// # Errors
+    /// If a file cannot be deleted.
+    pub fn delete_data(&self, test: &Test) -> io::Result<()> {
+        let folders = test.node_names().into_iter().chain(test.spare_names()).map(|node| self.node_data(&node));
+        folders.filter(|folder| folder.exists()).try_for_each(fs::remove_dir_all)
+    }
+
     /// Deletes the history, and all that the nodes left. The plan, the schedule and the results remain.
     ///
     /// # Errors

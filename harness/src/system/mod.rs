@@ -1,9 +1,11 @@
 //! The systems under test: how their nodes are started and queried. Each system has its own file.
 
+mod action;
 mod data_files;
 pub mod described;
 pub mod etcd;
 mod inner_fault;
+mod log_rules;
 mod membership;
 pub mod nats;
 mod program;
@@ -15,19 +17,25 @@ pub use crate::{
     future::BoxFuture,
     test::{NodeSpec, PeerSpec},
 };
+pub use action::{Action, ActionTarget};
 pub use data_files::DataFiles;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};
-pub use membership::{Change, Membership};
+pub use log_rules::{Crashes, LogMatch, LogRules, Pattern};
+pub use membership::{Change, Joining, Membership};
 pub use program::{Program, missing};
 
 use crate::{
+    checker::CheckResult,
     client::{
         Client, ClientSpec, DataType, Endpoint,
         resp::{OperationClient, RespMapping},
     },
-    test::Test,
+    test::{Role, Test},
 };
-use std::{collections::BTreeSet, io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
+
+/// The least time that nodes get for their first start, unless the system states a limit.
+const START_LIMIT_MIN: Duration = Duration::from_secs(20);
 
 /// A system that can be tested.
 pub trait System: Send + Sync {
@@ -38,7 +46,7 @@ pub trait System: Send + Sync {
     /// Returns the command that starts a node. The cluster adds the redirections, and ends the process.
     fn command(&self, test: &Test, node: &NodeSpec) -> Command;
     /// Prepares the cluster for clients after all nodes have answered for the first time: for example, creates a
-    /// table. It is repeated until it succeeds.
+    /// table. It is repeated until it succeeds, or fails with [`io::ErrorKind::InvalidInput`].
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         let _ = nodes;
         Box::pin(async { Ok(()) })
@@ -60,6 +68,47 @@ pub trait System: Send + Sync {
     fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
         let _ = (test, node);
         Vec::new()
+    }
+    /// Returns the names that [`System::other_commands`] gives for the nodes of a role, or of the first one.
+    fn process_names(&self, role: Option<&str>) -> Vec<String> {
+        let _ = role;
+        Vec::new()
+    }
+    /// Returns the roles, for [`Test::roles`].
+    fn roles(&self) -> Vec<Role> {
+        Vec::new()
+    }
+    /// Returns the actions that an operator may take at any time.
+    fn actions(&self) -> Vec<Action> {
+        Vec::new()
+    }
+    /// Takes one of these actions at a node that runs, and waits for a limited time until the system confirms it.
+    fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        let _ = (action, node);
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+    /// Returns the meaning of lines in the output of the nodes.
+    fn log_rules(&self) -> LogRules {
+        LogRules::default()
+    }
+    /// Returns whether a node has announced that it stops. `last_output` is that of its process that has ended.
+    fn has_announced_stop(&self, node: &str, last_output: &str) -> bool {
+        let _ = node;
+        self.log_rules().announces_stop(last_output)
+    }
+    /// Returns a check of the running cluster and the history file after the final reads, if the system has one.
+    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
+        let _ = (first, history);
+        None
+    }
+    /// Returns how long the nodes may take for a start, if the system states it.
+    fn stated_start_limit(&self) -> Option<Duration> {
+        None
+    }
+    /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
+    fn start_limit(&self, test: &Test) -> Duration {
+        let usual = START_LIMIT_MIN.max(3 * self.fail_over(test)).max(Duration::from_millis(test.recovery_ms));
+        self.stated_start_limit().unwrap_or(usual)
     }
     /// Returns the programs that the nodes run, besides this one.
     fn programs(&self) -> &'static [Program] {

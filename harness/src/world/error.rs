@@ -81,6 +81,12 @@ pub enum WorldError {
         /// The error of the last attempt.
         error: io::Error,
     },
+    /// The preparation of the cluster failed, and must not be repeated.
+    #[error("the cluster could not be prepared for clients: {0}")]
+    Unprepared(io::Error),
+    /// A node has no process with this name.
+    #[error("{node}: it has no process `{process}` that can be signalled alone")]
+    NoProcess { node: String, process: String },
     /// The node did not answer in time.
     #[error(
         "{node}: no answer at {address} within {limit:?} ({error}); --recovery can allow more time; its last words:\n{stderr}"
@@ -97,7 +103,7 @@ pub enum WorldError {
     },
     /// A node of a described system was not ready in time.
     #[error(
-        "{node}: not ready within {limit:?} ({error}); if it only needs longer, raise `fail_over` or --recovery; its last words:\n{stderr}"
+        "{node}: not ready within {limit:?} ({error}); if it only needs longer, raise `start_limit`; its last words:\n{stderr}"
     )]
     NotReady {
         node: String,

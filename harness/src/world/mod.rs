@@ -110,6 +110,26 @@ pub trait World: Send + Sync {
     /// Stops all processes of a node, and waits until each of their threads is stopped. Returns the main one's ID.
     fn pause<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<u32, WorldError>>;
 
+    /// Kills one process of a node, with those that it has started, and waits until they are gone.
+    fn kill_process<'a>(&'a self, node: &'a str, process: &'a str) -> BoxFuture<'a, Result<Ended, WorldError>> {
+        Box::pin(async { Err(WorldError::NoProcess { node: node.to_owned(), process: process.to_owned() }) })
+    }
+
+    /// Stops one process of a node, with those that it has started, and returns its ID. [`World::resume`] continues them.
+    fn pause_process<'a>(&'a self, node: &'a str, process: &'a str) -> BoxFuture<'a, Result<u32, WorldError>> {
+        Box::pin(async { Err(WorldError::NoProcess { node: node.to_owned(), process: process.to_owned() }) })
+    }
+
+    /// Starts the processes that [`World::kill_process`] has killed while others of the node lived on, and leaves those
+    /// alone. `commands` is called only if there are any, and is told whether the main one is among them.
+    ///
+    /// # Errors
+    /// Returns an error if a process cannot be started.
+    fn start_killed(&self, node: &str, commands: &dyn Fn(bool) -> NodeCommands) -> Result<(), WorldError> {
+        let _ = (node, commands);
+        Ok(())
+    }
+
     /// Continues all processes of a stopped node, and waits until they run. Returns the main one's ID.
     fn resume<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<u32, WorldError>>;
 

@@ -1,6 +1,8 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
+mod operations;
 mod resource;
+mod system;
 
 use super::print;
 use crate::{Failure, cli::TestOptions, exit::Exit, plan, registry};
@@ -12,12 +14,34 @@ use harness::{
 };
 use nix::sys::statvfs::statvfs;
 use resource::{OPEN_FILES, PORTS, PROCESSES};
+use std::path::PathBuf;
 
 /// The room on the disk that a node needs. etcd reserves 64 MiB for its log.
 const MIB_A_NODE: u64 = 100;
 
+/// Options of `doctor`.
+#[derive(Debug, clap::Args)]
+pub struct DoctorOptions {
+    /// Start this system, and try each of its operations and actions, a restart and a fail-over once
+    #[arg(long, value_name = "NAME|FILE")]
+    pub system: Option<String>,
+    /// The variant of the system's settings, as for `test`
+    #[arg(long, value_name = "NAME", requires = "system")]
+    pub variant: Option<String>,
+    /// The number of nodes, as for `test`
+    #[arg(long, value_name = "N", requires = "system")]
+    pub nodes: Option<usize>,
+    /// Where to make the folder `doctor` with the output of the nodes. It is deleted if all is well [default: runs]
+    #[arg(long, value_name = "DIR", requires = "system")]
+    pub out: Option<PathBuf>,
+}
+
+pub fn run(options: &DoctorOptions) -> Result<Exit, Failure> {
+    if options.system.is_some() { system::run(options) } else { machine() }
+}
+
 /// Tries what a test with the default settings and any fault needs of the machine. Nothing is changed.
-pub fn run() -> Result<Exit, Failure> {
+fn machine() -> Result<Exit, Failure> {
     let options = TestOptions { nemesis: Some(vec![registry::ALL.to_owned()]), ..TestOptions::default() };
     let test = plan::test(&options).map_err(Failure::bad_input)?;
     raise_open_files();

@@ -94,6 +94,10 @@ impl TrialRunner for Trials {
         Ok(Batch { trials, cost: start.elapsed() })
     }
 
+    fn are_nodes_alike(&self) -> bool {
+        self.test.roles.len() <= 1
+    }
+
     fn tempo(&self) -> Tempo {
         Tempo::of(self.test.fail_over())
     }

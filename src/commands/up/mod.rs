@@ -67,8 +67,9 @@ pub fn run(options: &UpOptions) -> Result<Exit, Failure> {
 
 /// Returns a test whose cluster can have every fault that its system and this machine allow.
 fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
-    let UpOptions { system, binary, nodes, network, bug, out } = options.clone();
-    let test = plan::test(&TestOptions { system, binary, nodes, network, bug, out, ..TestOptions::default() })?;
+    let UpOptions { system, variant, binary, nodes, network, bug, out } = options.clone();
+    let test =
+        plan::test(&TestOptions { system, variant, binary, nodes, network, bug, out, ..TestOptions::default() })?;
     let system = system_file::system(&test)?;
     let can_serve_disks = File::options().read(true).write(true).open(disk::DEVICE).is_ok();
     let nemeses = suitable(&*system).into_iter().map(|family| family.name);

@@ -1,18 +1,19 @@
 //! A client that passes operations on to a program.
 
 use super::{
+    ClientLog,
     message::Reply,
     operation::{completion, fields, request_type},
     running::Program,
 };
 use crate::{
-    client::{Answer, Client, ClientSpec},
+    client::{Answer, Client, ClientSpec, Endpoint},
     future::BoxFuture,
     history::Invocation,
     outcome::{CallError, Completion},
 };
 use serde_json::{Value, json};
-use std::{path::PathBuf, time::Duration};
+use std::{io, path::PathBuf, time::Duration};
 use tokio::process::Command;
 
 /// The least time that a program gets to answer its first message.
@@ -38,6 +39,7 @@ pub struct ProgramClient {
     start_limit: Duration,
     /// The node that answered the last operation, if the program has said it.
     answered_by: Option<String>,
+    log: Option<ClientLog>,
 }
 
 impl ProgramClient {
@@ -49,12 +51,18 @@ impl ProgramClient {
             start_error: None,
             start_limit: START_LIMIT_MIN,
             answered_by: None,
+            log: None,
         }
     }
 
     /// Allows the program more time to start.
     pub fn with_start_limit(self, limit: Duration) -> ProgramClient {
         ProgramClient { start_limit: limit.max(START_LIMIT_MIN), ..self }
+    }
+
+    /// Keeps the standard error of the programs.
+    pub fn with_log(self, log: ClientLog) -> ProgramClient {
+        ProgramClient { log: Some(log), ..self }
     }
 
     async fn perform(&mut self, operation: &Invocation, limit: Duration) -> Result<Completion, CallError> {
@@ -69,16 +77,29 @@ impl ProgramClient {
         let reply = program.ask(self.message(kind, fields(data, operation)), limit).await?;
         self.program = Some(program);
         if let Reply::Done(fields) = &reply {
-            self.answered_by = fields.get("node").and_then(Value::as_str).and_then(|node| self.name_of(node));
+            let node = fields.get("node").and_then(Value::as_str);
+            self.answered_by = node.and_then(|node| Some(Endpoint::named(&self.spec.nodes, node)?.name.clone()));
         }
         completion(data, operation, reply)
     }
 
-    /// Returns the name of a node that a program has given by its name or address, with or without a port.
-    fn name_of(&self, node: &str) -> Option<String> {
-        let host = node.split(':').next()?;
-        let node = self.spec.nodes.iter().find(|node| node.name == host || node.address.ip().to_string() == host)?;
-        Some(node.name.clone())
+    /// Asks the program for the leader, and returns the name or the address that it gives, or nothing.
+    pub(crate) async fn leader(&mut self, limit: Duration) -> io::Result<String> {
+        let failed = |error: String| io::Error::other(format!("the request `leader` has failed: {error}"));
+        self.prepare().await;
+        let mut program = self.program.take().ok_or_else(|| failed(self.start_error.take().unwrap_or_default()))?;
+        let reply = program.ask(self.message("leader", json!({})), limit).await;
+        let reply = reply.map_err(|error| failed(error.to_string()))?;
+        self.program = Some(program);
+        match reply {
+            Reply::Done(fields) => match fields.get("leader") {
+                Some(Value::String(leader)) => Ok(leader.clone()),
+                Some(Value::Null) => Ok(String::new()),
+                _ => Err(failed("its answer needs the field `leader`, with a text or null".to_owned())),
+            },
+            Reply::Error(error) if error.is_not_understood() => Err(failed(CallError::from(error).to_string())),
+            Reply::Error(_) => Ok(String::new()),
+        }
     }
 
     /// Starts the program, and tells it which node it uses.
@@ -87,8 +108,9 @@ impl ProgramClient {
         let mut command = Command::new(program);
         command.args(arguments).current_dir(folder);
         crate::view::enter(self.spec.nodes[self.spec.home()].address.ip(), command.as_std_mut());
-        let mut running =
-            Program::start(command).map_err(|error| format!("the client program {program} does not start: {error}"))?;
+        let log = self.log.clone().map(|log| (log, format!("c{} at {}", self.spec.process, self.home())));
+        let mut running = Program::start(command, log)
+            .map_err(|error| format!("the client program {program} does not start: {error}"))?;
         let nodes: Vec<&str> = self.spec.nodes.iter().map(|node| node.name.as_str()).collect();
         let init = self.message("init", json!({"node_id": self.home(), "node_ids": nodes}));
         let refused = |error: CallError| format!("the client program gave no answer to `init`: {error}");
@@ -147,7 +169,7 @@ impl Client for ProgramClient {
 mod tests {
     use super::*;
     use crate::{
-        client::{DataType, Endpoint, ReadConsistency},
+        client::{DataType, ReadConsistency},
         history::Outcome,
     };
     use std::time::Instant;

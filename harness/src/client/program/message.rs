@@ -22,6 +22,13 @@ pub(super) struct ErrorReply {
     pub text: String,
 }
 
+impl ErrorReply {
+    /// Returns whether the program does not support the request, or takes it for malformed.
+    pub fn is_not_understood(&self) -> bool {
+        matches!(self.code, Some(10 | 12))
+    }
+}
+
 impl Reply {
     /// Parses the answer to the request of this type and with this number.
     ///

@@ -6,9 +6,11 @@
 //! waiting for the system, and its late answer must not be taken for that to another request.
 
 mod client;
+mod log;
 mod message;
 mod operation;
 mod running;
 
 pub use client::{ProgramClient, ProgramCommand};
+pub use log::ClientLog;
 pub use operation::{REQUESTS, request_type};

@@ -10,7 +10,21 @@ use crate::{
 use serde_json::{Map, Value, json};
 
 /// The types of requests that a program may support.
-pub const REQUESTS: [&str; 9] = ["read", "write", "cas", "txn", "add", "add-and-get", "enqueue", "dequeue", "generate"];
+pub const REQUESTS: [&str; 13] = [
+    "read",
+    "write",
+    "cas",
+    "txn",
+    "add",
+    "add-and-get",
+    "enqueue",
+    "dequeue",
+    "generate",
+    "open",
+    "transfer",
+    "balances",
+    "leader",
+];
 
 /// The function of a step that reads. All other steps of a transaction write.
 const READ: &str = "r";
@@ -22,7 +36,8 @@ pub fn request_type(data: DataType, function: &str) -> Option<&str> {
             Some(function)
         }
         DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup => Some("txn"),
-        DataType::Lock | DataType::Bank(_) | DataType::SessionCounter => None,
+        DataType::Bank(_) => Some(if function == "read" { "balances" } else { function }),
+        DataType::Lock | DataType::SessionCounter => None,
     }
 }
 
@@ -30,6 +45,11 @@ pub fn request_type(data: DataType, function: &str) -> Option<&str> {
 pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
     let (key, argument) = (&operation.value[0], &operation.value[1]);
     match request_type(data, &operation.f) {
+        Some("balances") if let DataType::Bank(accounts) = data => json!({"accounts": accounts}),
+        Some("open") if let Some((account, balance)) = operation.value.as_object().and_then(|it| it.iter().next()) => {
+            json!({"account": account, "balance": balance})
+        }
+        Some("transfer") => operation.value.clone(),
         Some("txn") => json!({"txn": operation.value}),
         Some("generate") => json!({}),
         Some("read" | "dequeue") => json!({"key": key}),
@@ -75,6 +95,11 @@ fn result(data: DataType, operation: &Invocation, fields: &Map<String, Value>) -
         (DataType::UniqueIds, _) => {
             let id = fields.get("id").filter(|id| !id.is_null())?;
             number::unquoted(id).unwrap_or_else(|| id.clone())
+        }
+        (DataType::Bank(accounts), "read") => {
+            let balances = value()?.as_object()?;
+            let balance = |account: &str| balances.get(account).filter(|it| !it.is_null()).map_or(json!(0), element);
+            accounts.iter().map(|account| (*account, balance(account))).collect()
         }
         (DataType::Set, "read") => json!([key, elements(value()?)]),
         (DataType::Counter, "read") if value()?.is_null() => json!([key, 0]),

@@ -1,6 +1,6 @@
 //! A client program that is running.
 
-use super::message::Reply;
+use super::{ClientLog, message::Reply};
 use crate::outcome::CallError;
 use nix::{
     sys::signal::{Signal, killpg},
@@ -41,13 +41,14 @@ pub(super) struct Program {
 }
 
 impl Program {
-    pub fn start(mut command: Command) -> io::Result<Program> {
+    /// `log` is the file for its standard error, and its name there.
+    pub fn start(mut command: Command, log: Option<(ClientLog, String)>) -> io::Result<Program> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
         let requests = child.stdin.take().expect("a pipe");
         let answers = BufReader::new(child.stdout.take().expect("a pipe"));
         let last_output = Arc::default();
-        let listener = tokio::spawn(listen(child.stderr.take().expect("a pipe"), Arc::clone(&last_output)));
+        let listener = tokio::spawn(listen(child.stderr.take().expect("a pipe"), Arc::clone(&last_output), log));
         Ok(Program { child, requests, answers, last_output, listener, msg_id: 0 })
     }
 
@@ -116,14 +117,19 @@ impl Drop for Program {
 }
 
 /// Reads the output of a program, so that the program is never blocked by a full pipe, and keeps the end of it.
-async fn listen(mut output: ChildStderr, last: Arc<Mutex<Vec<u8>>>) {
-    let mut bytes = [0; 4096];
+async fn listen(mut output: ChildStderr, last: Arc<Mutex<Vec<u8>>>, log: Option<(ClientLog, String)>) {
+    let (mut bytes, mut unlogged) = ([0; 4096], Vec::new());
+    let keep = |lines: &[u8]| log.iter().filter(|_| !lines.is_empty()).for_each(|(log, name)| log.append(name, lines));
     while let Ok(count @ 1..) = output.read(&mut bytes).await {
         let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
         last.extend_from_slice(&bytes[..count]);
         let excess = last.len().saturating_sub(QUOTED_BYTES_MAX);
         last.drain(..excess);
+        unlogged.extend_from_slice(&bytes[..count]);
+        let whole = unlogged.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
+        keep(unlogged.drain(..if unlogged.len() > 2 * bytes.len() { unlogged.len() } else { whole }).as_slice());
     }
+    keep(&unlogged);
 }
 
 /// Returns the end of an output as one line.

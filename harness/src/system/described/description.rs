@@ -1,21 +1,141 @@
 //! The file that describes a system, as data.
 
-use super::{
-    ready::Ready,
-    template::{Template, Values},
+use super::{command::CommandLine, ready::Ready, template::Template};
+use crate::{
+    client::program::REQUESTS,
+    nearest,
+    span::Span,
+    system::{ActionTarget, LogRules},
+    test::{Needs, Role},
 };
-use crate::{client::program::REQUESTS, nearest, span::Span};
-use serde::Deserialize;
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
+use serde::{
+    Deserialize, Deserializer,
+    de::{
+        Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
+        value::{MapAccessDeserializer, SeqAccessDeserializer, StrDeserializer},
+    },
 };
+use serde_json::Value;
+use std::{collections::BTreeMap, fmt, marker::PhantomData};
+
+/// The name of the first role if the file gives none.
+const FIRST_ROLE: &str = "node";
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Description {
+    /// The first role.
     pub node: NodeDescription,
     pub client: ClientDescription,
+    #[serde(default)]
+    pub(super) roles: BTreeMap<String, NodeDescription>,
+    #[serde(default)]
+    pub(super) cluster: ClusterDescription,
+    #[serde(default)]
+    pub(super) actions: BTreeMap<String, ActionDescription>,
+    pub(super) members: Option<MembersDescription>,
+    #[serde(default)]
+    pub(super) variants: BTreeMap<String, Variant>,
+    #[serde(default)]
+    pub(super) logs: LogRules,
+    /// The defaults for the settings of a test, which the command line reads.
+    #[serde(default, rename = "test")]
+    _test: IgnoredAny,
+}
+
+impl Description {
+    pub(super) fn first_role(&self) -> &str {
+        self.node.role.as_deref().unwrap_or(FIRST_ROLE)
+    }
+
+    /// Returns the name and the description of each role, in the order of their nodes.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = (&str, &NodeDescription)> {
+        [(self.first_role(), &self.node)].into_iter().chain(self.roles.iter().map(|(name, it)| (name.as_str(), it)))
+    }
+
+    pub(super) fn of_role(&self, role: Option<&str>) -> &NodeDescription {
+        role.and_then(|role| self.roles.get(role)).unwrap_or(&self.node)
+    }
+
+    pub(super) fn all_roles(&self) -> Vec<Role> {
+        let have_others_clients = self.roles.values().any(|role| role.clients == Some(true));
+        let role = |(position, (name, node)): (usize, (&str, &NodeDescription))| Role {
+            name: name.to_owned(),
+            count: (position > 0).then(|| node.count.unwrap_or(1)),
+            has_clients: node.clients.unwrap_or(position == 0 && !have_others_clients),
+            needs: node.needs.unwrap_or_default(),
+        };
+        self.nodes().enumerate().map(role).collect()
+    }
+
+    pub(super) fn names_leader(&self) -> bool {
+        self.node.leader.is_some() || self.client.offers("leader")
+    }
+}
+
+/// The commands that concern the whole cluster.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClusterDescription {
+    /// Runs once, when all nodes are ready.
+    pub setup: Option<CommandLine>,
+    /// Gives a verdict after the final reads.
+    pub check: Option<CommandLine>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MembersDescription {
+    pub add: CommandLine,
+    pub remove: CommandLine,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "Either<CommandLine, ActionTable>")]
+pub struct ActionDescription {
+    pub command: CommandLine,
+    pub target: ActionTarget,
+    pub role: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a command as a list of words, or a table with `command`")]
+struct ActionTable {
+    command: CommandLine,
+    #[serde(default)]
+    target: ActionTarget,
+    role: Option<String>,
+}
+
+impl From<Either<CommandLine, ActionTable>> for ActionDescription {
+    fn from(written: Either<CommandLine, ActionTable>) -> ActionDescription {
+        match written {
+            Either::List(command) => ActionDescription { command, target: ActionTarget::One, role: None },
+            Either::Other(ActionTable { command, target, role }) => ActionDescription { command, target, role },
+        }
+    }
+}
+
+/// The values for `{variant:NAME}`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "BTreeMap<String, Value>")]
+pub struct Variant {
+    pub values: BTreeMap<String, String>,
+}
+
+impl TryFrom<BTreeMap<String, Value>> for Variant {
+    type Error = String;
+
+    fn try_from(mut table: BTreeMap<String, Value>) -> Result<Variant, String> {
+        // The command line reads these defaults.
+        table.remove("test");
+        let text = |(name, value): (String, Value)| match value {
+            Value::String(text) => Ok((name, text)),
+            Value::Number(_) | Value::Bool(_) => Ok((name, value.to_string())),
+            _ => Err(format!("`{name}` is no text, number or truth value; only `test` can be a table")),
+        };
+        Ok(Variant { values: table.into_iter().map(text).collect::<Result<_, _>>()? })
+    }
 }
 
 /// How a node is started and observed.
@@ -26,6 +146,8 @@ pub struct NodeDescription {
     pub command: CommandLine,
     /// Starts the first node of the cluster for the first time, in place of `command`.
     pub first_command: Option<CommandLine>,
+    /// Starts a node that was added to the members, in place of `command`.
+    pub(super) join_command: Option<CommandLine>,
     /// Prepares each node before it is started for the first time.
     pub setup: Option<CommandLine>,
     /// The texts of files that are written into the node's data folder before `setup`, by name.
@@ -48,6 +170,33 @@ pub struct NodeDescription {
     pub leader: Option<CommandLine>,
     /// How long a change of leader may take.
     pub fail_over: Option<Span>,
+    pub(super) start_limit: Option<Span>,
+    /// Whether the commands must not see themselves as root.
+    #[serde(default)]
+    pub(super) ordinary_user: bool,
+    /// The name of the first role.
+    pub(super) role: Option<String>,
+    /// The number of nodes of another role.
+    pub(super) count: Option<usize>,
+    pub(super) clients: Option<bool>,
+    pub(super) needs: Option<Needs>,
+}
+
+impl NodeDescription {
+    /// Returns all commands, each with the keys that lead to it.
+    pub(super) fn commands(&self) -> Vec<(Vec<&str>, &CommandLine)> {
+        let ready = if let Ready::Command(command) = &self.ready { Some(command) } else { None };
+        let single = [
+            ("command", Some(&self.command)),
+            ("first_command", self.first_command.as_ref()),
+            ("join_command", self.join_command.as_ref()),
+            ("setup", self.setup.as_ref()),
+            ("leader", self.leader.as_ref()),
+            ("ready", ready),
+        ];
+        let single = single.into_iter().filter_map(|(key, command)| Some((vec![key], command?)));
+        single.chain(self.processes.iter().map(|(name, command)| (vec!["processes", name.as_str()], command))).collect()
+    }
 }
 
 /// How clients reach the system.
@@ -57,6 +206,13 @@ pub struct ClientDescription {
     pub access: Access,
     /// The requests that are supported; `None` for all that the protocol has.
     pub operations: Option<Vec<OperationName>>,
+}
+
+impl ClientDescription {
+    /// Returns whether `operations` lists a request.
+    pub(super) fn offers(&self, request: &str) -> bool {
+        self.operations.iter().flatten().any(|name| name.0 == request)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -120,39 +276,34 @@ impl TryFrom<String> for OperationName {
     }
 }
 
-/// A program and its arguments.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(try_from = "Vec<Template>")]
-pub struct CommandLine(Vec<Template>);
-
-impl TryFrom<Vec<Template>> for CommandLine {
-    type Error = &'static str;
-
-    fn try_from(words: Vec<Template>) -> Result<CommandLine, &'static str> {
-        if words.is_empty() { Err("a command has at least the name of a program") } else { Ok(CommandLine(words)) }
-    }
+/// A field that is a list, or something else. Unlike an untagged enum, it keeps the error of the form that was written.
+pub enum Either<L, O> {
+    List(L),
+    Other(O),
 }
 
-impl CommandLine {
-    /// Returns the words that can be names of files, except those that differ between the nodes.
-    pub fn files(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(Template::text).filter(|word| !word.starts_with('-') && !word.contains(['{', ' ']))
-    }
+impl<'de, L: Deserialize<'de>, O: Deserialize<'de>> Deserialize<'de> for Either<L, O> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Form<L, O>(PhantomData<(L, O)>);
+        impl<'de, L: Deserialize<'de>, O: Deserialize<'de>> Visitor<'de> for Form<L, O> {
+            type Value = Either<L, O>;
 
-    /// Returns the command with other files in place of these words.
-    pub fn with(&self, files: &BTreeMap<String, PathBuf>) -> CommandLine {
-        let word = |word: &Template| match files.get(word.text()) {
-            Some(file) => Template::path(file),
-            None => word.clone(),
-        };
-        CommandLine(self.0.iter().map(word).collect())
-    }
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a text, a list or a table")
+            }
 
-    /// Returns the program and its arguments for a node. A program that is named with a `/` is looked up from `folder`.
-    pub fn words(&self, values: &Values, folder: &Path) -> (String, Vec<String>) {
-        let mut words = self.0.iter().map(|word| word.fill(values));
-        let program = words.next().expect("a command is not empty");
-        let program = if program.contains('/') { folder.join(program).display().to_string() } else { program };
-        (program, words.collect())
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self::Value, A::Error> {
+                L::deserialize(SeqAccessDeserializer::new(list)).map(Either::List)
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Self::Value, A::Error> {
+                O::deserialize(MapAccessDeserializer::new(table)).map(Either::Other)
+            }
+
+            fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {
+                O::deserialize(StrDeserializer::new(text)).map(Either::Other)
+            }
+        }
+        deserializer.deserialize_any(Form(PhantomData))
     }
 }

@@ -10,6 +10,10 @@ use std::{
     },
 };
 
+/// How much of a file counts as its end.
+const LAST_LINES: usize = 20;
+const LAST_BYTES: u64 = 1 << 20;
+
 /// The output of a node since its last start.
 #[derive(Clone, Debug)]
 pub struct Log {
@@ -42,6 +46,18 @@ impl Log {
             }
         }
         Ok(self.is_found.load(Relaxed))
+    }
+
+    /// Returns the last lines of both files.
+    pub fn last_lines(&self) -> String {
+        let end = |(path, from): &(PathBuf, u64)| {
+            let (mut file, mut output) = (File::open(path)?, Vec::new());
+            file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(LAST_BYTES).max(*from)))?;
+            file.read_to_end(&mut output)?;
+            let output = String::from_utf8_lossy(&output);
+            io::Result::Ok(output.lines().rev().take(LAST_LINES).collect::<Vec<_>>().join("\n"))
+        };
+        self.files.iter().filter_map(|file| end(file).ok()).collect::<Vec<_>>().join("\n")
     }
 }
 

@@ -1,39 +1,50 @@
 //! Systems that their users describe in a file: how a node is started, when it is ready, and how clients reach it.
 
+mod command;
 mod description;
 mod log;
+mod mistake;
+mod node;
+mod probe;
 mod ready;
 mod redis;
 mod start;
 mod template;
+mod verdict;
 
 pub use description::Description;
+pub use mistake::Mistake;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, System};
+use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, System};
 use crate::{
+    checker::CheckResult,
     client::{
-        Client, ClientSpec, DataType,
-        program::{ProgramClient, ProgramCommand, request_type},
+        Client, ClientSpec, DataType, Endpoint,
+        program::{ClientLog, request_type},
         resp::RespMapping,
     },
     span::Span,
-    test::Test,
-    view,
+    store::RunDir,
+    test::{Role, Test},
 };
-use description::{Access, CommandLine, NodeDescription, Protocol};
+use command::CommandLine;
+use description::{Access, Protocol};
 use log::Log;
+use node::{LeaderSource, Node};
 use start::Start;
 use std::{
     collections::BTreeSet,
     io,
     net::SocketAddr,
-    path::PathBuf,
-    process::{Command, Stdio},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    path::{Path, PathBuf},
+    process::Command,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use template::Values;
-use tokio::time::{Instant, timeout_at};
 
 /// How long a change of leader may take if the description does not say it. Most systems need less.
 const FAIL_OVER: Duration = Duration::from_secs(10);
@@ -44,44 +55,63 @@ pub struct DescribedSystem {
     description: Description,
     /// The folder in which all commands run.
     folder: PathBuf,
-    nodes: Mutex<Vec<Node>>,
-}
-
-/// A node since its last start.
-#[derive(Clone)]
-struct Node {
-    name: String,
-    control: SocketAddr,
-    values: Values,
-    log: Log,
-    /// How long a client of the node may take to start.
-    client_start_limit: Duration,
+    nodes: Mutex<Vec<Arc<Node>>>,
+    /// Whether the command that sets up the cluster has still to run. Until then, nodes may be unable to name a leader.
+    awaits_setup: Arc<AtomicBool>,
 }
 
 impl DescribedSystem {
     pub fn new(name: impl Into<String>, description: Description, folder: impl Into<PathBuf>) -> DescribedSystem {
-        DescribedSystem { name: name.into(), description, folder: folder.into(), nodes: Mutex::default() }
+        let awaits_setup = Arc::new(description.cluster.setup.is_some().into());
+        DescribedSystem { name: name.into(), description, folder: folder.into(), nodes: Mutex::default(), awaits_setup }
     }
 
     fn start<'a>(&'a self, test: &'a Test, node: &'a NodeSpec) -> Start<'a> {
+        let role = test.role_of(&node.name).map(|role| role.name.as_str());
+        let founder = role.and_then(|role| test.nodes_of(role)).unwrap_or_else(|| test.node_names());
         Start {
-            description: &self.description.node,
-            values: Values::new(node, &self.description.node.peers),
+            description: self.description.of_role(role),
+            values: Values::new(node, test, &self.description),
             folder: &self.folder,
             data: &node.data,
             binaries: &test.binaries,
-            is_first: test.node_names().first() == Some(&node.name),
+            is_first: founder.first() == Some(&node.name),
+            joins: node.joins,
         }
     }
 
     /// Returns a node that was started.
-    fn node(&self, is_wanted: impl Fn(&Node) -> bool) -> Option<Node> {
-        self.nodes().iter().find(|node| is_wanted(node)).cloned()
+    fn node(&self, is_wanted: impl Fn(&Node) -> bool) -> io::Result<Arc<Node>> {
+        self.nodes().iter().find(|node| is_wanted(node)).cloned().ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
-    fn nodes(&self) -> MutexGuard<'_, Vec<Node>> {
+    fn nodes(&self) -> MutexGuard<'_, Vec<Arc<Node>>> {
         self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn leader_source(&self, node: &Node) -> Option<LeaderSource> {
+        let is_asked = node.is_of_first_role && !self.awaits_setup.load(Relaxed);
+        match (&self.description.node.leader, &self.description.client.access) {
+            _ if !is_asked || !self.description.names_leader() => None,
+            (Some(command), _) => Some(LeaderSource::Command(command.clone())),
+            (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
+            (None, Access::Protocol(..)) => None,
+        }
+    }
+}
+
+/// Runs a command with the values of a node, and some more.
+fn run(
+    node: io::Result<Arc<Node>>,
+    name: &str,
+    command: &CommandLine,
+    more: Vec<(&str, String)>,
+) -> BoxFuture<'static, io::Result<()>> {
+    let errand = node.map(|node| (node.errand(name, command, &node.values.with(more)), node.command_limit));
+    Box::pin(async move {
+        let (errand, limit) = errand?;
+        errand.run(limit).await.map(drop)
+    })
 }
 
 impl System for DescribedSystem {
@@ -98,19 +128,38 @@ impl System for DescribedSystem {
         true
     }
 
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
-        let start = self.start(test, node);
-        let (name, values, log) = (node.name.clone(), start.values.clone(), Log::of(&node.data));
-        let client_start_limit = Duration::from_millis(test.recovery_ms).max(2 * self.fail_over(test));
+    fn command(&self, test: &Test, spec: &NodeSpec) -> Command {
+        let start = self.start(test, spec);
+        let peers = spec.peers.iter().chain(&spec.spares).map(|peer| (&peer.name, peer.client));
+        let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
+        let node = Node {
+            name: spec.name.clone(),
+            address: spec.client,
+            control: spec.control,
+            all: all.into_iter().map(|(_, (name, address))| Endpoint { name: name.clone(), address }).collect(),
+            description: start.description.clone(),
+            is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
+            folder: self.folder.clone(),
+            values: start.values.clone(),
+            log: Log::of(&spec.data),
+            client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
+            client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * self.fail_over(test)),
+            command_limit: self.start_limit(test),
+            questions: node::Questions::default(),
+        };
         let mut nodes = self.nodes();
-        nodes.retain(|known| known.name != name);
-        nodes.push(Node { name, control: node.control, values, log, client_start_limit });
+        nodes.retain(|known| known.name != spec.name);
+        nodes.push(Arc::new(node));
         start.main()
     }
 
     fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
-        let (start, processes) = (self.start(test, node), &self.description.node.processes);
-        processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
+        let start = self.start(test, node);
+        start.description.processes.iter().map(|(name, command)| (name.clone(), start.other(command))).collect()
+    }
+
+    fn process_names(&self, role: Option<&str>) -> Vec<String> {
+        self.description.of_role(role).processes.keys().cloned().collect()
     }
 
     fn setup_mark(&self, test: &Test, node: &NodeSpec) -> Option<PathBuf> {
@@ -118,25 +167,28 @@ impl System for DescribedSystem {
         start.has_preparation().then(|| start.prepared())
     }
 
+    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
+        let Some(command) = &self.description.cluster.setup else { return Box::pin(async { Ok(()) }) };
+        let done = run(self.node(|node| node.name == nodes[0].name), "setup", command, Vec::new());
+        let awaits_setup = Arc::clone(&self.awaits_setup);
+        Box::pin(async move {
+            done.await.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
+            awaits_setup.store(false, Relaxed);
+            Ok(())
+        })
+    }
+
     fn program_names(&self) -> BTreeSet<String> {
-        let NodeDescription { command, first_command, setup, processes, .. } = &self.description.node;
-        let commands = [command].into_iter().chain(first_command).chain(setup).chain(processes.values());
-        commands.flat_map(CommandLine::files).map(str::to_owned).collect()
+        let commands = self.description.nodes().flat_map(|(_, node)| node.commands());
+        let of_node = commands.filter(|(keys, _)| !["ready", "leader"].contains(&keys[0]));
+        of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        let node = self.node(|node| node.control == client);
-        let (ready, leader) = (self.description.node.ready.clone(), self.description.node.leader.clone());
-        let folder = self.folder.clone();
+        let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
         Box::pin(async move {
-            let node = node.ok_or(io::ErrorKind::NotConnected)?;
-            let deadline = Instant::now() + limit;
-            let checked = timeout_at(deadline, ready.check(client.ip(), &node.log)).await;
-            let checked = checked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
-            let Some(command) = leader else { return Ok(NodeStatus::default()) };
-            let late = |_| format!("the command `leader` took over {}, a fifth of `fail_over`", Span(limit));
-            timeout_at(deadline, status(&command, &node, folder)).await.map_err(late).map_err(io::Error::other)?
+            let (leader, node) = node?;
+            node.status(leader, limit).await
         })
     }
 
@@ -145,21 +197,18 @@ impl System for DescribedSystem {
             Access::Program(command) => {
                 let home = &spec.nodes[spec.home()].name;
                 let node = self.node(|node| node.name == *home).expect("clients use nodes that were started");
-                let (program, arguments) = command.words(&node.values, &self.folder);
-                let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
-                Box::new(ProgramClient::new(command, spec).with_start_limit(node.client_start_limit))
+                Box::new(node.client(command, &node.values, spec))
             }
             Access::Protocol(Protocol::Redis, port) => redis::client(*port, spec, mapping),
         }
     }
 
     fn offers(&self, data: DataType, function: &str) -> bool {
-        match &self.description.client.operations {
-            Some(operations) => {
-                request_type(data, function).is_some_and(|request| operations.iter().any(|name| name.0 == request))
-            }
+        let client = &self.description.client;
+        match &client.operations {
             // RESP has no sessions.
             None => data != DataType::SessionCounter,
+            Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
         }
     }
 
@@ -171,6 +220,10 @@ impl System for DescribedSystem {
         self.description.node.fail_over.is_some()
     }
 
+    fn stated_start_limit(&self) -> Option<Duration> {
+        self.description.node.start_limit.map(|Span(limit)| limit)
+    }
+
     fn is_described(&self) -> bool {
         true
     }
@@ -180,7 +233,7 @@ impl System for DescribedSystem {
     }
 
     fn names_leader(&self) -> bool {
-        self.description.node.leader.is_some()
+        self.description.names_leader()
     }
 
     fn allows_tracing(&self) -> bool {
@@ -190,23 +243,63 @@ impl System for DescribedSystem {
     fn has_trace(&self) -> bool {
         false
     }
+
+    fn roles(&self) -> Vec<Role> {
+        let node = &self.description.node;
+        let is_plain = self.description.roles.is_empty() && node.role.is_none() && node.needs.is_none();
+        if is_plain { Vec::new() } else { self.description.all_roles() }
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        let actions = self.description.actions.iter();
+        actions.map(|(name, it)| Action { name: name.clone(), target: it.target, role: it.role.clone() }).collect()
+    }
+
+    fn act(&self, action: &str, spec: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        match self.description.actions.get(action) {
+            Some(found) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
+            None => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
+        }
+    }
+
+    fn membership(&self) -> Option<&dyn Membership> {
+        self.description.members.is_some().then_some(self)
+    }
+
+    fn log_rules(&self) -> LogRules {
+        self.description.logs.clone()
+    }
+
+    fn has_announced_stop(&self, name: &str, last_output: &str) -> bool {
+        let (rules, node) = (&self.description.logs, self.node(|node| node.name == name));
+        rules.announces_stop(last_output) || node.is_ok_and(|node| rules.announces_stop(&node.log.last_lines()))
+    }
+
+    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
+        let (command, node) = (self.description.cluster.check.as_ref()?, self.node(|it| it.name == first.name).ok()?);
+        let errand = node.errand("check", command, &node.values.with([("history", history.display().to_string())]));
+        Some(Box::pin(async move { verdict::of(errand.output(node.command_limit).await) }))
+    }
 }
 
-/// Returns the status of a node according to the command that prints the name of the leader.
-async fn status(leader: &CommandLine, node: &Node, folder: PathBuf) -> io::Result<NodeStatus> {
-    // The command runs where the clients run, whose connections may be cut.
-    let values = node.values.clone().at(node.control.ip());
-    let (program, arguments) = leader.words(&values, &folder);
-    let mut command = tokio::process::Command::new(&program);
-    command.args(arguments).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
-    view::enter(node.control.ip(), command.as_std_mut());
-    let not_started = |error| io::Error::other(format!("the command `leader` cannot run {program}: {error}"));
-    let output = command.output().await.map_err(not_started)?;
-    let leader = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        return Err(io::Error::other(format!("the command `leader` has failed ({}): {}", output.status, said.trim())));
+impl Membership for DescribedSystem {
+    fn change(&self, leader: SocketAddr, change: &Change<'_>, _: Duration) -> BoxFuture<'static, io::Result<()>> {
+        let asked = self.node(|node| node.control == leader);
+        let (name, command, member) = match (change, &self.description.members) {
+            (Change::Add(member, ..), Some(members)) => ("add", &members.add, *member),
+            (Change::Remove(member), Some(members)) => ("remove", &members.remove, *member),
+            (Change::Promote(_), _) => return Box::pin(async { Ok(()) }),
+            _ => return Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
+        };
+        let values = asked.as_ref().ok().and_then(|node| Endpoint::named(&node.all, member)).map(Values::of_member);
+        run(asked, name, command, values.unwrap_or_default())
     }
-    let role = if leader == node.name { "leader" } else { "follower" }.to_owned();
-    Ok(NodeStatus { role, leader: (!leader.is_empty()).then_some(leader), ..NodeStatus::default() })
+
+    fn joining(&self) -> Joining {
+        Joining::EmptyBeforeRequest
+    }
+
+    fn can_transfer(&self) -> bool {
+        false
+    }
 }

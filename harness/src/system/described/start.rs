@@ -3,11 +3,8 @@
 //! If a node needs preparation, its main process begins as a shell script, which then becomes the node. So the preparation
 //! happens where the node runs, and what goes wrong is in the node's output.
 
-use super::{
-    description::{CommandLine, NodeDescription},
-    template::Values,
-};
-use crate::shell::quote;
+use super::{command::CommandLine, description::NodeDescription, template::Values};
+use crate::{shell::quote, view};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -24,14 +21,17 @@ pub struct Start<'a> {
     pub data: &'a Path,
     /// The files that replace words of the commands.
     pub binaries: &'a BTreeMap<String, PathBuf>,
-    /// Whether the node is the first one of the cluster.
+    /// Whether the node is the first one of its role.
     pub is_first: bool,
+    /// Whether the node was added to the members.
+    pub joins: bool,
 }
 
 impl Start<'_> {
     /// Returns the command of the main process.
     pub fn main(&self) -> Command {
-        let NodeDescription { command, first_command, setup, files, .. } = self.description;
+        let NodeDescription { command, first_command, join_command, setup, files, .. } = self.description;
+        let command = join_command.as_ref().filter(|_| self.joins).unwrap_or(command);
         if !self.has_preparation() {
             return self.command(self.words(command));
         }
@@ -44,7 +44,7 @@ impl Start<'_> {
         if let Some(setup) = setup {
             script += &format!("(exec {})\n", self.line(setup));
         }
-        let first = first_command.as_ref().filter(|_| self.is_first).unwrap_or(command);
+        let first = first_command.as_ref().filter(|_| self.is_first && !self.joins).unwrap_or(command);
         script += &format!(": > {prepared}\nexec {}\n", self.line(first));
         self.shell(script)
     }
@@ -73,11 +73,8 @@ impl Start<'_> {
         self.command(("sh".to_owned(), vec!["-c".to_owned(), script]))
     }
 
-    fn command(&self, (program, arguments): (String, Vec<String>)) -> Command {
-        let mut command = Command::new(program);
-        command.args(arguments).current_dir(self.folder);
-        command.envs(self.description.environment.iter().map(|(name, value)| (name, value.fill(&self.values))));
-        command
+    fn command(&self, words: (String, Vec<String>)) -> Command {
+        command_of(words, self.description, &self.values, self.folder)
     }
 
     fn words(&self, command: &CommandLine) -> (String, Vec<String>) {
@@ -91,10 +88,26 @@ impl Start<'_> {
     }
 }
 
+/// Returns a command with the environment and the user of a node.
+pub fn command_of(
+    (program, arguments): (String, Vec<String>),
+    node: &NodeDescription,
+    values: &Values,
+    folder: &Path,
+) -> Command {
+    let mut command = Command::new(program);
+    command.args(arguments).current_dir(folder);
+    command.envs(node.environment.iter().map(|(name, value)| (name, value.fill(values))));
+    if node.ordinary_user {
+        view::leave_root(&mut command);
+    }
+    command
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::system::described::template::Template;
+    use crate::{system::described::Description, test::Test};
     use serde_json::{Value, json};
 
     /// Starts a node with this description, and returns what it prints.
@@ -103,7 +116,8 @@ mod tests {
     }
 
     fn run_with(binaries: &BTreeMap<String, PathBuf>, node: &Value, data: &Path, is_first: bool) -> String {
-        let description: NodeDescription = serde_json::from_value(node.clone()).expect("a description");
+        let file = json!({"node": node, "client": {"protocol": "redis", "port": 1}});
+        let description: Description = serde_json::from_value(file).expect("a description");
         let spec = crate::system::NodeSpec {
             name: "n1".to_owned(),
             data: data.to_owned(),
@@ -117,9 +131,9 @@ mod tests {
             seed: 1,
             allows_faults: false,
         };
-        let values = Values::new(&spec, &Template::host());
+        let values = Values::new(&spec, &Test::example(), &description);
         let folder = data.parent().expect("a folder");
-        let start = Start { description: &description, values, folder, data, binaries, is_first };
+        let start = Start { description: &description.node, values, folder, data, binaries, is_first, joins: false };
         let output = start.main().output().expect("it starts");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("text")

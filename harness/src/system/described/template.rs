@@ -1,12 +1,18 @@
 //! Texts with placeholders for what differs between the nodes.
 
-use crate::{nearest, test::NodeSpec, view};
+use super::Description;
+use crate::{
+    client::Endpoint,
+    nearest,
+    test::{NodeSpec, Test},
+    view,
+};
 use serde::{Deserialize, Deserializer, de::Error};
-use std::{net::IpAddr, ops::Range, path::Path};
+use std::{collections::BTreeMap, net::IpAddr, ops::Range, path::Path};
 
-/// The placeholders. A text that describes a peer can have only the first three.
-const PLACEHOLDERS: [&str; 6] = ["name", "number", "host", "hosts", "peers", "data"];
-const OF_PEER: usize = 3;
+const PLACEHOLDERS: [&str; 7] = ["name", "number", "host", "hosts", "peers", "data", "history"];
+/// The placeholders that go on with a colon and a name, such as `{hosts:proxy}`.
+const WITH_NAME: [&str; 4] = ["hosts", "peers", "variant", "member"];
 
 /// A text in which `{host}`, for example, stands for the address of a node. `${x}` stays as it is, `{{x}}` gives `{x}`,
 /// and `{{{host}}}` the address in braces.
@@ -15,7 +21,7 @@ const OF_PEER: usize = 3;
 pub struct Template {
     text: String,
     /// The ranges of the text that are replaced, in order: by the value of a placeholder, or by nothing.
-    gaps: Vec<(Range<usize>, Option<&'static str>)>,
+    gaps: Vec<(Range<usize>, Option<String>)>,
 }
 
 impl TryFrom<String> for Template {
@@ -27,6 +33,9 @@ impl TryFrom<String> for Template {
 }
 
 impl Template {
+    /// The placeholders that a text about another node can have.
+    pub const OF_PEER: [&str; 3] = ["name", "number", "host"];
+
     /// The template of a peer that is only its address.
     pub fn host() -> Template {
         Template::with("{host}".to_owned(), &PLACEHOLDERS).expect("a placeholder")
@@ -39,19 +48,24 @@ impl Template {
 
     /// Deserializes the template of a peer.
     pub fn of_peer<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Template, D::Error> {
-        Template::with(String::deserialize(deserializer)?, &PLACEHOLDERS[..OF_PEER]).map_err(D::Error::custom)
+        Template::with(String::deserialize(deserializer)?, &Template::OF_PEER).map_err(D::Error::custom)
     }
 
     fn with(text: String, known: &[&'static str]) -> Result<Template, String> {
         let mut gaps = Vec::new();
         for (start, _) in text.match_indices('{') {
             // Words in capitals and longer texts in braces belong to shells, JSON and other languages.
-            let length = text[start + 1..].bytes().take_while(u8::is_ascii_lowercase).count();
+            let inside = &text[start + 1..];
+            let mut length = inside.bytes().take_while(u8::is_ascii_lowercase).count();
+            let name = inside[length..].strip_prefix(':').filter(|_| WITH_NAME.contains(&&inside[..length]));
+            let name = name.map_or(0, |name| name.bytes().take_while(|it| is_in_name(*it)).count());
+            length += if name > 0 { 1 + name } else { 0 };
             let (before, (word, rest)) = (&text[..start], text[start + 1..].split_at(length));
             let Some(after) = rest.strip_prefix('}').filter(|_| length > 0) else { continue };
             let end = text.len() - after.len();
             let more_braces = before.chars().rev().zip(after.chars()).take_while(|pair| *pair == ('{', '}')).count();
-            match (more_braces, known.iter().copied().find(|name| *name == word)) {
+            let is_known = known.contains(&word) || name > 0 && known.len() > Template::OF_PEER.len();
+            match (more_braces, is_known.then(|| word.to_owned())) {
                 (0, _) if before.ends_with('$') => {}
                 (0, None) => {
                     let nearest = nearest(word, known.iter().copied());
@@ -70,47 +84,77 @@ impl Template {
         &self.text
     }
 
+    pub fn placeholders(&self) -> impl Iterator<Item = &str> {
+        self.gaps.iter().filter_map(|(_, name)| name.as_deref())
+    }
+
     pub fn fill(&self, values: &Values) -> String {
         let mut text = self.text.clone();
         for (range, placeholder) in self.gaps.iter().rev() {
-            let value = values.0.iter().find(|(name, _)| Some(*name) == *placeholder);
-            text.replace_range(range.clone(), value.map_or("", |(_, value)| value));
+            let value = placeholder.as_ref().and_then(|name| values.0.get(name));
+            text.replace_range(range.clone(), value.map_or("", String::as_str));
         }
         text
     }
 }
 
+/// Returns whether a character can be in the name of a role or of a variant's value, as in a bare key of TOML.
+fn is_in_name(character: u8) -> bool {
+    character.is_ascii_alphanumeric() || b"_-".contains(&character)
+}
+
 /// The values of all placeholders for one node.
-#[derive(Clone, Debug)]
-pub struct Values(Vec<(&'static str, String)>);
+#[derive(Clone, Debug, Default)]
+pub struct Values(BTreeMap<String, String>);
 
 impl Values {
-    /// Returns the values for a node. `peer` is the template for each node in `{peers}`, which are separated by commas
-    /// unless each is a line.
-    pub fn new(node: &NodeSpec, peer: &Template) -> Values {
+    pub fn new(node: &NodeSpec, test: &Test, description: &Description) -> Values {
         let mut all = vec![(node.name.as_str(), node.client.ip())];
         all.extend(node.peers.iter().map(|peer| (peer.name.as_str(), peer.address.ip())));
         // `n10` comes after `n9`.
         all.sort_by_key(|(name, _)| (name.len(), *name));
-        let hosts: Vec<String> = all.iter().map(|(_, host)| host.to_string()).collect();
-        let peers: Vec<String> = all.iter().map(|(name, host)| peer.fill(&Values::of_peer(name, *host))).collect();
-        let peers = peers.join(if peer.text.ends_with('\n') { "" } else { "," });
+        let role_of = |node: &str| test.role_of(node).map_or(description.first_role(), |role| &role.name);
         let Values(mut values) = Values::of_peer(&node.name, node.client.ip());
+        for (role, described) in description.nodes() {
+            let nodes = || all.iter().filter(|(name, _)| role_of(name) == role);
+            let hosts: Vec<String> = nodes().map(|(_, host)| host.to_string()).collect();
+            let peer = &described.peers;
+            let peers: Vec<String> = nodes().map(|(name, host)| peer.fill(&Values::of_peer(name, *host))).collect();
+            let peers = peers.join(if peer.text.ends_with('\n') { "" } else { "," });
+            for (name, value) in [("hosts", hosts.join(",")), ("peers", peers)] {
+                if role == role_of(&node.name) {
+                    values.insert(name.to_owned(), value.clone());
+                }
+                values.insert(format!("{name}:{role}"), value);
+            }
+        }
+        let variant = test.variant.as_ref().and_then(|name| description.variants.get(name));
+        for (name, value) in variant.iter().flat_map(|variant| &variant.values) {
+            values.insert(format!("variant:{name}"), value.clone());
+        }
         let data = view::data(node.client.ip()).as_ref().unwrap_or(&node.data).display().to_string();
-        values.extend([("hosts", hosts.join(",")), ("peers", peers), ("data", data)]);
-        Values(values)
+        Values(values).with([("data", data)])
     }
 
-    /// Replaces the node's address.
-    pub fn at(mut self, host: IpAddr) -> Values {
-        self.0.iter_mut().filter(|(name, _)| *name == "host").for_each(|(_, value)| *value = host.to_string());
-        self
+    /// Returns these values with some more, or in place of some.
+    pub fn with<'a>(&self, more: impl IntoIterator<Item = (&'a str, String)>) -> Values {
+        let mut values = self.clone();
+        values.0.extend(more.into_iter().map(|(name, value)| (name.to_owned(), value)));
+        values
+    }
+
+    pub fn of_member(Endpoint { name, address }: &Endpoint) -> Vec<(&'static str, String)> {
+        ["member:name", "member:number", "member:host"].into_iter().zip(identity(name, address.ip())).collect()
     }
 
     fn of_peer(name: &str, host: IpAddr) -> Values {
-        let number = name.trim_start_matches('n').to_owned();
-        Values(vec![("name", name.to_owned()), ("number", number), ("host", host.to_string())])
+        Values::default().with(Template::OF_PEER.into_iter().zip(identity(name, host)))
     }
+}
+
+/// Returns the name, the number and the address of a node.
+fn identity(name: &str, host: IpAddr) -> [String; 3] {
+    [name.to_owned(), name.trim_start_matches('n').to_owned(), host.to_string()]
 }
 
 #[cfg(test)]
@@ -118,6 +162,7 @@ mod tests {
     use super::*;
     use crate::test::PeerSpec;
     use proptest::{collection::vec, prelude::*, sample::select};
+    use serde_json::json;
 
     fn template(text: &str) -> Template {
         Template::try_from(text.to_owned()).expect("a template")
@@ -140,16 +185,21 @@ mod tests {
             seed: 1,
             allows_faults: false,
         };
-        let lines = Values::new(&node, &template("server.{number}={host}\n"));
+        let with_peers = |peers: &str| {
+            let own = json!({"command": ["a"], "ready": "tcp:1", "peers": peers});
+            let file = json!({"node": own, "client": {"protocol": "redis", "port": 1}});
+            Values::new(&node, &Test::example(), &serde_json::from_value(file).expect("a description"))
+        };
+        let lines = with_peers("server.{number}={host}\n");
         assert_eq!(template("{peers}").fill(&lines), "server.1=10.0.0.1\nserver.2=10.0.0.2\nserver.10=10.0.0.10\n");
-        let values = Values::new(&node, &template("{name}=http://{host}:{number}"));
+        let values = with_peers("{name}=http://{host}:{number}");
         let filled = |text: &str| template(text).fill(&values);
         assert_eq!(filled("--id={number} {name} {host}:80"), "--id=2 n2 10.0.0.2:80");
         assert_eq!(filled("{hosts}"), "10.0.0.1,10.0.0.2,10.0.0.10");
         assert_eq!(filled("{peers}"), "n1=http://10.0.0.1:1,n2=http://10.0.0.2:2,n10=http://10.0.0.10:10");
         assert_eq!(filled("{data}/log"), "/runs/n2/data/log");
         assert_eq!(
-            template("{host} {hosts}").fill(&values.clone().at([10, 0, 1, 2].into())),
+            template("{host} {hosts}").fill(&values.with([("host", "10.0.1.2".to_owned())])),
             "10.0.1.2 10.0.0.1,10.0.0.2,10.0.0.10"
         );
         assert_eq!(filled("${HOME} {\"a\": {}}"), "${HOME} {\"a\": {}}");
@@ -163,6 +213,7 @@ mod tests {
         ("{{{name}}}", "{n1}"),
         ("{{{other}}}", "{{other}}"),
         ("{\"a\":{\"é\":{number}}}", "{\"a\":{\"é\":1}}"),
+        ("${hosts:-a}{a:b}{{hosts:db}}", "${hosts:-a}{a:b}{hosts:db}"),
         ("{{name},1}", "{n1,1}"),
         ("{{.Name}}{{ name }}{{}}", "{{.Name}}{{ name }}{{}}"),
     ];
@@ -175,7 +226,7 @@ mod tests {
         }
 
         #[test]
-        fn any_text_is_refused_or_filled(text in "([{}$é]|name|x){0,20}") {
+        fn any_text_is_refused_or_filled(text in "([{}$é:]|name|hosts|x){0,20}") {
             let _ = Template::try_from(text).map(|text| text.fill(&Values::of_peer("n1", [10, 0, 0, 1].into())));
         }
     }

@@ -14,7 +14,7 @@ use crate::{
 use std::{collections::BTreeMap, sync::Arc};
 use tokio::time::Instant;
 
-const RANGE: &str = "/etcdserverpb.KV/Range";
+pub(super) const RANGE: &str = "/etcdserverpb.KV/Range";
 const TXN: &str = "/etcdserverpb.KV/Txn";
 /// The target of a comparison: the revision in which the key was last changed, or 0 if it does not exist.
 const MOD_REVISION: u64 = 2;
@@ -109,7 +109,7 @@ fn write_request(found: &Found, values: &BTreeMap<String, Vec<u8>>) -> Vec<u8> {
 }
 
 /// Encodes a message with one field.
-fn message(field: u64, bytes: &[u8]) -> Vec<u8> {
+pub(super) fn message(field: u64, bytes: &[u8]) -> Vec<u8> {
     let mut message = Vec::new();
     put_bytes(&mut message, field, bytes);
     message

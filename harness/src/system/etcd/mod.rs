@@ -4,12 +4,13 @@
 //! be no proxies between them.
 
 mod client;
+mod operator;
 mod status;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Program, System};
+use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, DataType, resp::RespMapping},
-    test::Test,
+    test::{MEMBERSHIP, Test},
 };
 use client::EtcdConnection;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -22,6 +23,9 @@ const QUOTA_BYTES: u64 = 8 << 30;
 const HEARTBEATS_MIN: u64 = 5;
 /// The approximate length of a log entry of a test, in bytes. etcd counts entries between two snapshots.
 const ENTRY_BYTES: u64 = 80;
+
+/// How long an action may take.
+const ACTION_LIMIT: Duration = Duration::from_secs(20);
 
 /// A cluster of etcd members.
 #[derive(Clone, Copy, Debug, Default)]
@@ -57,7 +61,12 @@ impl System for EtcdSystem {
         for option in ["--listen-client-urls", "--advertise-client-urls"] {
             command.args([option, &url(node.client)]);
         }
-        command.args(["--initial-cluster", &members.join(","), "--initial-cluster-state", "new"]);
+        let state = if node.joins { "existing" } else { "new" };
+        command.args(["--initial-cluster", &members.join(","), "--initial-cluster-state", state]);
+        if test.nemesis.iter().any(|nemesis| nemesis == MEMBERSHIP) {
+            // Otherwise etcd refuses most changes until all members have been connected for five seconds.
+            command.arg("--strict-reconfig-check=false");
+        }
         // A follower waits for one to two election timeouts.
         let election_ms = test.election_timeout_ms_min;
         let heartbeat_ms = test.heartbeat_ms.min(election_ms / HEARTBEATS_MIN).max(1);
@@ -66,7 +75,9 @@ impl System for EtcdSystem {
         if let Some(bytes) = test.snapshot_bytes {
             command.args(["--snapshot-count", &(bytes / ENTRY_BYTES).max(1).to_string()]);
         }
-        command.args(["--quota-backend-bytes", &QUOTA_BYTES.to_string(), "--log-level", "warn"]);
+        // Snapshots and changes of the members are logged as information. Measurements do without that.
+        let level = if node.allows_faults { "info" } else { "warn" };
+        command.args(["--quota-backend-bytes", &QUOTA_BYTES.to_string(), "--log-level", level]);
         command
     }
 
@@ -98,5 +109,29 @@ impl System for EtcdSystem {
 
     fn has_trace(&self) -> bool {
         false
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        operator::ACTIONS.map(|(name, target)| Action { name: name.to_owned(), target, role: None }).into()
+    }
+
+    fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        let (action, member) = (action.to_owned(), node.control);
+        Box::pin(async move { timeout(ACTION_LIMIT, operator::act(&action, member)).await? })
+    }
+
+    fn membership(&self) -> Option<&dyn Membership> {
+        Some(self)
+    }
+}
+
+impl Membership for EtcdSystem {
+    fn change(&self, leader: SocketAddr, change: &Change<'_>, limit: Duration) -> BoxFuture<'static, io::Result<()>> {
+        let changed = operator::change(leader, change.into());
+        Box::pin(async move { timeout(limit, changed).await? })
+    }
+
+    fn joining(&self) -> Joining {
+        Joining::EmptyAfterRequest
     }
 }

@@ -58,6 +58,10 @@ impl System for RedisSentinelSystem {
         vec![("sentinel".to_owned(), command)]
     }
 
+    fn process_names(&self, _: Option<&str>) -> Vec<String> {
+        vec!["sentinel".to_owned()]
+    }
+
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         let servers = nodes.iter().map(|node| node.address).collect();
         Box::pin(status::watch(servers))

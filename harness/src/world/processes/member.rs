@@ -4,11 +4,11 @@
 use super::{launcher::Launcher, node_process::NodeProcess};
 use crate::{
     store::RunDir,
-    test::NodeSpec,
+    test::{MAIN_PROCESS, NodeSpec},
     world::{NodeCommands, OwnEnd, UnexpectedExit, WorldError},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
@@ -17,8 +17,10 @@ use std::{
 /// A node and its processes.
 pub(super) struct Member {
     pub spec: NodeSpec,
-    pub main: NodeProcess,
+    pub main: Arc<NodeProcess>,
     others: Mutex<BTreeMap<String, Arc<NodeProcess>>>,
+    /// The names of the processes that were killed alone since the last start.
+    killed: Mutex<BTreeSet<String>>,
     /// The files for the output of the main process. Those of the others have its name added.
     output: [PathBuf; 2],
     launcher: Launcher,
@@ -27,8 +29,8 @@ pub(super) struct Member {
 impl Member {
     pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
-        let main = NodeProcess::new(spec.name.clone(), output.clone());
-        Member { spec, main, others: Mutex::default(), output, launcher }
+        let main = Arc::new(NodeProcess::new(spec.name.clone(), output.clone()));
+        Member { spec, main, others: Mutex::default(), killed: Mutex::default(), output, launcher }
     }
 
     /// Starts the processes. `may_end` is a way in which the main one may end by itself.
@@ -42,6 +44,7 @@ impl Member {
             }
             _ => {}
         }
+        self.take_killed();
         let pid = self.main.spawn(&self.launcher, commands.main, may_end)?;
         for (name, command) in commands.others {
             let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
@@ -54,6 +57,37 @@ impl Member {
         Ok(pid)
     }
 
+    pub fn process(&self, name: &str) -> Result<Arc<NodeProcess>, WorldError> {
+        let other = self.others.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned();
+        let found = other.or_else(|| (name == MAIN_PROCESS).then(|| Arc::clone(&self.main)));
+        found.ok_or_else(|| WorldError::NoProcess { node: self.spec.name.clone(), process: name.to_owned() })
+    }
+
+    pub fn note_killed(&self, name: &str) {
+        self.killed.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned());
+    }
+
+    fn take_killed(&self) -> BTreeSet<String> {
+        std::mem::take(&mut self.killed.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// See [`crate::world::World::start_killed`].
+    pub fn start_killed(&self, commands: impl FnOnce(bool) -> NodeCommands) -> Result<(), WorldError> {
+        let killed = self.take_killed();
+        if killed.is_empty() || self.pids().is_empty() {
+            return Ok(());
+        }
+        let has_main = !self.main.is_alive();
+        let NodeCommands { main, others } = commands(has_main);
+        if has_main {
+            self.main.spawn(&self.launcher, main, None)?;
+        }
+        for (name, command) in others.into_iter().filter(|(name, _)| killed.contains(name)) {
+            self.process(&name)?.spawn(&self.launcher, command, None)?;
+        }
+        Ok(())
+    }
+
     pub fn pids(&self) -> Vec<u32> {
         self.main.pid().into_iter().chain(self.others().iter().filter_map(|other| other.pid())).collect()
     }
@@ -61,7 +95,7 @@ impl Member {
     /// Waits until all processes are gone that were killed.
     pub async fn await_killed(&self) -> Result<(), WorldError> {
         let others = self.others();
-        for process in others.iter().map(Arc::as_ref).chain([&self.main]) {
+        for process in others.iter().chain([&self.main]) {
             process.await_killed().await?;
         }
         Ok(())

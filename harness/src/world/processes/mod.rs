@@ -140,6 +140,12 @@ impl ProcessWorld {
         member.unwrap_or_else(|| panic!("the cluster has no node {node}"))
     }
 
+    fn placed(&self, node: &str, mut commands: NodeCommands) -> NodeCommands {
+        let others = commands.others.iter_mut().map(|(_, command)| command);
+        others.chain([&mut commands.main]).for_each(|command| self.network.place(node, command));
+        commands
+    }
+
     /// Returns the processes that a node has started by itself, as far as its network shows them.
     fn forked(&self, member: &Member) -> Vec<u32> {
         let (mut pids, known) = (self.network.processes(&member.spec.name), member.pids());
@@ -234,11 +240,9 @@ impl World for ProcessWorld {
         self.devices.disks.get(node)
     }
 
-    fn start(&self, node: &str, mut commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
+    fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.end_remains(node);
-        let others = commands.others.iter_mut().map(|(_, command)| command);
-        others.chain([&mut commands.main]).for_each(|command| self.network.place(node, command));
-        self.member(node).start(commands, may_end)
+        self.member(node).start(self.placed(node, commands), may_end)
     }
 
     fn end_remains(&self, node: &str) {
@@ -278,6 +282,37 @@ impl World for ProcessWorld {
             self.signal_forked(member, Signal::SIGSTOP).await?;
             Ok(pid)
         })
+    }
+
+    fn kill_process<'a>(&'a self, node: &'a str, name: &'a str) -> BoxFuture<'a, Result<Ended, WorldError>> {
+        Box::pin(async {
+            let member = self.member(node);
+            let process = member.process(name)?;
+            let pid = process.pid().ok_or_else(|| process.wrong_state("kill"))?;
+            process.doom();
+            member.note_killed(name);
+            let killed = kill_together(|| forked::family(pid, self.pids(node)));
+            process.await_killed().await?;
+            forked::signal_until_done(
+                node,
+                || killed.iter().copied().filter(|it| *it != pid).collect(),
+                Signal::SIGKILL,
+            )
+            .await?;
+            process.asked_end().ok_or_else(|| process.wrong_state("kill"))
+        })
+    }
+
+    fn pause_process<'a>(&'a self, node: &'a str, name: &'a str) -> BoxFuture<'a, Result<u32, WorldError>> {
+        Box::pin(async {
+            let pid = self.member(node).process(name)?.pause().await?;
+            forked::signal_until_done(node, || forked::family(pid, self.pids(node)), Signal::SIGSTOP).await?;
+            Ok(pid)
+        })
+    }
+
+    fn start_killed(&self, node: &str, commands: &dyn Fn(bool) -> NodeCommands) -> Result<(), WorldError> {
+        self.member(node).start_killed(|has_main| self.placed(node, commands(has_main)))
     }
 
     fn resume<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<u32, WorldError>> {

@@ -5,7 +5,7 @@ use super::{POLL, last_words::last_words, launcher::Launcher};
 use crate::{
     program,
     threads::is_stopped,
-    world::{Ended, OwnEnd, ProcessState, UnexpectedExit, WorldError},
+    world::{Ended, OwnEnd, ProcessState, UnexpectedExit, WorldError, process::is_crash},
 };
 use nix::{
     sys::signal::{self, Signal},
@@ -25,8 +25,6 @@ use tokio::time::sleep;
 /// How long a signal may take to have an effect. Usually it takes microseconds, but it can take much longer on an
 /// overloaded machine.
 pub(super) const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
-/// The exit codes of a panic in Go and in Rust.
-const PANIC_CODES: [i32; 2] = [2, 101];
 
 /// A process of a node.
 pub(super) struct NodeProcess {
@@ -85,16 +83,6 @@ impl Asked {
             || is_killed && (self.killed || self.own_kills > 0)
             || has_failed && self.own_failures > 0
     }
-}
-
-/// Returns whether this end is a crash even for a process that was asked to terminate. Many programs answer that request
-/// with an exit code such as 1 or 143.
-fn is_crash(status: ExitStatus) -> bool {
-    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
-    // A shell adds 128 to the signal that has ended its command.
-    let signal = status.signal().or(status.code().map(|code| code - 128));
-    [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP].iter().any(|crash| signal == Some(*crash as i32))
-        || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
 }
 
 impl NodeProcess {

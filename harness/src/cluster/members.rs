@@ -1,0 +1,73 @@
+//! Nodes that leave the members with their data, and join them without any.
+
+use super::Cluster;
+use crate::{
+    test::{NodeSpec, PeerSpec},
+    world::WorldError,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    sync::{MutexGuard, PoisonError},
+};
+
+#[derive(Default)]
+pub(super) struct Joiners {
+    /// The configuration of each node that was added, for all its later starts.
+    specs: BTreeMap<String, NodeSpec>,
+    /// The nodes that were not started since their data was deleted.
+    erased: BTreeSet<String>,
+}
+
+impl Cluster {
+    /// Kills a node, and deletes its data. Its next start is like a first one.
+    pub(crate) async fn erase(&self, node: &str) -> Result<(), WorldError> {
+        let (_dead_already, spec) = (self.kill(node).await, self.spec(node));
+        self.prepare_data(spec)?;
+        let erase = || {
+            for entry in fs::read_dir(&spec.data)? {
+                let entry = entry?;
+                if entry.file_type()?.is_dir() {
+                    fs::remove_dir_all(entry.path())
+                } else {
+                    fs::remove_file(entry.path())
+                }?;
+            }
+            self.system.setup_mark(&self.test, spec).map_or(Ok(()), fs::remove_file)
+        };
+        match erase() {
+            Err(source) if source.kind() != io::ErrorKind::NotFound => {
+                return Err(WorldError::File { node: node.to_owned(), path: spec.data.clone(), source });
+            }
+            _ => self.joiners().erased.insert(node.to_owned()),
+        };
+        self.disk(node).inspect(|disk| disk.sync_all());
+        self.clear_memory(node);
+        Ok(())
+    }
+
+    /// Lets a node start as a new member from now on. `members` are those of the first role.
+    pub(crate) fn let_join(&self, node: &str, members: &BTreeSet<String>) {
+        let (spec, first) = (self.spec(node), self.test.first_nodes());
+        let is_kept = |peer: &&PeerSpec| {
+            members.contains(&peer.name) || self.nodes().contains(&peer.name) && !first.contains(&peer.name)
+        };
+        let (peers, spares): (Vec<_>, Vec<_>) = spec.peers.iter().chain(&spec.spares).partition(is_kept);
+        let (peers, spares) = (peers.into_iter().cloned().collect(), spares.into_iter().cloned().collect());
+        self.joiners().specs.insert(node.to_owned(), NodeSpec { joins: true, peers, spares, ..spec.clone() });
+    }
+
+    /// Returns the configuration for the next start of a node.
+    pub(super) fn current_spec(&self, node: &str) -> NodeSpec {
+        self.joiners().specs.get(node).unwrap_or(self.spec(node)).clone()
+    }
+
+    /// Returns whether this is the first start of a node since its data was deleted.
+    pub(super) fn take_erased(&self, node: &str) -> bool {
+        self.joiners().erased.remove(node)
+    }
+
+    fn joiners(&self) -> MutexGuard<'_, Joiners> {
+        self.joiners.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,147 @@
+//! Mistakes in a system file that show only when its fields are compared with each other.
+
+use super::{
+    command::CommandLine,
+    description::{Access, Description, NodeDescription},
+    template::Template,
+};
+use crate::{nearest, system::ActionTarget, test::Needs};
+
+/// A mistake, with its place in the file.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Mistake {
+    /// The keys that lead to the field.
+    pub path: Vec<String>,
+    pub sentence: String,
+}
+
+fn mistake<T>(path: &[&str], sentence: impl Into<String>) -> Result<T, Mistake> {
+    Err(Mistake { path: path.iter().map(|key| (*key).to_owned()).collect(), sentence: sentence.into() })
+}
+
+impl Description {
+    /// Compares the fields with each other.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn check(&self) -> Result<(), Mistake> {
+        self.check_roles()?;
+        self.check_variants()?;
+        if self.node.leader.is_some() && self.client.offers("leader") {
+            return mistake(&["node", "leader"], "the client has the operation `leader`, too; keep one of the two");
+        }
+        if self.client.offers("leader") && !matches!(self.client.access, Access::Program(_)) {
+            return mistake(&["client", "operations"], "only a client program can have the operation `leader`");
+        }
+        for (name, action) in &self.actions {
+            let path = ["actions", name];
+            if let Some(role) = &action.role {
+                self.check_role(&path, role)?;
+            }
+            let has_leader = self.names_leader() && action.role.as_ref().is_none_or(|role| role == self.first_role());
+            if action.target == ActionTarget::Leader && !has_leader {
+                return mistake(&path, "this action runs at the leader, but its nodes do not say who leads");
+            }
+            self.check_command(&path, &action.command)?;
+        }
+        let members = self.members.iter().flat_map(|members| [("add", &members.add), ("remove", &members.remove)]);
+        let mut commands: Vec<_> = members.map(|(key, command)| (["members", key], command)).collect();
+        commands.extend(self.cluster.setup.iter().map(|command| (["cluster", "setup"], command)));
+        commands.extend(self.cluster.check.iter().map(|command| (["cluster", "check"], command)));
+        if let Access::Program(command) = &self.client.access {
+            commands.push((["client", "command"], command));
+        }
+        commands.into_iter().try_for_each(|(path, command)| self.check_command(&path, command))
+    }
+
+    fn check_roles(&self) -> Result<(), Mistake> {
+        if self.node.count.is_some() {
+            return mistake(&["node", "count"], "--nodes sets the number of these nodes, or `nodes` in [test]");
+        }
+        self.check_node(&["node"], &self.node)?;
+        for (name, role) in &self.roles {
+            let only_in_node = [
+                ("role", role.role.is_some()),
+                ("leader", role.leader.is_some()),
+                ("join_command", role.join_command.is_some()),
+                ("fail_over", role.fail_over.is_some()),
+                ("start_limit", role.start_limit.is_some()),
+                ("wall_clock_only", role.wall_clock_only),
+            ];
+            if let Some((key, _)) = only_in_node.iter().find(|(_, is_set)| *is_set) {
+                return mistake(&["roles", name, key], format!("only [node] can have `{key}`"));
+            }
+            if name == self.first_role() {
+                return mistake(&["roles", name], format!("[node] describes the role `{name}` already"));
+            }
+            if role.count == Some(0) {
+                return mistake(&["roles", name, "count"], "a role has at least one node");
+            }
+            self.check_node(&["roles", name], role)?;
+        }
+        if !self.all_roles().iter().any(|role| role.has_clients && role.needs != Needs::None) {
+            return mistake(&["node"], "clients use no role, or only roles with `needs = \"none\"`");
+        }
+        Ok(())
+    }
+
+    fn check_node(&self, path: &[&str], node: &NodeDescription) -> Result<(), Mistake> {
+        for (keys, command) in node.commands() {
+            self.check_command(&[path, &keys].concat(), command)?;
+        }
+        for (table, texts) in [("files", &node.files), ("environment", &node.environment)] {
+            texts.iter().try_for_each(|(name, text)| self.check_text(&[path, &[table, name]].concat(), text))?;
+        }
+        Ok(())
+    }
+
+    fn check_variants(&self) -> Result<(), Mistake> {
+        for (name, variant) in &self.variants {
+            for (other, value) in
+                self.variants.iter().flat_map(|(other, it)| it.values.keys().map(move |key| (other, key)))
+            {
+                if !variant.values.contains_key(value) {
+                    return mistake(&["variants", name], format!("this variant lacks `{value}`, which `{other}` has"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check_role(&self, path: &[&str], role: &str) -> Result<(), Mistake> {
+        let names = || self.nodes().map(|(name, _)| name);
+        if names().any(|name| name == role) {
+            return Ok(());
+        }
+        mistake(path, format!("no role is named `{role}`{}", nearest(role, names())))
+    }
+
+    fn check_command(&self, path: &[&str], command: &CommandLine) -> Result<(), Mistake> {
+        command.templates().iter().try_for_each(|word| self.check_text(path, word))
+    }
+
+    fn check_text(&self, path: &[&str], text: &Template) -> Result<(), Mistake> {
+        for placeholder in text.placeholders() {
+            let values = || self.variants.values().take(1).flat_map(|it| it.values.keys().map(String::as_str));
+            let wrong = match placeholder.split_once(':') {
+                Some(("hosts" | "peers", role)) => self.check_role(path, role).map(|()| None)?,
+                Some(("variant", _)) if self.variants.is_empty() => Some("the file has no [variants]".to_owned()),
+                Some(("variant", name)) if !values().any(|value| value == name) => {
+                    Some(format!("the variants have no such value{}", nearest(name, values())))
+                }
+                Some(("member", _)) if path[0] != "members" => Some("only [members] can have it".to_owned()),
+                Some(("member", name)) if !Template::OF_PEER.contains(&name) => {
+                    Some(format!("a member has no such value{}", nearest(name, Template::OF_PEER)))
+                }
+                None if placeholder == "history" && path != ["cluster", "check"] => {
+                    Some("only `check` can have it".to_owned())
+                }
+                _ => None,
+            };
+            if let Some(wrong) = wrong {
+                return mistake(path, format!("`{{{placeholder}}}`: {wrong}"));
+            }
+        }
+        Ok(())
+    }
+}

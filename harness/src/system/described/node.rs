@@ -1,0 +1,152 @@
+//! A node of a described system since its last start: its status, its clients, and the commands that concern it.
+
+use super::{
+    command::{CommandLine, Errand},
+    description::NodeDescription,
+    log::Log,
+    probe::Probe,
+    ready::Ready,
+    start::command_of,
+    template::Values,
+};
+use crate::{
+    client::{
+        ClientSpec, DataType, Endpoint, ReadConsistency, http,
+        program::{ClientLog, ProgramClient, ProgramCommand},
+    },
+    span::Span,
+    system::NodeStatus,
+};
+use std::{
+    io,
+    net::SocketAddr,
+    path::PathBuf,
+    process::Command,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+use tokio::{
+    net::TcpStream,
+    sync::Mutex,
+    time::{Instant, sleep, timeout_at},
+};
+
+/// The pause before a command `ready` is repeated.
+const READY_PAUSE: Duration = Duration::from_millis(100);
+
+pub struct Node {
+    pub name: String,
+    pub address: SocketAddr,
+    pub control: SocketAddr,
+    /// All nodes that are or can become members, with this one.
+    pub all: Vec<Endpoint>,
+    pub description: NodeDescription,
+    pub is_of_first_role: bool,
+    pub folder: PathBuf,
+    pub values: Values,
+    pub log: Log,
+    pub client_log: ClientLog,
+    /// How long a client of the node may take to start.
+    pub client_start_limit: Duration,
+    /// How long a command that concerns the node may take.
+    pub command_limit: Duration,
+    pub questions: Questions,
+}
+
+/// The state of the questions that programs answer.
+#[derive(Default)]
+pub struct Questions {
+    is_ready: AtomicBool,
+    ready: Probe<io::Result<String>>,
+    leader: Probe<io::Result<String>>,
+    client: Arc<Mutex<Option<ProgramClient>>>,
+}
+
+/// The way to ask a node for the leader.
+pub enum LeaderSource {
+    Command(CommandLine),
+    Client(CommandLine),
+}
+
+impl Node {
+    /// Returns a command with the environment and the user of the node.
+    pub fn errand(&self, name: &str, command: &CommandLine, values: &Values) -> Errand {
+        let command = command_of(command.words(values, &self.folder), &self.description, values, &self.folder);
+        Errand { name: name.to_owned(), command, view: self.address.ip() }
+    }
+
+    pub fn client(&self, command: &CommandLine, values: &Values, spec: ClientSpec) -> ProgramClient {
+        let (program, arguments) = command.words(values, &self.folder);
+        let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
+        ProgramClient::new(command, spec).with_start_limit(self.client_start_limit).with_log(self.client_log.clone())
+    }
+
+    pub async fn status(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
+        let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
+        let checked = timeout_at(deadline, self.check_ready()).await;
+        let checked = checked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
+        let (asked, what) = match &leader {
+            None => return Ok(NodeStatus::default()),
+            Some(LeaderSource::Command(command)) => (timeout_at(deadline, self.run_leader(command)).await, "command"),
+            Some(LeaderSource::Client(command)) => (timeout_at(deadline, self.ask_client(command)).await, "request"),
+        };
+        let late = |_| format!("the {what} `leader` took over {}, a fifth of `fail_over`", Span(limit));
+        let said = asked.map_err(late).map_err(io::Error::other)??;
+        let leader = Endpoint::named(&self.all, &said).map_or(said, |leader| leader.name.clone());
+        let role = if leader == self.name { "leader" } else { "follower" }.to_owned();
+        Ok(NodeStatus { role, leader: (!leader.is_empty()).then_some(leader), ..NodeStatus::default() })
+    }
+
+    async fn check_ready(&self) -> io::Result<()> {
+        let host = self.control.ip();
+        match &self.description.ready {
+            Ready::Tcp(port) => TcpStream::connect((host, *port)).await.map(drop),
+            Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
+            Ready::Log(text) if self.log.contains(text)? => Ok(()),
+            Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
+            Ready::Command(_) if self.questions.is_ready.load(Relaxed) => Ok(()),
+            Ready::Command(command) => {
+                let errand = Errand { view: host, ..self.errand("ready", command, &self.control_values()) };
+                let limit = self.command_limit;
+                let question = async move {
+                    let answer = errand.run(limit).await;
+                    sleep(if answer.is_ok() { Duration::ZERO } else { READY_PAUSE }).await;
+                    answer
+                };
+                self.questions.ready.ask(|| Box::pin(question)).await?;
+                self.questions.is_ready.store(true, Relaxed);
+                Ok(())
+            }
+        }
+    }
+
+    async fn run_leader(&self, leader: &CommandLine) -> io::Result<String> {
+        let (program, arguments) = leader.words(&self.control_values(), &self.folder);
+        let mut command = Command::new(program);
+        command.args(arguments).current_dir(&self.folder);
+        Errand { name: "leader".to_owned(), command, view: self.control.ip() }.run(self.command_limit).await
+    }
+
+    async fn ask_client(&self, command: &CommandLine) -> io::Result<String> {
+        let home = self.all.iter().position(|node| node.name == self.name).unwrap_or_default();
+        let mut nodes = self.all.clone();
+        nodes[home].address = self.control;
+        let (homes, data, reads) = (nodes.len(), DataType::default(), ReadConsistency::default());
+        let spec =
+            ClientSpec { nodes: nodes.into(), homes, process: home as u64, concurrency: homes as u64, data, reads };
+        let (new, client) = (self.client(command, &self.control_values(), spec), Arc::clone(&self.questions.client));
+        // A program may wait for a connection that a fault has broken. It is replaced after this time.
+        let limit = self.client_start_limit / 4;
+        let question = async move { client.lock().await.get_or_insert(new).leader(limit).await };
+        self.questions.leader.ask(|| Box::pin(question)).await
+    }
+
+    /// Returns the values for commands that must reach the node whatever the faults of clients are.
+    fn control_values(&self) -> Values {
+        self.values.with([("host", self.control.ip().to_string())])
+    }
+}

@@ -1,0 +1,170 @@
+//! The requests of an operator: maintenance, and changes of the members. The field numbers are those in etcd's `rpc.proto`.
+
+use super::client::{RANGE, message};
+use crate::{
+    client::grpc::{Channel, Field, fields, put_bytes, put_number},
+    future::join_all,
+    system::{ActionTarget, Change},
+};
+use std::{io, net::SocketAddr};
+
+/// The actions, with the members at which they run.
+pub(super) const ACTIONS: [(&str, ActionTarget); 4] = [
+    ("compact", ActionTarget::One),
+    ("defragment", ActionTarget::One),
+    ("step-down", ActionTarget::Leader),
+    ("fill-log", ActionTarget::Leader),
+];
+
+/// A leader keeps 5,000 entries before its last snapshot, and sends the snapshot only to a member that lacks older ones.
+/// `fill-log` writes more, from this number of connections. So a member that is down meanwhile, or joins later, gets one.
+const FILL_ENTRIES: usize = 6000;
+const FILL_CONNECTIONS: usize = 24;
+/// No workload uses this key.
+const KEY: &[u8] = b"whitewater:fill";
+
+struct Member {
+    id: u64,
+    /// Empty until the member has started.
+    name: String,
+    peer_url: String,
+    is_learner: bool,
+}
+
+pub(super) async fn act(action: &str, member: SocketAddr) -> io::Result<()> {
+    let mut channel = Channel::open(member).await?;
+    match action {
+        "compact" => {
+            let mut request = number(1, header(&mut channel).await?.1);
+            // The answer comes only when the old revisions are deleted.
+            put_number(&mut request, 2, 1);
+            call(&mut channel, "KV/Compact", &request).await.map(drop)
+        }
+        "defragment" => call(&mut channel, "Maintenance/Defragment", b"").await.map(drop),
+        "step-down" => {
+            let (own, members) = (header(&mut channel).await?.0, members(&mut channel).await?);
+            let voters: Vec<u64> = members.iter().filter(|member| !member.is_learner).map(|member| member.id).collect();
+            let others = || voters.iter().filter(|id| **id != own);
+            let next = others()
+                .find(|id| **id > own)
+                .or(others().next())
+                .ok_or_else(|| io::Error::other("no other member can lead"))?;
+            call(&mut channel, "Maintenance/MoveLeader", &number(1, *next)).await.map(drop)
+        }
+        "fill-log" => {
+            let fill = |_| async {
+                let mut channel = Channel::open(member).await?;
+                for _ in 0..FILL_ENTRIES / FILL_CONNECTIONS {
+                    call(&mut channel, "KV/Put", &message(1, KEY)).await?;
+                }
+                Ok(())
+            };
+            join_all((0..FILL_CONNECTIONS).map(fill)).await.into_iter().collect()
+        }
+        _ => Err(io::ErrorKind::Unsupported.into()),
+    }
+}
+
+/// A change that does not borrow its names.
+pub(super) enum Wish {
+    /// The URL at which the new member listens to its peers.
+    Add(String),
+    Promote(String),
+    Remove(String),
+    Transfer(String),
+}
+
+impl From<&Change<'_>> for Wish {
+    fn from(change: &Change<'_>) -> Wish {
+        match *change {
+            Change::Add(_, peer, _) => Wish::Add(format!("http://{peer}")),
+            Change::Promote(name) => Wish::Promote(name.to_owned()),
+            Change::Remove(name) => Wish::Remove(name.to_owned()),
+            Change::Transfer(name) => Wish::Transfer(name.to_owned()),
+        }
+    }
+}
+
+/// Makes a change, unless the members are already as it wants them.
+pub(super) async fn change(leader: SocketAddr, wish: Wish) -> io::Result<()> {
+    let mut channel = Channel::open(leader).await?;
+    let members = members(&mut channel).await?;
+    let named = |name: &str| {
+        let found = members.iter().find(|member| member.name == name);
+        found.ok_or_else(|| io::Error::other(format!("{name} is no member that has started")))
+    };
+    let (method, request) = match wish {
+        Wish::Add(url) if members.iter().any(|member| member.peer_url == url) => return Ok(()),
+        Wish::Add(url) => {
+            // A request that was executed late may have left a learner behind, and etcd allows only one.
+            for learner in members.iter().filter(|member| member.is_learner) {
+                call(&mut channel, "Cluster/MemberRemove", &number(1, learner.id)).await?;
+            }
+            let mut request = number(2, 1);
+            put_bytes(&mut request, 1, url.as_bytes());
+            ("Cluster/MemberAdd", request)
+        }
+        Wish::Promote(name) if !named(&name)?.is_learner => return Ok(()),
+        Wish::Promote(name) => ("Cluster/MemberPromote", number(1, named(&name)?.id)),
+        Wish::Remove(name) if named(&name).is_err() => return Ok(()),
+        Wish::Remove(name) => ("Cluster/MemberRemove", number(1, named(&name)?.id)),
+        Wish::Transfer(name) => ("Maintenance/MoveLeader", number(1, named(&name)?.id)),
+    };
+    call(&mut channel, method, &request).await.map(drop)
+}
+
+/// Returns the members after all changes that are committed.
+async fn members(channel: &mut Channel) -> io::Result<Vec<Member>> {
+    // etcd 3.4 lists the members without asking a majority. A read waits until the member has applied all entries.
+    header(channel).await?;
+    let answer = call(channel, "Cluster/MemberList", b"").await?;
+    let mut members = Vec::new();
+    for field in parsed(&answer)? {
+        let (2, Field::Bytes(bytes)) = field else { continue };
+        let mut member = Member { id: 0, name: String::new(), peer_url: String::new(), is_learner: false };
+        for field in parsed(bytes)? {
+            match field {
+                (1, Field::Number(id)) => member.id = id,
+                (2, Field::Bytes(name)) => member.name = String::from_utf8_lossy(name).into_owned(),
+                (3, Field::Bytes(url)) => member.peer_url = String::from_utf8_lossy(url).into_owned(),
+                (5, Field::Number(flag)) => member.is_learner = flag != 0,
+                _ => {}
+            }
+        }
+        members.push(member);
+    }
+    Ok(members)
+}
+
+/// Returns the ID of the member and the revision, from a linearizable read.
+async fn header(channel: &mut Channel) -> io::Result<(u64, u64)> {
+    let answer = channel.call(RANGE, &message(1, KEY)).await.map_err(io::Error::other)?;
+    let header = parsed(&answer)?.into_iter().find_map(|field| match field {
+        (1, Field::Bytes(header)) => Some(header),
+        _ => None,
+    });
+    let (mut member, mut revision) = (0, 0);
+    for field in parsed(header.unwrap_or_default())? {
+        match field {
+            (2, Field::Number(id)) => member = id,
+            (3, Field::Number(number)) => revision = number,
+            _ => {}
+        }
+    }
+    Ok((member, revision))
+}
+
+async fn call(channel: &mut Channel, method: &str, request: &[u8]) -> io::Result<Vec<u8>> {
+    channel.call(&format!("/etcdserverpb.{method}"), request).await.map_err(io::Error::other)
+}
+
+fn parsed(message: &[u8]) -> io::Result<Vec<(u64, Field<'_>)>> {
+    fields(message).collect::<Option<_>>().ok_or_else(|| io::Error::other("the answer is no message"))
+}
+
+/// Encodes a message with one field.
+fn number(field: u64, value: u64) -> Vec<u8> {
+    let mut message = Vec::new();
+    put_number(&mut message, field, value);
+    message
+}

@@ -1,0 +1,257 @@
+//! `whitewater doctor --system`: tries each part of a system's description once, and prints what is wrong or how long it took.
+
+use super::{DoctorOptions, operations};
+use crate::{
+    Failure,
+    cli::TestOptions,
+    commands::{
+        carry_out::{enter_network, folder, interruptible},
+        print,
+    },
+    exit::Exit,
+    plan, promise, registry, system_file,
+};
+use harness::{
+    checker::Verdict,
+    client::{ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    cluster::Cluster,
+    machine,
+    runner::{NotUp, await_cluster, offered, wait_for_service},
+    span::Span,
+    store::RunDir,
+    system::{ActionTarget, System, missing},
+    test::Test,
+};
+use std::{
+    cell::Cell,
+    fs,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::time::sleep;
+
+/// The pause before an operation or a question is repeated.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The factor by which a fail-over may exceed its limit before the wait ends. A measured time helps more than "too slow".
+const OVERTIME: u32 = 3;
+
+pub fn run(DoctorOptions { system, variant, nodes, out }: &DoctorOptions) -> Result<Exit, Failure> {
+    let (system, variant, out, nemesis) =
+        (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
+    let options = TestOptions { system, variant, nodes: *nodes, out, nemesis: Some(nemesis), ..TestOptions::default() };
+    let test = plan::test(&options).map_err(Failure::bad_input)?;
+    let system = system_file::system(&test).map_err(Failure::bad_input)?;
+    if let Some(missing) = missing(system.programs(), &test) {
+        return Err(Failure::bad_input(missing));
+    }
+    enter_network(test.network)?;
+    machine::raise_open_files();
+    let folder = folder(&test.out, "doctor")?;
+    let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
+    let lines = Lines::default();
+    let is_complete = interruptible(async |mut interrupt| {
+        tokio::select! {
+            () = Box::pin(examine(&test, system, &run, &lines)) => Ok(true),
+            _ = interrupt.wait_for(|interrupt| *interrupt) => Ok(false),
+        }
+    })?;
+    let is_wrong = lines.is_wrong.get();
+    if let Err(error) = if is_wrong { run.delete_data(&test) } else { fs::remove_dir_all(&folder) } {
+        eprintln!("warning: {} was not tidied up: {error}", folder.display());
+    }
+    if is_wrong {
+        print(&format!("The output of the nodes and the clients is in {}.", folder.display()));
+    }
+    Ok(match (is_complete, is_wrong) {
+        (false, _) => Exit::Interrupted,
+        (true, true) => Exit::BadInput,
+        (true, false) => Exit::Valid,
+    })
+}
+
+#[derive(Default)]
+struct Lines {
+    is_wrong: Cell<bool>,
+}
+
+impl Lines {
+    /// Prints the outcome of a step, and returns whether it has worked.
+    fn say(&self, step: &str, outcome: Result<String, String>) -> bool {
+        let (Ok(text) | Err(text)) = &outcome;
+        let word = if outcome.is_ok() { "ok" } else { "wrong" };
+        print(&format!("{word:8} {step}: {}", text.trim_end().replace('\n', "\n         ")));
+        self.is_wrong.set(self.is_wrong.get() || outcome.is_err());
+        outcome.is_ok()
+    }
+}
+
+fn since(start: Instant) -> String {
+    match start.elapsed() {
+        time if time < Duration::from_secs(1) => format!("{} ms", time.as_millis()),
+        time => format!("{:.1} s", time.as_secs_f64()),
+    }
+}
+
+async fn examine(test: &Test, system: Arc<dyn System>, run: &RunDir, lines: &Lines) {
+    let is_offered = |(_, data, tries): &(_, DataType, Vec<operations::Try>)| {
+        tries.iter().all(|it| it.operation.f == "cas" || system.offers(*data, &it.operation.f))
+    };
+    let kinds: Vec<_> = operations::all().into_iter().filter(is_offered).collect();
+    let usual = promise::workload(test).map(|workload| offered(workload, &*system).map(|it| it.data()));
+    let Some(data) = usual.clone().and_then(Result::ok).or(kinds.first().map(|(_, data, _)| *data)) else {
+        lines.say("operations", Err("they are not enough for any workload".to_owned()));
+        return;
+    };
+    if let Some(Err(refusal)) = usual {
+        print(&format!("note     {refusal}; choose another one with --workload, or `workload` in [test]"));
+    }
+    let start = Instant::now();
+    let cluster = match Cluster::start(Arc::clone(&system), test, run).await {
+        Ok(cluster) => cluster,
+        Err(error) => {
+            lines.say("start", Err(error.to_string()));
+            return;
+        }
+    };
+    let subject = Subject { cluster: &cluster, nodes: cluster.client_endpoints().into(), data };
+    let steps = async {
+        if !lines.say("start", subject.come_up(start).await) {
+            return;
+        }
+        for (name, data, tries) in &kinds {
+            lines.say(name, subject.try_operations(*data, tries).await);
+        }
+        for action in system.actions() {
+            let nodes = action.role.and_then(|role| test.nodes_of(&role)).unwrap_or_else(|| test.first_nodes());
+            let leader = if action.target == ActionTarget::Leader { subject.leader(None).await.ok() } else { None };
+            let (node, start) = (leader.as_ref().unwrap_or(&nodes[0]), Instant::now());
+            let acted = system.act(&action.name, cluster.spec(node)).await.map_err(|error| format!("{node}: {error}"));
+            lines.say(&format!("action {}", action.name), acted.map(|()| format!("{} at {node}", since(start))));
+        }
+        subject.kill_and_restart(lines).await;
+        let _unwritten = fs::write(run.history(), "");
+        if let Some(check) = system.own_check(cluster.spec(&cluster.nodes()[0]), &run.history()) {
+            let result = check.await;
+            let said = format!("{} with an empty history: {}", result.verdict, result.summary);
+            lines.say("check", if result.verdict == Verdict::Valid { Ok(said) } else { Err(said) });
+        }
+    };
+    tokio::select! {
+        () = steps => {}
+        never = cluster.restart_stopped() => match never {},
+    }
+    for exit in cluster.unexpected_exits() {
+        lines.say("processes", Err(format!("{}; its last output:\n{}", exit.summary(), exit.last_output)));
+    }
+    cluster.stop().await;
+}
+
+/// The cluster that is examined.
+struct Subject<'a> {
+    cluster: &'a Cluster,
+    nodes: Arc<[Endpoint]>,
+    /// The data with which the system shows that it serves.
+    data: DataType,
+}
+
+impl Subject<'_> {
+    async fn come_up(&self, start: Instant) -> Result<String, String> {
+        let ready = since(start);
+        await_cluster(self.cluster, self.data).await.map_err(|(NotUp::System(it) | NotUp::Description(it))| it)?;
+        self.service(self.cluster.start_limit()).await?;
+        let leader = self.cluster.leader().await.map(|(leader, _)| format!(", and {leader} leads")).unwrap_or_default();
+        Ok(format!("the nodes were ready after {ready}, and served after {}{leader}", since(start)))
+    }
+
+    fn timeout(&self) -> Duration {
+        Duration::from_millis(self.cluster.test().operation_timeout_ms)
+    }
+
+    async fn service(&self, limit: Duration) -> Result<(), String> {
+        let served =
+            wait_for_service(self.cluster.system(), self.data, &self.nodes, self.nodes.len(), self.timeout(), limit);
+        served.await.map(drop).map_err(|error| format!("the cluster did not serve within {}: {error}", Span(limit)))
+    }
+
+    /// Waits until a node leads that is not `old`.
+    async fn leader(&self, old: Option<&str>) -> Result<String, String> {
+        let (start, limit) = (Instant::now(), OVERTIME * self.cluster.system().fail_over(self.cluster.test()));
+        while start.elapsed() < limit {
+            match self.cluster.leader().await {
+                Some((leader, _)) if Some(leader.as_str()) != old => return Ok(leader),
+                _ => sleep(PAUSE).await,
+            }
+        }
+        Err(format!("no node said within {} that it leads", Span(limit)))
+    }
+
+    /// An operation that changed nothing is repeated at the next node, because a follower may refuse it or be behind.
+    async fn try_operations(&self, data: DataType, tries: &[operations::Try]) -> Result<String, String> {
+        let (system, homes, reads) = (self.cluster.system(), self.nodes.len(), ReadConsistency::Leader);
+        let client = |process| {
+            let spec = ClientSpec { nodes: Arc::clone(&self.nodes), homes, process, concurrency: 1, data, reads };
+            system.client(spec, Arc::new(StandardMapping { data, reads }))
+        };
+        let (mut process, mut current, mut times) = (0, client(0), Vec::new());
+        for one in tries.iter().filter(|one| system.offers(data, &one.operation.f)) {
+            let (first, begun) = (process, Instant::now());
+            loop {
+                current.prepare().await;
+                // The first operation on a key may have to create a table or a queue.
+                let (start, limit) = (Instant::now(), self.timeout().max(system.fail_over(self.cluster.test())));
+                let Err(miss) = one.with(&mut *current, limit).await else {
+                    break times.push(format!("{} {}", one.operation.f, since(start)));
+                };
+                if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > 2 * self.timeout() {
+                    return Err(miss.sentence);
+                }
+                process += 1;
+                current = client(process);
+                sleep(PAUSE).await;
+            }
+        }
+        Ok(times.join(", "))
+    }
+
+    /// Kills the leader, or the first node, waits for the others to serve if they should, and starts it again.
+    async fn kill_and_restart(&self, lines: &Lines) {
+        let (cluster, test) = (self.cluster, self.cluster.test());
+        let limit = cluster.system().fail_over(test);
+        let leader = if cluster.system().names_leader() { self.leader(None).await.ok() } else { None };
+        let node = leader.as_ref().unwrap_or(&cluster.nodes()[0]);
+        if let Err(error) =
+            self.service(cluster.start_limit()).await.and(cluster.kill(node).await.map_err(|it| it.to_string()))
+        {
+            lines.say("restart", Err(error));
+            return;
+        }
+        let first = test.first_nodes().len();
+        if first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1 {
+            let start = Instant::now();
+            let failed_over = async {
+                let successor = match &leader {
+                    Some(old) => format!("{} leads, and", self.leader(Some(old)).await?),
+                    None => "the file names no leader;".to_owned(),
+                };
+                self.service(OVERTIME * limit).await?;
+                let said = format!("{successor} the cluster served {} after the kill of {node}", since(start));
+                match start.elapsed() > limit {
+                    true => Err(format!("{said}; raise `fail_over`, which is {}", Span(limit))),
+                    false => Ok(format!("{said}; `fail_over` allows {}", Span(limit))),
+                }
+            };
+            lines.say("fail-over", failed_over.await);
+        } else {
+            print("note     fail-over: not tried, because the system needs each of these nodes");
+        }
+        let start = Instant::now();
+        let restarted = async {
+            cluster.restart(node).map_err(|error| error.to_string())?;
+            cluster.wait_answering(node, cluster.restart_limit()).await.map_err(|error| error.to_string())?;
+            let ready = since(start);
+            self.service(Duration::from_millis(test.recovery_ms)).await?;
+            Ok(format!("{node} was ready after {ready}, and the cluster served after {}", since(start)))
+        };
+        lines.say("restart", restarted.await);
+    }
+}

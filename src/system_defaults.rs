@@ -1,0 +1,77 @@
+//! The defaults that a system file has for the settings of a test: its table `test`, and that of each variant.
+
+use crate::{config, toml_text};
+use harness::{nearest, seed, test::SystemFile};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use toml::Table;
+
+/// The settings for which a file can have no default: they decide where the file and its runs are.
+const NOT_IN_FILE: [&str; 2] = ["system", "out"];
+const VARIANT: &str = "variant";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct SystemDefaults {
+    test: Table,
+    variants: BTreeMap<String, Variant>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Variant {
+    test: Table,
+}
+
+impl SystemDefaults {
+    /// Reads the defaults of a system. A built-in one has none.
+    ///
+    /// # Errors
+    /// If a setting is unknown or has a wrong value. The error names the line.
+    pub fn of(file: Option<&SystemFile>) -> Result<SystemDefaults, String> {
+        let Some(SystemFile { text, .. }) = file else { return Ok(SystemDefaults::default()) };
+        let defaults: SystemDefaults = toml_text::parse(text)?;
+        let of_variants =
+            defaults.variants.iter().map(|(name, variant)| (vec!["variants", name, "test"], &variant.test));
+        for (path, table) in of_variants.chain([(vec!["test"], &defaults.test)]) {
+            for (name, value) in table {
+                let checked = match (name.as_str(), value.as_str()) {
+                    (VARIANT, _) if path.len() > 1 => Err("a variant cannot choose a variant".to_owned()),
+                    (VARIANT, Some(variant)) => defaults.find(variant).map(drop),
+                    (name, _) if NOT_IN_FILE.contains(&name) => Err(format!("a system file cannot set `{name}`")),
+                    _ => config::check(name, value),
+                };
+                checked.map_err(|error| toml_text::at(text, &[&path[..], &[name]].concat(), &error))?;
+            }
+        }
+        Ok(defaults)
+    }
+
+    /// Returns the variant that the user has named, or else the one that the file or the seed chooses.
+    ///
+    /// # Errors
+    /// If there is no variant with the given name.
+    pub fn variant(&self, named: Option<&str>, seed: u64) -> Result<Option<String>, String> {
+        match named.or_else(|| self.test.get(VARIANT)?.as_str()) {
+            Some(name) => self.find(name).map(Some).map_err(|error| format!("--variant {name}: {error}")),
+            None => {
+                let position = seed::derive(seed, VARIANT) % self.variants.len().max(1) as u64;
+                Ok(self.variants.keys().nth(position as usize).cloned())
+            }
+        }
+    }
+
+    fn find(&self, name: &str) -> Result<String, String> {
+        match self.variants.keys().map(String::as_str) {
+            _ if self.variants.contains_key(name) => Ok(name.to_owned()),
+            _ if self.variants.is_empty() => Err("the system has no variants".to_owned()),
+            names => Err(format!("no variant is named `{name}`{}", nearest(name, names))),
+        }
+    }
+
+    pub fn settings(&self, variant: Option<&str>) -> Table {
+        let mut settings = self.test.clone();
+        settings.extend(variant.and_then(|name| self.variants.get(name)).map(|it| it.test.clone()).unwrap_or_default());
+        settings
+    }
+}
