@@ -48,7 +48,7 @@ impl RunDir {
     }
     /// Returns the path of the standard error of all client programs. It exists if one has printed something.
     pub fn client_log(&self) -> PathBuf {
-        self.0.join("clients.log")
+        self.0.join("clients.stderr")
     }
     /// Returns the path of the verdict.
     pub fn results(&self) -> PathBuf {

@@ -1,5 +1,6 @@
 //! The steps of a program's work with its disk at which it can be killed.
 
+use crate::pattern::matches;
 use std::path::Path;
 
 /// An action that a program must be able to interrupt at any time.
@@ -29,7 +30,7 @@ impl DiskStep {
 /// file's name, or with the path if it contains a `/`. `*` stands for any letters.
 pub fn is_meant(pattern: &str, path: &Path) -> bool {
     let name = if pattern.contains('/') { Some(path.as_os_str()) } else { path.file_name() };
-    name.is_some_and(|name| crate::pattern::matches(pattern, &name.to_string_lossy()))
+    name.is_some_and(|name| matches(pattern, &name.to_string_lossy()))
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 //! action.
 
 use super::{
-    Aim, Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, reservation::Reservation, run::NemesisContext,
+    Aim, Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target,
+    run::{NemesisContext, POLL_NS},
 };
 use crate::{
     future::join_all,
@@ -67,11 +68,17 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let planned = PlannedFault { aim: if is_aimed { planned.aim } else { aim(action) }, ..planned.clone() };
     let of_role = action.role.as_ref().and_then(|role| cluster.test().nodes_of(role));
     let of_role = of_role.unwrap_or_else(|| cluster.test().first_nodes());
-    let runs = |node: &str| {
-        of_role.iter().any(|name| name == node)
-            && cluster.state(node) == ProcessState::Running
-            && !context.reservations.is_held(node, Reservation::Killed)
-    };
+    let runs = |node: &str| of_role.iter().any(|name| name == node) && cluster.state(node) == ProcessState::Running;
+    if planned.aim == Aim::Nodes(Target::Leader) && planned.nodes.is_empty() {
+        // A follower would refuse the action.
+        let end_ns = context.now() + cluster.test().fail_over().as_nanos() as u64;
+        while !cluster.leader().await.is_some_and(|(leader, _)| runs(&leader)) {
+            if context.now() >= end_ns || !context.wait_until(context.now() + POLL_NS).await {
+                fault.evidence.note = "no leader was known".to_owned();
+                return;
+            }
+        }
+    }
     let Some((planned, nodes)) = context.choose_awaited("ran", runs, &planned, fault, &mut notes).await else { return };
 
     let started = context.now();

@@ -111,6 +111,10 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
     fault.started = Some(context.now());
     let mut operator = Operator::new(context);
     operator.rejoiner = rejoins.then(|| Rejoiner::new(context, founders.clone()));
+    if rejoins {
+        // These changes take seconds.
+        context.tell(fault);
+    }
     let left = Duration::from_nanos(planned.end_ns.saturating_sub(context.now()));
     let reached = operator.reach(&wanted, left).await;
     // If no request was necessary, the members were already as wanted.
@@ -118,7 +122,10 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
     fault.evidence.effect = if is_changed { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.note = told("voters", &wanted, &reached, rejoins);
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
-    context.keep_in_force(planned, fault).await;
+    if !rejoins {
+        context.tell(fault);
+    }
+    context.await_end(planned, fault).await;
     if context.leaves() {
         fault.evidence.note += "; left so";
         notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));

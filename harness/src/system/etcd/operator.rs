@@ -17,9 +17,9 @@ pub(super) const ACTIONS: [(&str, ActionTarget); 4] = [
 ];
 
 /// A leader keeps 5,000 entries before its last snapshot, and sends the snapshot only to a member that lacks older ones.
-/// `fill-log` writes more, from this number of connections. So a member that is down meanwhile, or joins later, gets one.
+/// `fill-log` writes more, from this number of connections. So a member that is down meanwhile gets one.
 const FILL_ENTRIES: usize = 6000;
-const FILL_CONNECTIONS: usize = 24;
+const FILL_CONNECTIONS: usize = 150;
 /// No workload uses this key.
 const KEY: &[u8] = b"whitewater:fill";
 
