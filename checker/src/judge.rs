@@ -1,6 +1,6 @@
 //! Runs all checkers and combines their results. The worst verdict wins. If a checker panics, its verdict is unknown.
 
-pub use super::verdict::{BREAKDOWNS, CONTRADICTIONS, NOT_JUDGED, UNFIT, is_judged, is_trouble};
+pub use super::verdict::{ALLOWED, BREAKDOWNS, CONTRADICTIONS, NOT_JUDGED, UNFIT, is_judged, is_trouble};
 
 use super::{Budget, CheckResult, Checker, Record, RecordCheck, Verdict, service::GATES};
 use std::any::Any;

@@ -47,9 +47,11 @@
 //! - `witness`, `verdict`: the result of a checker, and the evidence for it.
 //! - `text`, `values`, `keyed`: how operations are read, and how explanations name what is in them.
 //! - `impossible`: the violation of an answer that no object of its kind can give.
+//! - `sessions`: the operations of a process that a system must keep in order.
 //! - [`objects`]: sequential specifications, with which histories are compared.
 //! - [`linearizability`]: the search for an order of the operations on each object.
 //! - [`transactions`]: the search for cycles of dependencies between transactions.
+//! - [`promise`]: the consistency that a system may promise, with the checkers of sequential and eventual consistency.
 //! - `invariants`: properties that are checked without a search, such as that no element is lost.
 //! - [`raft_safety`]: the properties of Raft, checked against the traces of the nodes.
 //! - `service`: when and how well clients were served, and what the run exercised.
@@ -68,12 +70,14 @@ pub mod memory;
 pub mod number;
 pub mod objects;
 pub mod parallel;
+pub mod promise;
 pub mod raft_safety;
 pub mod reader;
 mod record;
 mod results;
 pub mod seed;
 mod service;
+mod sessions;
 mod sort;
 pub mod synthetic;
 mod text;
@@ -84,7 +88,8 @@ mod witness;
 
 pub use impossible::IMPOSSIBLE_VALUE;
 pub use invariants::{
-    Bank, FifoQueue, LongFork, RecordCheck, SessionGuarantees, Sessions, SetFull, TotalQueue, UniqueIds,
+    AtLeastOnce, Bank, BankTotal, FifoQueue, LongFork, RecordCheck, SessionGuarantees, Sessions, SetFull, TotalQueue,
+    UniqueIds,
 };
 pub use judge::judge;
 pub use linearizability::{Call, Linearizability, Specification, check};
@@ -126,4 +131,45 @@ pub trait Checker: Send + Sync {
         ""
     }
     fn check(&self, record: &Record, budget: Budget) -> CheckResult;
+    /// Returns how many rounds of final reads the checker needs.
+    fn rounds(&self) -> Rounds {
+        Rounds::One
+    }
+    /// Returns the operations of the next round of final reads, or none if the record is enough for a verdict. A run
+    /// performs them at each node.
+    fn further_operations(&self, _record: &Record) -> Vec<history::Invocation> {
+        Vec::new()
+    }
+}
+
+/// How often a run reads its data after the faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rounds {
+    One,
+    /// As long as there are [`Checker::further_operations`].
+    UntilDecided,
+    /// The same, and every node has to answer, because the checker compares the nodes.
+    UntilNodesAgree,
+}
+
+impl Checker for std::sync::Arc<dyn Checker> {
+    fn name(&self) -> &'static str {
+        (**self).name()
+    }
+
+    fn summary(&self) -> &'static str {
+        (**self).summary()
+    }
+
+    fn check(&self, record: &Record, budget: Budget) -> CheckResult {
+        (**self).check(record, budget)
+    }
+
+    fn rounds(&self) -> Rounds {
+        (**self).rounds()
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<history::Invocation> {
+        (**self).further_operations(record)
+    }
 }

@@ -57,6 +57,9 @@ pub const CONTRADICTIONS: &str = "contradictions";
 /// The name of the count of keys that were not judged, because their operations do not fit the model.
 pub const UNFIT: &str = "keys_unfit";
 
+/// The beginning of the name of each count of anomalies that the promise allows.
+pub const ALLOWED: &str = "allowed_";
+
 impl CheckResult {
     /// Creates a result from these violations, which it sorts by [`Violation::place`]. The verdict is invalid if there
     /// are any. Otherwise it is valid, and `valid` returns the summary. The number of violations is added to `counts`.
@@ -95,6 +98,18 @@ impl CheckResult {
         if !has_evidence && self.verdict == Verdict::Valid {
             self.counts.insert(NOT_JUDGED.to_owned(), 1);
             self.summary = reason.to_owned();
+        }
+        self
+    }
+
+    /// Adds the anomalies that the promise allows to the counts and to the summary. Leaves out those that were not found.
+    #[must_use]
+    pub(crate) fn allowing<N: AsRef<str>>(mut self, anomalies: impl IntoIterator<Item = (N, u64)>) -> CheckResult {
+        let mut separator = "; allowed:";
+        for (name, count) in anomalies.into_iter().filter(|(_, count)| *count > 0) {
+            self.counts.insert(format!("{ALLOWED}{}", name.as_ref()), count);
+            self.summary += &format!("{separator} {} ({count})", name.as_ref().replace('_', " "));
+            separator = ",";
         }
         self
     }

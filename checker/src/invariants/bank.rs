@@ -35,32 +35,54 @@ impl Checker for Bank {
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         match Ledger::of(&record.operations) {
-            Ok(ledger) => self.judge(&ledger),
+            Ok(ledger) => self.judge(&ledger, true),
             Err(reason) => CheckResult::unfit(reason),
         }
     }
 }
 
+/// The checker for a bank whose transactions need not take effect in the order of real time. Only the total counts, and
+/// a read may show the bank before it was opened. A transfer may come before the one that brought its money, so a
+/// balance may be below zero.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BankTotal(pub Bank);
+
+impl Checker for BankTotal {
+    fn name(&self) -> &'static str {
+        self.0.name()
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        Ledger::of(&record.operations).map_or_else(CheckResult::unfit, |ledger| self.0.judge(&ledger, false))
+    }
+}
+
 impl Bank {
-    fn judge(&self, ledger: &Ledger<'_>) -> CheckResult {
+    fn judge(&self, ledger: &Ledger<'_>, keeps_time: bool) -> CheckResult {
         let Ledger { reads, opened, accounts, impossible } = ledger;
         let opening = opened.as_ref().map(|opened| opened.total);
         let total = self.total.or(opening).or_else(|| reads.first().map(Read::total)).unwrap_or_default();
-        let mut violations = impossible.clone();
+        let (mut violations, mut stale) = (impossible.clone(), 0);
         for read in reads {
+            let mut untimely = Vec::new();
             let is_open = opened.as_ref().is_none_or(|opened| opened.since < read.operation.call);
             if read.total() != total && (is_open || read.total() != 0) {
                 let first = reads.first().filter(|_| self.total.or(opening).is_none());
-                violations.push(wrong_total(read, total, first));
+                let is_unopened = opened.is_some() && read.total() == 0;
+                if is_unopened { &mut untimely } else { &mut violations }.push(wrong_total(read, total, first));
             }
             if let Some((account, balance)) =
                 read.balances.iter().find(|(_, balance)| **balance < 0 && !self.may_overdraw)
             {
-                violations.push(overdrawn(read, account, *balance));
+                untimely.push(overdrawn(read, account, *balance));
             }
             if opened.is_some() {
-                violations.extend(accounts.iter().find_map(|(name, account)| out_of_bounds(read, name, account)));
+                untimely.extend(accounts.iter().find_map(|(name, account)| out_of_bounds(read, name, account)));
             }
+            if keeps_time {
+                violations.append(&mut untimely);
+            }
+            stale += u64::from(!untimely.is_empty());
         }
         let transfers = ledger.transfers();
         let counts = [("reads", reads.len() as u64), ("transfers", transfers), ("accounts", accounts.len() as u64)];
@@ -68,6 +90,11 @@ impl Bank {
             format!("each of {} reads adds up to {total}, over {transfers} transfers", reads.len())
         })
         .not_judged_unless(!reads.is_empty(), "the accounts were never read")
+        .not_judged_unless(
+            keeps_time || reads.iter().any(|read| read.total() == total),
+            "no read shows the accounts after they were opened",
+        )
+        .allowing([("stale_reads", stale)])
     }
 }
 

@@ -10,11 +10,11 @@ mod total_queue;
 mod unique_ids;
 pub mod versions;
 
-pub use bank::Bank;
+pub use bank::{Bank, BankTotal};
 pub use fifo_queue::FifoQueue;
 pub use long_fork::LongFork;
 pub use record_check::RecordCheck;
 pub use session_guarantees::{SessionGuarantees, Sessions};
 pub use set_full::SetFull;
-pub use total_queue::TotalQueue;
+pub use total_queue::{AtLeastOnce, TotalQueue};
 pub use unique_ids::UniqueIds;

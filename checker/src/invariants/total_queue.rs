@@ -10,7 +10,11 @@
 //! enqueued later. So as many missing elements are excused as there are such dequeues, and a drain of unknown outcome
 //! excuses all. Whether the excused elements are lost cannot be determined, so the verdict is unknown.
 
-use crate::history::{ONLY_KEY, Operation, Outcome};
+mod at_least_once;
+
+pub use at_least_once::AtLeastOnce;
+
+use crate::history::{EventIndex, ONLY_KEY, Operation, Outcome};
 use crate::{
     Budget, CheckResult, Checker, Record, Verdict, Violation, WitnessOperation,
     keyed::{answer, key_of},
@@ -38,12 +42,16 @@ struct Queue<'a> {
     places: FxHashMap<&'a Value, usize>,
     unknown_dequeues: usize,
     has_unknown_drain: bool,
+    /// The last operation that found the queue empty, or left it so.
+    emptied: Option<&'a Operation>,
 }
 
 /// The operations that concern one element.
 struct Element<'a> {
     value: &'a Value,
     attempts: usize,
+    /// The invocation of the first enqueue that did not fail.
+    since: Option<EventIndex>,
     acknowledged: Vec<&'a Operation>,
     taken: Vec<&'a Operation>,
 }
@@ -123,15 +131,16 @@ fn queues(operations: &[Operation]) -> Result<BTreeMap<String, Queue<'_>>, Strin
             ("enqueue", outcome) => {
                 let element = queue.element(&input[1]);
                 element.attempts += 1;
+                element.since = element.since.or((*outcome != Outcome::Fail).then_some(*call));
                 element.acknowledged.extend((*outcome == Outcome::Ok).then_some(operation));
             }
             (_, Outcome::Fail) => {}
             ("dequeue", Outcome::Info) => queue.unknown_dequeues += 1,
             (_, Outcome::Info) => queue.has_unknown_drain = true,
             ("dequeue", Outcome::Ok) => match &**output {
-                Value::Null => {}
+                Value::Null => queue.emptied = Some(operation),
                 _ => match answer(operation)? {
-                    Value::Null => {}
+                    Value::Null => queue.emptied = Some(operation),
                     element => queue.element(element).taken.push(operation),
                 },
             },
@@ -139,6 +148,7 @@ fn queues(operations: &[Operation]) -> Result<BTreeMap<String, Queue<'_>>, Strin
                 let elements = if is_bare { output } else { answer(operation)? };
                 let elements = elements.as_array().ok_or_else(|| wrong("completed without a list of elements"))?;
                 elements.iter().for_each(|element| queue.element(element).taken.push(operation));
+                queue.emptied = Some(operation);
             }
         }
     }
@@ -153,9 +163,21 @@ impl<'a> Queue<'a> {
     fn element(&mut self, value: &'a Value) -> &mut Element<'a> {
         let place = *self.places.entry(value).or_insert(self.elements.len());
         if place == self.elements.len() {
-            self.elements.push(Element { value, attempts: 0, acknowledged: Vec::new(), taken: Vec::new() });
+            self.elements.push(Element {
+                value,
+                attempts: 0,
+                since: None,
+                acknowledged: Vec::new(),
+                taken: Vec::new(),
+            });
         }
         &mut self.elements[place]
+    }
+
+    /// Returns the elements that were acknowledged and have not come out, each with its enqueue.
+    fn missing(&self) -> Vec<(&'a Value, &'a Operation)> {
+        let all = self.elements.iter();
+        all.flat_map(|element| element.missing().iter().map(|operation| (element.value, *operation))).collect()
     }
 
     fn is_tried(&self, value: &Value) -> bool {
@@ -187,11 +209,7 @@ impl Sum {
                 self.recovered += taken.min(attempts).saturating_sub(acknowledged);
             }
         }
-        let missing: Vec<(&Value, &Operation)> = queue
-            .elements
-            .iter()
-            .flat_map(|element| element.missing().iter().map(|operation| (element.value, *operation)))
-            .collect();
+        let missing = queue.missing();
         let excused = if queue.has_unknown_drain { missing.len() } else { queue.unknown_dequeues.min(missing.len()) };
         self.excused += excused;
         self.lost += missing.len() - excused;

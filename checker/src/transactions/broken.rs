@@ -20,6 +20,11 @@ impl Broken {
         self.0.len() > before
     }
 
+    /// Adds all models.
+    pub(super) fn add_all(&mut self) {
+        self.0 = Model::ALL.into();
+    }
+
     /// Adds all models that imply a violated one.
     fn close(&mut self) {
         for model in Model::ALL {
@@ -50,6 +55,12 @@ impl Broken {
         let left: Vec<Model> = Model::ALL.into_iter().filter(|model| !self.0.contains(model)).collect();
         left.iter().copied().filter(|model| !left.iter().any(|other| other.contains().contains(model))).collect()
     }
+}
+
+/// Returns whether an anomaly breaks the promise of a model. No promise allows a value that nobody wrote, although the
+/// definition of read-uncommitted says nothing about reads. For `inferred`, see [`ruling_out`].
+pub(super) fn forbids(model: Model, anomaly: Anomaly, inferred: bool) -> bool {
+    anomaly == Anomaly::GarbageRead || ruling_out(anomaly, inferred).iter().any(|weakest| model.implies(*weakest))
 }
 
 /// Returns the weakest models that rule out an anomaly.

@@ -3,6 +3,8 @@
 //! The strongly connected components show in linear time whether there are cycles of a class at all. Only if there are,
 //! a breadth-first search looks for a short one. A cycle is classified by its edges, however it was found.
 
+mod forbidden;
+
 use super::anomaly::{Anomaly, Class, Order};
 use super::components::components;
 use super::graph::{Graph, View, reason};

@@ -160,6 +160,12 @@ impl<'a> Lists<'a> {
         });
     }
 
+    /// Leaves only those transactions effective that succeeded. Where reads may be dirty, a read of an append does not
+    /// show that its transaction committed.
+    pub fn distrust_reads(&mut self) {
+        self.there = self.history.ids().map(|id| self.history.transaction(id).outcome == Outcome::Ok).collect();
+    }
+
     /// Returns whether a transaction is effective.
     pub fn is_there(&self, id: u32) -> bool {
         self.there[id as usize]

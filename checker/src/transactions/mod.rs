@@ -20,6 +20,7 @@ mod explain;
 mod findings;
 mod graph;
 pub mod history;
+mod isolation;
 mod key_type;
 mod list_append;
 pub mod models;
@@ -30,18 +31,23 @@ mod tell;
 mod zones;
 
 pub use history::History;
+pub use isolation::Isolation;
 pub use key_type::KeyType;
 pub use reading::read;
 
 use super::{Budget, CheckResult, Checker, Record, Verdict, verdict::CONTRADICTIONS};
 use anomaly::{Anomaly, Order};
-use broken::Broken;
+use broken::{Broken, forbids};
 use cycles::{Cycle, Search};
 use findings::{Finding, Findings};
 use graph::{Edges, Graph, reason};
 use list_append::Lists;
+use models::Model;
 use rw_register::Registers;
 use std::collections::BTreeMap;
+
+/// The name of the checkers in the results.
+const NAME: &str = "transactions";
 
 /// The maximum number of edges that are examined in order to find short and specific cycles.
 const SEARCH_STEPS_MAX: u64 = 10_000_000;
@@ -56,10 +62,15 @@ pub struct Transactions {
 /// The result of judging a history.
 #[derive(Debug, Default)]
 pub struct Judgement {
+    /// The model that was promised, or `None` if every anomaly is a violation.
+    pub(super) promised: Option<Model>,
+    /// The anomalies that are violations.
     pub(super) findings: Findings,
+    /// The number of findings of each anomaly that the promised model allows.
+    pub(super) allowed: BTreeMap<Anomaly, u64>,
     pub(super) broken: Broken,
-    /// The reason why the history was not judged.
-    pub(super) too_large: Option<String>,
+    /// The reason why the history was not judged completely.
+    pub(super) undecided: Option<String>,
     /// The number of cycles whose edges could not be derived again.
     pub(super) contradictions: u64,
     edges: u64,
@@ -68,7 +79,7 @@ pub struct Judgement {
 impl Judgement {
     /// Returns the verdict: invalid if there is an anomaly, and unknown if the history was not judged completely.
     pub fn verdict(&self) -> Verdict {
-        match (self.findings.counts.is_empty(), self.too_large.is_none() && self.contradictions == 0) {
+        match (self.findings.counts.is_empty(), self.undecided.is_none() && self.contradictions == 0) {
             (false, _) => Verdict::Invalid,
             (true, true) => Verdict::Valid,
             (true, false) => Verdict::Unknown,
@@ -88,6 +99,21 @@ impl Judgement {
     pub fn broken(&self) -> &Broken {
         &self.broken
     }
+
+    /// Moves the anomalies that the model allows from the findings to `allowed`.
+    fn allow(&mut self, model: Model, inferred: bool) {
+        let Findings { told, counts } = &mut self.findings;
+        told.retain(|finding| forbids(model, finding.anomaly, inferred));
+        self.allowed.extend(counts.iter().filter(|(anomaly, _)| !forbids(model, **anomaly, inferred)));
+        counts.retain(|anomaly, _| !self.allowed.contains_key(anomaly));
+        if counts.contains_key(&Anomaly::GarbageRead) {
+            self.broken.add_all();
+        }
+        if self.allowed.contains_key(&Anomaly::IncompatibleOrder) {
+            let reason = "reads contradict each other about the order of a list, so a cycle of writes may be hidden";
+            self.undecided.get_or_insert(reason.to_owned());
+        }
+    }
 }
 
 /// The order of versions as it follows from the reads, for each type of key.
@@ -104,10 +130,21 @@ impl<'a> Versions<'a> {
         }
     }
 
-    fn depend(&mut self, edges: &mut Edges) {
+    fn depend(&mut self, promised: Option<Model>, sessions: &[u64], edges: &mut Edges) {
         match self {
-            Versions::Lists(lists) => lists.depend(edges),
-            Versions::Registers(registers) => registers.depend(edges),
+            Versions::Lists(lists) => {
+                if promised == Some(Model::ReadUncommitted) {
+                    lists.distrust_reads();
+                }
+                lists.depend(edges);
+            }
+            Versions::Registers(registers) => {
+                registers.depend(edges);
+                // In the other models, the order of sessions does not count, or real time implies it.
+                if let Some(Model::StrongSessionSnapshotIsolation | Model::StrongSessionSerializable) = promised {
+                    registers.depend_in_sessions(sessions, edges);
+                }
+            }
         }
     }
 
@@ -135,28 +172,38 @@ impl<'a> Versions<'a> {
 
 /// Judges a history.
 pub fn judge(history: &History, budget: Budget) -> Judgement {
+    let processes: Vec<u64> = history.ids().map(|id| history.transaction(id).process).collect();
+    judge_by(history, None, &processes, budget)
+}
+
+/// Judges a history by the model that was promised, if any. `sessions` has the session of each transaction.
+fn judge_by(history: &History, promised: Option<Model>, sessions: &[u64], budget: Budget) -> Judgement {
     // An estimate before the graph is built: each operation adds at most two edges, except where the order of versions
     // is unknown. Real time and the order of processes add four edges per transaction.
     let (nodes, edges) = (2 * history.len(), 2 * history.operations() + 4 * history.len());
     if let Some(reason) = too_large(history, nodes, edges, budget) {
-        return Judgement { too_large: Some(reason), ..Judgement::default() };
+        return Judgement { undecided: Some(reason), ..Judgement::default() };
     }
     let mut versions = Versions::new(history);
     let mut edges = Edges::new(history.len());
-    versions.depend(&mut edges);
-    order::processes(history, |id| versions.is_there(id), &mut edges);
+    versions.depend(promised, sessions, &mut edges);
+    order::processes(history, sessions, |id| versions.is_there(id), &mut edges);
     order::real_time(history, |id| versions.is_there(id), &mut edges);
     let graph = edges.graph(history.len());
-    let too_large = too_large(history, graph.nodes(), graph.edges(), budget);
-    let mut judgement = Judgement { edges: graph.edges() as u64, too_large, ..Judgement::default() };
-    let found = match judgement.too_large {
+    let undecided = too_large(history, graph.nodes(), graph.edges(), budget);
+    let mut judgement = Judgement { promised, edges: graph.edges() as u64, undecided, ..Judgement::default() };
+    let found = match judgement.undecided {
         None => circles(history, &graph, &versions, budget, &mut judgement),
         Some(_) => Vec::new(),
     };
     judgement.findings = versions.into_findings();
     found.into_iter().for_each(|finding| judgement.findings.add(finding.anomaly, || finding));
+    let inferred = history.kind() == KeyType::RwRegister;
     for anomaly in judgement.findings.counts.keys() {
-        judgement.broken.add(*anomaly, history.kind() == KeyType::RwRegister);
+        judgement.broken.add(*anomaly, inferred);
+    }
+    if let Some(model) = promised {
+        judgement.allow(model, inferred);
     }
     judgement
 }
@@ -203,23 +250,51 @@ fn circles(
             }
         }
     }
+    if let Some(model) = judgement.promised.filter(|model| !broken.has(*model)) {
+        found.extend(forbidden_circle(history, graph, versions, (model, budget), judgement));
+    }
     found
+}
+
+/// Returns a cycle that the model forbids, if there is one.
+fn forbidden_circle(
+    history: &History,
+    graph: &Graph,
+    versions: &Versions<'_>,
+    (model, budget): (Model, Budget),
+    judgement: &mut Judgement,
+) -> Option<Finding> {
+    let Ok(cycles) = Search::new(graph, budget.steps).forbidden(model) else {
+        let steps = budget.steps;
+        judgement.undecided = Some(format!("the search for G-single takes over {steps} steps; a larger budget helps"));
+        return None;
+    };
+    let inferred = history.kind() == KeyType::RwRegister;
+    let forbidden = cycles.iter().filter(|cycle| forbids(model, cycle.anomaly(), inferred));
+    let finding = tell::circle(history, versions, forbidden.min_by_key(|cycle| cycle.steps.len())?);
+    judgement.contradictions += u64::from(finding.is_none());
+    finding
 }
 
 impl Checker for Transactions {
     fn name(&self) -> &'static str {
-        "transactions"
+        NAME
     }
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {
-        match read(self.kind, &record.operations) {
-            Ok(history) => tell::result(&history, &judge(&history, budget), &record.operations)
-                .not_judged_unless(record.shows_data(), "no transaction read anything"),
-            Err(reason) => match reading::non_lists(&record.operations) {
-                violations if violations.is_empty() || self.kind != KeyType::ListAppend => CheckResult::unfit(reason),
-                violations => CheckResult::of(violations, [], String::new),
-            },
-        }
+        checked(self.kind, record, &|history| judge(history, budget))
+    }
+}
+
+/// Reads the transactions of a record, and converts their judgement to a result.
+fn checked(kind: KeyType, record: &Record, judge: &dyn Fn(&History) -> Judgement) -> CheckResult {
+    match read(kind, &record.operations) {
+        Ok(history) => tell::result(&history, &judge(&history), &record.operations)
+            .not_judged_unless(record.shows_data(), "no transaction read anything"),
+        Err(reason) => match reading::non_lists(&record.operations) {
+            violations if violations.is_empty() || kind != KeyType::ListAppend => CheckResult::unfit(reason),
+            violations => CheckResult::of(violations, [], String::new),
+        },
     }
 }
 

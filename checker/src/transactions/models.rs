@@ -64,6 +64,31 @@ impl Model {
         }
     }
 
+    /// Describes in a sentence what the model demands.
+    pub fn summary(self) -> &'static str {
+        match self {
+            ReadUncommitted => "transactions do not write over each other in a cycle (G0), and read no invented value",
+            ReadCommitted => "transactions read only what others have committed (no G0 or G1)",
+            ConsistentView => "read-committed, without read skew (G-single) or lost updates",
+            RepeatableRead => {
+                "Adya's: serializable except for predicates; PostgreSQL's level of this name is snapshot-isolation"
+            }
+            SnapshotIsolation => "each transaction reads from a snapshot; write skew (G2-item) is allowed",
+            StrongSessionSnapshotIsolation => {
+                "snapshot-isolation, and a snapshot has the earlier transactions of its session"
+            }
+            StrongSnapshotIsolation => "snapshot-isolation, and a snapshot has all transactions that had ended",
+            Serializable => "all transactions have an order, which may differ from real time",
+            StrongSessionSerializable => "serializable in an order that keeps the order of each session",
+            StrictSerializable => "serializable in an order that agrees with real time",
+        }
+    }
+
+    /// Returns whether every history that satisfies this model satisfies the other one too.
+    pub fn implies(self, other: Model) -> bool {
+        self == other || self.contains().iter().any(|weaker| weaker.implies(other))
+    }
+
     /// Returns the next weaker models. Every history that satisfies this model satisfies them too.
     pub(super) fn contains(self) -> &'static [Model] {
         match self {

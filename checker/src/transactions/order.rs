@@ -2,14 +2,14 @@
 
 use super::graph::{Edges, reason};
 use super::history::{History, NEVER};
-use crate::history::ProcessId;
 use rustc_hash::FxHashMap;
 
-/// Adds the order within each process, which executes one transaction after the other.
-pub fn processes(history: &History, is_there: impl Fn(u32) -> bool, edges: &mut Edges) {
-    let mut last: FxHashMap<ProcessId, u32> = FxHashMap::default();
+/// Adds the order within each session of a process, which executes one transaction after the other. `sessions` has the
+/// session of each transaction.
+pub fn processes(history: &History, sessions: &[u64], is_there: impl Fn(u32) -> bool, edges: &mut Edges) {
+    let mut last: FxHashMap<u64, u32> = FxHashMap::default();
     for id in history.ids().filter(|&id| is_there(id)) {
-        if let Some(before) = last.insert(history.transaction(id).process, id) {
+        if let Some(before) = last.insert(sessions[id as usize], id) {
             edges.add(before, id, reason::PROCESS);
         }
     }

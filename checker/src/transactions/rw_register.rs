@@ -13,6 +13,7 @@
 //! the first one counts if it precedes all of the transaction's writes to the key. For wr, each read also counts that
 //! contradicts the earlier operations of the transaction, because it must have returned a version from outside.
 
+mod sessions;
 mod why;
 
 use super::anomaly::{Anomaly, Order};
@@ -22,6 +23,7 @@ use super::history::{History, INITIAL, NONE, Op, by_key};
 use super::zones::{self, Zone};
 use crate::Precedence;
 use crate::history::Outcome;
+use std::collections::BTreeMap;
 
 /// The versions of the registers and the anomalies found in them.
 #[derive(Debug)]
@@ -37,6 +39,8 @@ pub struct Registers<'a> {
     reads: Vec<(u32, u32, u32)>,
     /// The zone of each version that is the last write of an effective transaction.
     zones: Vec<Zone>,
+    /// Pairs of versions that a session met one after the other, each with the transaction that met the second.
+    in_sessions: BTreeMap<(u32, u32), u32>,
 }
 
 impl<'a> Registers<'a> {
@@ -60,6 +64,7 @@ impl<'a> Registers<'a> {
             has_order: vec![true; history.keys()],
             reads: Vec::new(),
             zones: vec![Zone::default(); history.versions()],
+            in_sessions: BTreeMap::new(),
         }
     }
 

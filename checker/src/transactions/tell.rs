@@ -5,6 +5,7 @@ use super::evidence::{end, violation};
 use super::findings::{Edge, Finding};
 use super::graph::reason;
 use super::history::History;
+use super::models::Model;
 use super::{Cycle, Judgement, Versions, counts};
 use crate::history::Operation;
 use crate::{CheckResult, Precedence, Verdict, Violation, verdict::VIOLATIONS_MAX};
@@ -89,11 +90,12 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
     let mut violations: Vec<Violation> =
         findings.iter().map(|finding| violation(history, finding, operations, &models)).collect();
     violations.truncate(VIOLATIONS_MAX);
-    let summary = match (verdict, &judgement.too_large) {
+    let summary = match (verdict, &judgement.undecided) {
         (Verdict::Invalid, _) => {
             let names: Vec<String> =
                 judgement.anomalies().into_iter().map(|(name, count)| format!("{name} ({count})")).collect();
-            format!("not strict-serializable, by {}; {models}", names.join(", "))
+            let promised = judgement.promised.unwrap_or(Model::StrictSerializable).name();
+            format!("not {promised}, by {}; {models}", names.join(", "))
         }
         (Verdict::Unknown, Some(reason)) => reason.clone(),
         (Verdict::Unknown, None) => {
@@ -101,20 +103,23 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
                 .to_owned()
         }
         (Verdict::Valid, ..) => {
-            format!(
-                "nothing that {transactions} transactions on {keys} keys read is at odds with strict serializability"
-            )
+            let promised = judgement.promised.map_or("strict serializability", Model::name);
+            format!("nothing that {transactions} transactions on {keys} keys read is at odds with {promised}")
         }
     };
-    CheckResult { verdict, summary, violations, counts }
+    // Elle's name for an unrepeatable read is also that of an anomaly which read-committed forbids.
+    let name = |anomaly: Anomaly| match anomaly {
+        Anomaly::Unrepeatable => "non-repeatable-read".to_owned(),
+        _ => anomaly.name(),
+    };
+    let allowed = judgement.allowed.iter().map(|(anomaly, count)| (name(*anomaly), *count));
+    CheckResult { verdict, summary, violations, counts }.allowing(allowed)
 }
 
 /// Describes which models are broken and which may hold: `breaks repeatable-read; at most strong-snapshot-isolation may
 /// hold`.
 fn models(judgement: &Judgement) -> String {
-    let names = |models: Vec<super::models::Model>| {
-        models.into_iter().map(super::models::Model::name).collect::<Vec<_>>().join(" and ")
-    };
+    let names = |models: Vec<Model>| models.into_iter().map(Model::name).collect::<Vec<_>>().join(" and ");
     let (weakest, left) = (names(judgement.broken.weakest()), names(judgement.broken.strongest_left()));
     match left.as_str() {
         "" => format!("breaks {weakest}, and with it every model"),

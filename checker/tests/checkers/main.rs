@@ -2,6 +2,7 @@
 
 mod guarantees;
 mod linearizability;
+mod promises;
 mod raft;
 mod recorded_histories;
 mod rules;

@@ -6,7 +6,7 @@ use std::{env, path::Path};
 use whitewater_checker::{
     Bank, Budget, Checker, Linearizability, LongFork, Record, SetFull, Transactions, Verdict,
     reader::{KnownHistory, known_histories, read_any_history},
-    transactions::KeyType::ListAppend,
+    transactions::{Isolation, KeyType::ListAppend, models::Model},
 };
 
 fn rows() -> Vec<KnownHistory> {
@@ -73,6 +73,25 @@ fn every_history_of_transactions_has_its_known_verdict() {
         judged += 1;
     }
     assert!(judged >= 4, "only {judged} histories");
+}
+
+#[test]
+#[ignore = "needs public histories in the folder WHITEWATER_HISTORIES"]
+fn transactions_have_their_known_verdicts_under_weaker_models() {
+    let (rows, cases) = (
+        rows(),
+        [
+            ("si-without-g-single.edn", Model::SnapshotIsolation, Model::RepeatableRead),
+            ("list-append-gh-30.edn", Model::SnapshotIsolation, Model::Serializable),
+            ("paper-example.edn", Model::ReadCommitted, Model::ConsistentView),
+        ],
+    );
+    for (name, kept, broken) in cases {
+        let record = read(&rows.iter().find(|row| row.path.ends_with(name)).expect(name).path, &Value::Null);
+        let verdict =
+            |model| Isolation { kind: ListAppend, model, reconnects: false }.check(&record, Budget::default()).verdict;
+        assert_eq!([kept, broken].map(verdict), [Verdict::Valid, Verdict::Invalid], "{name}");
+    }
 }
 
 #[test]

@@ -86,6 +86,7 @@ impl Lists<'_> {
     fn check_internal(&mut self, id: u32, ops: &[Op], edges: &mut Edges) {
         let history = self.history;
         let (mut base, mut own): (Option<&[u32]>, Vec<u32>) = (None, Vec::new());
+        let mut is_unrepeatable = false;
         for (at, &op) in ops.iter().enumerate() {
             match op {
                 Op::Write { version, .. } => own.push(version),
@@ -97,13 +98,19 @@ impl Lists<'_> {
                             |op: &Op| !op.is_read() && !op.version().is_some_and(|own| seen.contains(&own));
                         let is_own = !seen.ends_with(&own) || ops[..at].iter().any(is_missing);
                         let anomaly = if is_own { Anomaly::Internal } else { Anomaly::Unrepeatable };
-                        self.findings.add(anomaly, || explain::internal(history, anomaly, id, key));
+                        if is_own || !is_unrepeatable {
+                            self.findings.add(anomaly, || explain::internal(history, anomaly, id, key));
+                        }
                         let is_seen = |op: &&Op| op.version().is_some_and(|version| seen.contains(&version));
                         if let Some(later) = ops[at..].iter().find(is_seen).and_then(|op| op.version()) {
                             self.findings.add(Anomaly::FutureRead, || explain::future_read(history, id, later));
                         }
                         self.depend_on_last(id, seen, edges);
-                        return;
+                        if is_own {
+                            return;
+                        }
+                        // Read-committed allows this read, and may forbid a later one.
+                        is_unrepeatable = true;
                     }
                     (base, own) = (Some(seen), Vec::new());
                 }

@@ -50,6 +50,12 @@ impl Registers<'_> {
         let (key, before, after, how) = match known {
             Some((key, INITIAL, after)) => (key, INITIAL, after, "which was there before all values".to_owned()),
             Some((key, before, after)) => (key, before, after, format!("right after reading {}", text(before))),
+            None if why & reason::PROCESS != 0 => pairs().find_map(|(key, before, after)| {
+                let second = history.transaction(*self.in_sessions.get(&(before, after))?);
+                let (process, event) = (second.process, second.call);
+                let how = format!("process {process} met {} first, and {} at event {event}", text(before), text(after));
+                Some((key, before, after, how))
+            })?,
             None => {
                 let is_early = |&(_, before, after): &(u32, u32, u32)| {
                     before != after && self.zones[before as usize].end < self.zones[after as usize].begin

@@ -2,7 +2,7 @@ use super::{check, operation, shown};
 use rand::RngExt;
 use serde_json::{Value, json};
 use whitewater_checker::{
-    Bank, Verdict,
+    Bank, BankTotal, Verdict,
     history::{Operation, Outcome},
     seed::rng,
 };
@@ -133,4 +133,17 @@ fn what_was_refused_did_not_happen_and_a_balance_is_a_number() {
         let operations = vec![operation(0, "read", Value::Null, value, 0, Some(1))];
         assert_eq!(check(&bank, operations).verdict, verdict);
     }
+}
+
+#[test]
+fn without_real_time_only_the_total_counts() {
+    let with = |last: Operation| vec![open(Some(1)), transfer(1, "a", "b", 3, 2, Some(3)), read(2, 7, 3, 4, 5), last];
+    for stale in [read(3, 10, 0, 6, 7), read(3, 0, 0, 6, 7), read(3, -3, 3, 6, 7)] {
+        assert_eq!(check(&Bank::default(), with(stale.clone())).verdict, Verdict::Invalid);
+        let result = check(&BankTotal::default(), with(stale));
+        assert_eq!((result.verdict, result.counts["allowed_stale_reads"]), (Verdict::Valid, 1));
+    }
+    assert_eq!(check(&BankTotal::default(), with(read(3, 10, 3, 6, 7))).violations[0].property, "Total");
+    let empty = check(&BankTotal::default(), vec![open(Some(1)), read(2, 0, 0, 4, 5)]);
+    assert!(empty.counts.contains_key("not_judged"));
 }

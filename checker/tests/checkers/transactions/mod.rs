@@ -2,6 +2,7 @@
 //! brute force.
 
 mod anomalies;
+mod isolation;
 mod oracle;
 mod random;
 

@@ -2,7 +2,7 @@
 //! history that has a valid order.
 
 use super::oracle::{Keeps, has_order, has_snapshots, is_read_committed};
-use super::{judged, txn};
+use super::{isolation::promised, judged, txn};
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -190,6 +190,31 @@ fn registers_are_accused_only_if_they_have_no_order_and_mostly_then() {
     let Found { histories: (found, wrong), models: (named, broken) } = compare(KeyType::RwRegister, 1_000);
     assert!(wrong > 500 && found * 100 >= wrong * 80, "{found} of {wrong}");
     assert!(named * 100 >= broken * 90, "{named} of {broken} models");
+}
+
+#[test]
+fn a_promise_is_broken_only_if_brute_force_says_so_and_whenever_an_anomaly_rules_it_out() {
+    for (kind, permille) in [(KeyType::ListAppend, 995), (KeyType::RwRegister, 900)] {
+        let (mut accused, mut wrong) = (0, 0);
+        for system in [System::Correct, System::Loose, System::Snapshot, System::Wild] {
+            let mut random = rng(8, &format!("promises/{kind:?}/{system:?}"));
+            for _ in 0..1_000 {
+                let operations = history(kind, system, &mut random);
+                let judgement = judged(kind, &operations);
+                for (model, holds) in MODELS {
+                    let (result, holds) = (promised(kind, model, &operations), holds(&operations));
+                    let told = || format!("{model:?}: {}\n{operations:#?}", result.summary);
+                    assert!(!holds || result.verdict == Verdict::Valid, "{}", told());
+                    assert!(!judgement.broken().has(model) || result.verdict == Verdict::Invalid, "{}", told());
+                    assert!(!result.counts.contains_key("contradictions"), "{}", told());
+                    accused += usize::from(result.verdict == Verdict::Invalid);
+                    wrong += usize::from(!holds);
+                }
+            }
+        }
+        println!("{kind:?}: {accused} of {wrong}");
+        assert!(wrong > 5_000 && accused * 1_000 >= wrong * permille, "{kind:?}: {accused} of {wrong}");
+    }
 }
 
 #[test]

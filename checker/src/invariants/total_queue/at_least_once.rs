@@ -1,0 +1,167 @@
+//! Checks that queues deliver each acknowledged element at least once, in any order, and deliver nothing else.
+//!
+//! An element that has not come out may still wait in the queue, or with a consumer that has not acknowledged it. So it
+//! is lost only if the queue was found empty after the time for recovery, and nothing came out since. Until then, the
+//! checker asks for more dequeues. Each dequeue of unknown outcome may have taken one element, and excuses its loss.
+
+use super::{Element, Queue, lost, queues, unexpected};
+use crate::{
+    Budget, CheckResult, Checker, FifoQueue, Record, Rounds, Verdict, Violation, Witness, WitnessOperation,
+    history::{Invocation, Operation},
+    impossible::impossible_value,
+    promise::Ending,
+    text::{named, time},
+    values::other_form,
+};
+use serde_json::json;
+use std::time::Duration;
+
+/// The greatest number of dequeues that are asked for at once in order to get past the duplicates in a queue.
+const EXTRA_MAX: usize = 64;
+
+/// The checker for queues with the operations of [`super::TotalQueue`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AtLeastOnce {
+    /// How long an element may take to come back to its queue, from the first final dequeue on.
+    pub recovery: Duration,
+}
+
+/// What became of the acknowledged elements of a queue.
+enum Fate<'a> {
+    /// The queue is empty, and all have come out or are excused.
+    Delivered,
+    /// More dequeues would tell.
+    Open,
+    /// Some are lost, as this operation shows, which found the queue empty.
+    Lost(&'a Operation),
+}
+
+impl AtLeastOnce {
+    /// The name of this checker in the results.
+    pub const NAME: &str = "at-least-once";
+
+    fn ending(self, record: &Record) -> Ending {
+        Ending::of(record, self.recovery, |operation| operation.f == "enqueue")
+    }
+}
+
+impl<'a> Queue<'a> {
+    fn fate(&self, ending: Ending) -> Fate<'a> {
+        let taken = self.elements.iter().flat_map(|element| &element.taken);
+        let is_last = |empty: &&Operation| taken.clone().all(|it| it.call == empty.call || it.ret < Some(empty.call));
+        match self.emptied.filter(|empty| ending.is_final(empty)).filter(is_last) {
+            Some(_) if self.missing().len() <= self.excuses() => Fate::Delivered,
+            Some(empty) if ending.is_late(empty) => Fate::Lost(empty),
+            _ => Fate::Open,
+        }
+    }
+
+    fn excuses(&self) -> usize {
+        if self.has_unknown_drain { usize::MAX } else { self.unknown_dequeues }
+    }
+
+    fn invented(&self, key: &str, element: &Element<'_>) -> Option<Violation> {
+        let first = element.taken.iter().min_by_key(|taken| taken.ret)?;
+        if element.attempts == 0 {
+            let other = other_form(element.value).filter(|other| self.is_tried(other));
+            return Some(unexpected(&named(key, "queue"), key, element, other.as_ref()));
+        }
+        let because = "every enqueue of that failed or began later";
+        let is_early = element.since.is_none_or(|since| Some(since) > first.ret);
+        is_early.then(|| impossible_value(first, (key, "queue", "[]"), element.value, because))
+    }
+
+    fn loss(&self, key: &str, empty: &Operation) -> Violation {
+        let mut violation = lost(&named(key, "queue"), key, &self.missing(), self.excuses(), None);
+        let (process, at) = (empty.process, time(empty.call_time));
+        violation
+            .explanation
+            .push(format!("At {at}, after the time for recovery, process {process} found the queue empty."));
+        if let Witness::Operations { operations, minimal, .. } = &mut violation.witness {
+            operations.push(WitnessOperation::of(empty, format!("{} → nothing more", empty.f)));
+            crate::sort::by_number(operations, |operation| operation.index);
+            *minimal = operations.len() == 2;
+        }
+        Violation { time: empty.end_time, ..violation }
+    }
+}
+
+impl Checker for AtLeastOnce {
+    fn name(&self) -> &'static str {
+        AtLeastOnce::NAME
+    }
+
+    fn check(&self, record: &Record, budget: Budget) -> CheckResult {
+        let queues = match queues(&record.operations) {
+            Ok(queues) => queues,
+            Err(reason) => return CheckResult::unfit(reason),
+        };
+        let (ending, mut violations) = (self.ending(record), Vec::new());
+        let [mut acknowledged, mut taken, mut duplicates, mut lost, mut excused, mut waiting] = [0; 6];
+        for (key, queue) in &queues {
+            for element in &queue.elements {
+                acknowledged += element.acknowledged.len();
+                taken += element.taken.len();
+                duplicates += element.taken.len().saturating_sub(element.attempts.max(1));
+                violations.extend(queue.invented(key, element));
+            }
+            let missing = queue.missing().len();
+            match queue.fate(ending) {
+                Fate::Delivered => excused += missing,
+                Fate::Open => waiting += missing,
+                Fate::Lost(empty) => {
+                    (lost, excused) = (lost + missing - queue.excuses(), excused + queue.excuses());
+                    violations.push(queue.loss(key, empty));
+                }
+            }
+        }
+        let counts = [
+            ("acknowledged", acknowledged),
+            ("taken", taken),
+            ("lost", lost),
+            ("excused", excused),
+            ("waiting", waiting),
+        ];
+        let mut result = CheckResult::of(
+            violations,
+            counts.map(|(name, count)| (name, count as u64)),
+            || match excused {
+                0 => format!("all {acknowledged} acknowledged elements came out, and none was invented"),
+                _ => format!(
+                    "of {acknowledged} acknowledged elements, all came out but {excused}, which dequeues of unknown outcome \
+                 may have taken; none was invented"
+                ),
+            },
+        );
+        if result.verdict == Verdict::Valid && waiting > 0 {
+            result.verdict = Verdict::Unknown;
+            result.summary = format!(
+                "{waiting} of {acknowledged} acknowledged elements have not come out, but their queues were not found \
+                 empty at the end"
+            );
+        }
+        let reordered = FifoQueue.check(record, budget).counts.get("out_of_order").copied().unwrap_or_default();
+        let result = result.not_judged_unless(taken > 0, "no element was taken");
+        result.allowing([("duplicates", duplicates as u64), ("out_of_order", reordered)])
+    }
+
+    fn rounds(&self) -> Rounds {
+        Rounds::UntilDecided
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<Invocation> {
+        let (ending, mut dequeues) = (self.ending(record), Vec::new());
+        for (key, queue) in queues(&record.operations).unwrap_or_default() {
+            if matches!(queue.fate(ending), Fate::Open) {
+                // The more has come out since the queue was last empty, the more duplicates may follow.
+                let taken = queue.elements.iter().flat_map(|element| &element.taken);
+                let since = |taken: &&&Operation| queue.emptied.is_none_or(|empty| empty.call < taken.call);
+                let extra = taken.filter(|taken| ending.is_final(taken)).filter(since).count().min(EXTRA_MAX);
+                let is_seen_empty = queue.emptied.is_some_and(|empty| ending.is_final(empty)) && extra == 0;
+                let count = if is_seen_empty { 1 } else { queue.missing().len() + 2 * extra + 1 };
+                dequeues.extend(std::iter::repeat_n(Invocation::new("dequeue", json!([key, null])), count));
+            }
+        }
+        dequeues
+    }
+}

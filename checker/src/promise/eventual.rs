@@ -1,0 +1,145 @@
+//! Checks eventual consistency. While clients work, a node may answer with any state that consists of real updates. After
+//! the time for recovery, all nodes must have the same state, with every acknowledged update in it.
+//!
+//! Only the last final read of each node counts. If it is wrong, but began before the time for recovery was over, the
+//! node may still catch up: the verdict is unknown, and the checker asks for another read.
+
+mod replicated;
+
+use super::{
+    Ending,
+    object_history::{ObjectHistory, Step},
+};
+use crate::{
+    Budget, CheckResult, Checker, Linearizability, Record, Rounds, Verdict, Violation,
+    history::{Invocation, ProcessId},
+    keyed::by_key,
+    objects::{CasRegister, Counter, ObjectKind, Set},
+};
+use replicated::Replicated;
+use serde_json::{Value, json};
+use std::{collections::BTreeMap, time::Duration};
+
+/// The checker for registers, for counters, and for sets without removals.
+#[derive(Clone, Debug, Default)]
+pub struct Eventual {
+    pub kind: ObjectKind,
+    /// The initial value of every key. `Null` means no value, or an empty object.
+    pub initial: Value,
+    /// How long the nodes may differ, from the first final read on.
+    pub recovery: Duration,
+}
+
+/// The state of one key at the end of a history.
+enum Outcome {
+    Converged,
+    /// The key has no final read, or the nodes may still catch up. The value is the key.
+    Open(Value),
+    Violated(Box<Violation>),
+}
+
+impl Eventual {
+    /// The name of this checker in the results.
+    pub const NAME: &str = "eventual-consistency";
+
+    fn outcomes(&self, record: &Record) -> Result<Vec<Outcome>, String> {
+        match self.kind {
+            ObjectKind::CasRegister => self.outcomes_of::<CasRegister>(record),
+            ObjectKind::Set => self.outcomes_of::<Set>(record),
+            ObjectKind::Counter => self.outcomes_of::<Counter>(record),
+            other => Err(format!("eventual consistency is not defined for the model {}", other.name())),
+        }
+    }
+
+    fn outcomes_of<O: Replicated>(&self, record: &Record) -> Result<Vec<Outcome>, String> {
+        let ending = Ending::of(record, self.recovery, |operation| operation.f != "read");
+        let keys = by_key(&record.operations, O::FUNCTIONS, &format!("one of {}", O::FUNCTIONS.join(", ")))?;
+        let outcomes = keys.iter().map(|(key, operations)| {
+            let history = ObjectHistory::<O>::new(key, &self.initial, operations)?;
+            Ok(outcome(&history, ending, &operations[0].input[0]))
+        });
+        outcomes.collect()
+    }
+}
+
+fn outcome<O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, key: &Value) -> Outcome {
+    let finals: Vec<_> = history.steps.iter().filter(|step| ending.is_final(step.operation)).collect();
+    // Where the node is not known, each process may have read from another one.
+    let mut last: BTreeMap<Result<&str, ProcessId>, &Step<'_, O>> = BTreeMap::new();
+    for &read in &finals {
+        last.insert(read.operation.node.as_deref().ok_or(read.operation.process), read);
+    }
+    let answers = |counts: &dyn Fn(&Step<'_, O>) -> bool| -> Vec<_> {
+        last.values().copied().filter(|read| counts(read)).collect()
+    };
+    let violation = history.impossible.first().cloned().or_else(|| O::invented(history));
+    if let Some(violation) = violation.or_else(|| shortfall(history, &answers(&|read| ending.is_late(read.operation))))
+    {
+        return Outcome::Violated(Box::new(violation));
+    }
+    // Of the reads without a node, any but the last may have been repeated by another process.
+    let Some(newest) = finals.last() else { return Outcome::Open(key.clone()) };
+    match shortfall(history, &answers(&|read| read.operation.node.is_some() || read.entry == newest.entry)) {
+        Some(_) => Outcome::Open(key.clone()),
+        None => Outcome::Converged,
+    }
+}
+
+/// Returns the violation that these reads show if they are the last answers: one lacks an update, or two differ.
+fn shortfall<O: Replicated>(history: &ObjectHistory<'_, O>, reads: &[&Step<'_, O>]) -> Option<Violation> {
+    reads.iter().find_map(|read| O::lost(history, read)).or_else(|| {
+        let one = *reads.first()?;
+        let other = *reads.iter().find(|other| other.entry.op != one.entry.op)?;
+        let [first, second] = [one, other].map(|read| {
+            let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+            format!("`{}`{at}", history.object.describe_op(&read.entry.op))
+        });
+        let summary = format!("the nodes do not agree on {} in the end: {first}, but {second}", history.name());
+        let mut explanation = vec![history.told(one) + ".", history.told(other) + "."];
+        explanation.push("Both are last answers, after all updates and after the time for recovery.".to_owned());
+        Some(history.accuse("Convergence", summary, explanation, &[one, other]))
+    })
+}
+
+impl Checker for Eventual {
+    fn name(&self) -> &'static str {
+        Eventual::NAME
+    }
+
+    fn check(&self, record: &Record, budget: Budget) -> CheckResult {
+        let outcomes = match self.outcomes(record) {
+            Ok(outcomes) => outcomes,
+            Err(reason) => return CheckResult::unfit(reason),
+        };
+        let (keys, mut open, mut violations) = (outcomes.len() as u64, 0, Vec::new());
+        for outcome in outcomes {
+            match outcome {
+                Outcome::Converged => {}
+                Outcome::Open(_) => open += 1,
+                Outcome::Violated(violation) => violations.push(*violation),
+            }
+        }
+        let strongest = Linearizability { initial: self.initial.clone(), kind: self.kind };
+        let allowed = super::not_linearizable(&strongest, record, budget).saturating_sub(violations.len() as u64);
+        let mut result = CheckResult::of(violations, [("keys", keys), ("keys_unknown", open)], || {
+            format!("nothing was invented or lost, and the last answers agree on all {keys} keys")
+        });
+        if result.verdict == Verdict::Valid && open > 0 {
+            result.verdict = Verdict::Unknown;
+            result.summary = format!("{open} of {keys} keys were not read at the end, or not until the nodes agreed");
+        }
+        result.not_judged_unless(record.shows_data(), "nothing was read").allowing([(super::NOT_LINEARIZABLE, allowed)])
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<Invocation> {
+        let read = |outcome| match outcome {
+            Outcome::Open(key) => Some(Invocation::new("read", json!([key, null]))),
+            _ => None,
+        };
+        self.outcomes(record).unwrap_or_default().into_iter().filter_map(read).collect()
+    }
+
+    fn rounds(&self) -> Rounds {
+        Rounds::UntilNodesAgree
+    }
+}

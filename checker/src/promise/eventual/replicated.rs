@@ -1,0 +1,122 @@
+//! What it means for each kind of object that a value is invented, or that an update is lost.
+
+use crate::{
+    Violation,
+    objects::{CasRegister, Counter, CounterOp, Model, Object, Set},
+    promise::object_history::{ObjectHistory, Step},
+};
+
+pub(super) trait Replicated: Object {
+    /// The functions of the operations.
+    const FUNCTIONS: &[&str];
+
+    /// Returns the violation of the first answer that no choice of updates explains.
+    fn invented(history: &ObjectHistory<'_, Self>) -> Option<Violation> {
+        history.invented()
+    }
+
+    /// Returns the violation of a read that follows all updates, if it lacks one that was acknowledged.
+    fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation>;
+}
+
+fn accuse<O: Object>(
+    history: &ObjectHistory<'_, O>,
+    property: &str,
+    update: &Step<'_, O>,
+    read: &Step<'_, O>,
+) -> Violation {
+    let (text, name) = (history.object.describe_op(&update.entry.op), history.name());
+    let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+    let summary = format!("`{text}` on {name} was acknowledged, and the last read{at} does not show it");
+    let explanation = vec![
+        format!("{}, which was acknowledged.", history.told(update)),
+        format!("{}, after all updates and after the time for recovery.", history.told(read)),
+    ];
+    history.accuse(property, summary, explanation, &[update, read])
+}
+
+impl Replicated for CasRegister {
+    const FUNCTIONS: &[&str] = &["read", "write", "cas"];
+
+    /// Any write may win against the others, but the initial value does not.
+    fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation> {
+        let (register, steps) = (&history.object, &history.steps);
+        let initial = Some(register.initial());
+        if register.needs(&read.entry.op) != initial || steps.iter().any(|it| register.makes(&it.entry.op) == initial) {
+            return None;
+        }
+        let write = steps.iter().rfind(|step| step.entry.required && register.makes(&step.entry.op).is_some())?;
+        Some(accuse(history, "Lost Write", write, read))
+    }
+}
+
+impl Replicated for Set {
+    const FUNCTIONS: &[&str] = &["add", "read"];
+
+    fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation> {
+        let set = &history.object;
+        let seen = set.sees(&read.entry.op);
+        let is_missing = |element: u32| seen.binary_search(&element).is_err();
+        if let Some(element) = set.held_at_first().into_iter().find(|item| is_missing(item.value)) {
+            let what = format!("no {}", set.describe_item(element));
+            return Some(history.accuse_alone(read, &what, "the set held that at first"));
+        }
+        let mut acknowledged = history.steps.iter().filter(|step| step.entry.required);
+        let add = acknowledged.find(|step| set.brings(&step.entry.op).is_some_and(is_missing))?;
+        Some(accuse(history, "Lost Element", add, read))
+    }
+}
+
+fn delta(step: &Step<'_, Counter>) -> i128 {
+    match step.entry.op {
+        CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => delta.into(),
+        CounterOp::Read(_) => 0,
+    }
+}
+
+/// The sum that an addition returns is that of one node, so it counts as a read.
+fn sum(step: &Step<'_, Counter>) -> Option<i128> {
+    match step.entry.op {
+        CounterOp::Read(sum) | CounterOp::AddAndGet { sum, .. } => Some(sum.into()),
+        CounterOp::Add(_) => None,
+    }
+}
+
+/// Returns the lowest and the highest sum if an addition that may be missing is added to these bounds.
+fn widened((least, most): (i128, i128), delta: i128) -> (i128, i128) {
+    (least + delta.min(0), most + delta.max(0))
+}
+
+impl Replicated for Counter {
+    const FUNCTIONS: &[&str] = &["add", "increment", "decrement", "add-and-get", "read"];
+
+    fn invented(history: &ObjectHistory<'_, Self>) -> Option<Violation> {
+        let (steps, initial) = (&history.steps, history.object.initial());
+        // The bounds after each number of steps.
+        let mut bounds = vec![(initial, initial)];
+        for step in steps {
+            bounds.push(widened(bounds[bounds.len() - 1], delta(step)));
+        }
+        steps.iter().find_map(|step| {
+            let (least, most) = bounds[steps.partition_point(|other| other.entry.call < step.entry.ret)];
+            let sum = sum(step).filter(|sum| !(least..=most).contains(sum))?;
+            let because = format!("the additions that had begun make {least} to {most}");
+            Some(history.accuse_alone(step, &sum.to_string(), &because))
+        })
+    }
+
+    fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation> {
+        let deltas = |required| history.steps.iter().filter(move |step| step.entry.required == required).map(delta);
+        let certain = history.object.initial() + deltas(true).sum::<i128>();
+        let (least, most) = deltas(false).fold((certain, certain), widened);
+        let sum = sum(read).filter(|sum| !(least..=most).contains(sum))?;
+        let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+        let name = history.name();
+        let summary = format!("the acknowledged additions to {name} make {certain}, and the last read{at} shows {sum}");
+        let explanation = vec![
+            format!("With the additions of unknown outcome, the sum is {least} to {most}."),
+            format!("{}, after all updates and after the time for recovery.", history.told(read)),
+        ];
+        Some(history.accuse("Lost Addition", summary, explanation, &[read]))
+    }
+}
