@@ -2,10 +2,12 @@
 
 use super::{
     Clients,
+    clients::told,
     fail_over::Leaders,
     final_reads::{FinalReads, Reader, Unanswered, acknowledged, keys},
 };
 use crate::{
+    checker::{Record, Rounds},
     client::ReadConsistency,
     cluster::Cluster,
     future::join_all,
@@ -16,12 +18,18 @@ use crate::{
 use std::{
     collections::BTreeSet,
     io,
+    sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::watch;
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 
 /// The number of keys that a sentence lists.
 const KEYS_MAX: usize = 3;
+/// The pause before a further round of final reads. It doubles each time, because each round starts new clients.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The number of rounds after the time for recovery. Usually the first decides, but a queue may never become empty.
+const LATE_ROUNDS_MAX: u32 = 5;
 
 /// Sentences that name the nodes and keys that the final reads could not read.
 #[derive(Debug, Default)]
@@ -48,7 +56,8 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
     join_all(missing).await.into_iter().flatten().collect()
 }
 
-/// Runs the final reads at the homes of these clients, with the processes from `first` on.
+/// Runs the final reads at the homes of these clients, with the processes from `first` on. Further rounds follow as long
+/// as a checker needs them, at the nodes that have answered everything.
 ///
 /// # Errors
 /// If the history cannot be written.
@@ -56,42 +65,93 @@ pub(super) async fn read_finally(
     cluster: &Cluster,
     clients: &Clients,
     leaders: &Leaders,
-    (reads, first): (&[Invocation], ProcessId),
+    (reads, mut first): (&[Invocation], ProcessId),
     stop: &watch::Receiver<bool>,
 ) -> io::Result<Shortfalls> {
-    let limit = Duration::from_millis(cluster.test().recovery_ms);
-    let readers = readers(cluster, clients, leaders, limit);
-    let final_reads = FinalReads::new(clients, reads, first, limit);
-    let unanswered = final_reads.ask(&readers, stop).await?;
-
-    let (mut shortfalls, unread) = (Shortfalls::default(), final_reads.unread());
-    if !unread.is_empty() {
-        let lost = acknowledged(&unread, &clients.history.so_far());
-        let error = unanswered.iter().map(|left| left.error.as_str()).find(|error| !error.is_empty());
-        let (what, error) = (listed(&lost), error.unwrap_or("no node was left to ask"));
-        let sentence = format!("acknowledged data could not be read again: no node answered for {what}: {error}");
-        shortfalls.failures.extend((!lost.is_empty()).then_some(sentence));
-        return Ok(shortfalls);
-    }
-    for (reader, Unanswered { reads: left, error }) in readers.iter().zip(unanswered) {
-        let Some(node) = reader.home.map(|home| &clients.nodes[home].name) else { continue };
-        let is_partial = left.len() < reads.len();
-        if left.is_empty() || !is_partial && reader.patience.is_zero() {
-            continue;
+    let (limit, workload_end) = (Duration::from_millis(cluster.test().recovery_ms), clients.clock.now());
+    let rounds = clients.workload.checkers().iter().map(|checker| checker.rounds()).max().unwrap_or(Rounds::One);
+    let mut readers = readers(cluster, clients, leaders, limit, rounds);
+    let (mut reads, mut shortfalls) = (reads.to_vec(), Shortfalls::default());
+    let (mut deadline, mut late_rounds, mut pause) = (None, 0, PAUSE_MIN);
+    loop {
+        let round = FinalReads::new(clients, &reads, first, limit);
+        let (unanswered, unread) = (round.ask(&readers, stop).await?, round.unread());
+        if !unread.is_empty() {
+            shortfalls.note_unread(clients, &unread, &unanswered);
+            break;
         }
-        let sentence = if is_partial {
-            let keys = left.iter().flat_map(|position| keys(&reads[*position].value)).collect();
-            format!("node {node} answered no final read of {}: {error}", listed(&keys))
-        } else {
-            format!("node {node} served before, and refused all final reads: {error}")
-        };
-        let is_due = cluster.system().reads_at_every_node() && !cluster.has_damaged_data(node);
-        if is_due { &mut shortfalls.failures } else { &mut shortfalls.remarks }.push(sentence);
+        let mut unanswered = unanswered.into_iter();
+        readers.retain(|reader| {
+            let left = unanswered.next().unwrap_or_default();
+            shortfalls.note_unanswered((cluster, clients), rounds, reader, &reads, &left);
+            left.reads.is_empty()
+        });
+        late_rounds += u32::from(*deadline.get_or_insert_with(|| Instant::now() + limit) < Instant::now());
+        if rounds == Rounds::One || readers.is_empty() || late_rounds > LATE_ROUNDS_MAX {
+            break;
+        }
+        first = round.next_process();
+        reads = further_reads(clients, workload_end).await?;
+        if reads.is_empty() || timeout(pause, told(stop)).await.is_ok() {
+            break;
+        }
+        pause = PAUSE_MAX.min(2 * pause);
     }
     Ok(shortfalls)
 }
 
-fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Duration) -> Vec<Reader> {
+/// Returns the operations of the next round.
+async fn further_reads(clients: &Clients, workload_end: u64) -> io::Result<Vec<Invocation>> {
+    let (checkers, history) = (clients.workload.checkers(), Arc::clone(&clients.history));
+    let asked = spawn_blocking(move || {
+        let record = Record { operations: history.so_far(), workload_end, ..Record::default() };
+        checkers.iter().flat_map(|checker| checker.further_operations(&record)).collect()
+    });
+    asked.await.map_err(io::Error::other)
+}
+
+impl Shortfalls {
+    /// Notes the reads that no node has answered.
+    fn note_unread(&mut self, clients: &Clients, unread: &[&Invocation], unanswered: &[Unanswered]) {
+        let lost = acknowledged(unread, &clients.history.so_far());
+        let error = unanswered.iter().map(|left| left.error.as_str()).find(|error| !error.is_empty());
+        let (what, error) = (listed(&lost), error.unwrap_or("no node was left to ask"));
+        let sentence = format!("acknowledged data could not be read again: no node answered for {what}: {error}");
+        self.failures.extend((!lost.is_empty()).then_some(sentence));
+    }
+
+    /// Notes the reads that one node has not answered, although others have.
+    fn note_unanswered(
+        &mut self,
+        (cluster, clients): (&Cluster, &Clients),
+        rounds: Rounds,
+        reader: &Reader,
+        reads: &[Invocation],
+        Unanswered { reads: left, error }: &Unanswered,
+    ) {
+        let Some(node) = reader.home.map(|home| &clients.nodes[home].name) else { return };
+        let is_partial = left.len() < reads.len();
+        if left.is_empty() || !is_partial && reader.patience.is_zero() {
+            return;
+        }
+        let keys = listed(&left.iter().flat_map(|position| keys(&reads[*position].value)).collect());
+        let sentence = match rounds {
+            Rounds::UntilNodesAgree => {
+                format!("node {node} is not known to agree: it answered no read of {keys}: {error}")
+            }
+            _ if is_partial => format!("node {node} answered no final read of {keys}: {error}"),
+            _ => format!("node {node} served before, and refused all final reads: {error}"),
+        };
+        let is_due = must_all_answer(cluster, rounds) && !cluster.has_damaged_data(node);
+        if is_due { &mut self.failures } else { &mut self.remarks }.push(sentence);
+    }
+}
+
+fn must_all_answer(cluster: &Cluster, rounds: Rounds) -> bool {
+    cluster.system().reads_at_every_node() || rounds == Rounds::UntilNodesAgree
+}
+
+fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Duration, rounds: Rounds) -> Vec<Reader> {
     let (system, fail_over) = (cluster.system(), cluster.test().fail_over());
     if system.redirects_clients() && clients.reads == ReadConsistency::Leader {
         return vec![Reader { home: None, patience: limit }];
@@ -103,7 +163,7 @@ fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Durat
     let do_followers_serve = served.iter().any(|(node, time)| led_first(node).is_none_or(|since| time + late < since));
     let reader = |(home, node): (usize, &String)| {
         let patience = match do_followers_serve && served.contains_key(node) {
-            _ if system.reads_at_every_node() => limit,
+            _ if must_all_answer(cluster, rounds) => limit,
             true => limit.min(fail_over),
             false => Duration::ZERO,
         };

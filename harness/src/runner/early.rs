@@ -2,13 +2,20 @@
 
 use super::traces::Traces;
 use crate::{
-    checker::{Budget, Checker, Linearizability, Record, Verdict, judge::ask, raft_safety},
-    history::Operation,
+    checker::{
+        AtLeastOnce, Budget, Checker, Linearizability, Record, Verdict,
+        judge::ask,
+        promise::{Eventual, Sequential},
+        raft_safety,
+    },
+    history::{Fault, Operation},
+    nemesis::Schedule,
     store::RunDir,
     system::System,
     test::Test,
     workload::Workload,
 };
+use std::{fs, path::PathBuf};
 
 /// A repeated check of what has happened so far.
 pub(super) struct Early {
@@ -16,14 +23,22 @@ pub(super) struct Early {
     traces: Option<Traces>,
     /// The checkers whose violations remain violations whatever happens later.
     checkers: Vec<Box<dyn Checker>>,
+    /// The file that has the faults so far. They end sessions.
+    schedule: PathBuf,
 }
 
 impl Early {
     /// Creates a check for a run of this test.
     pub(super) fn new(test: &Test, run: &RunDir, workload: &dyn Workload, system: &dyn System) -> Early {
         let mut checkers = workload.checkers();
-        checkers.retain(|checker| checker.name() == Linearizability::default().name());
-        Early { traces: system.has_trace().then(|| Traces::of(test, run)), checkers }
+        let names = [Linearizability::default().name(), Sequential::NAME, Eventual::NAME, AtLeastOnce::NAME];
+        checkers.retain(|checker| names.contains(&checker.name()));
+        Early { traces: system.has_trace().then(|| Traces::of(test, run)), checkers, schedule: run.schedule() }
+    }
+
+    fn faults(&self) -> Vec<Fault> {
+        let schedule = fs::read(&self.schedule).ok().and_then(|text| serde_json::from_slice::<Schedule>(&text).ok());
+        schedule.into_iter().flat_map(|schedule| schedule.faults).filter_map(|fault| fault.outcome).collect()
     }
 
     /// Returns the first violation found, if there is one. `now` is the current time or an earlier one, on the
@@ -36,7 +51,8 @@ impl Early {
                 return Some(format!("{}: {violation}", raft_safety::NAME));
             }
         }
-        let record = Record { operations, ..Record::default() };
+        // The workload goes on, so no operation is a final read.
+        let record = Record { operations, faults: self.faults(), workload_end: u64::MAX, ..Record::default() };
         self.checkers.iter().find_map(|checker| {
             let result = ask(&**checker, &record, Budget::default());
             (result.verdict == Verdict::Invalid).then(|| {

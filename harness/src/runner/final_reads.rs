@@ -69,7 +69,7 @@ impl<'a> FinalReads<'a> {
     /// # Errors
     /// If the history cannot be written.
     pub async fn ask(&self, readers: &[Reader], stop: &watch::Receiver<bool>) -> io::Result<Vec<Unanswered>> {
-        let clients = (self.clients.concurrency as usize).div_ceil(readers.len().max(1));
+        let clients = (self.clients.concurrency as usize).div_ceil(readers.len().max(1)).min(self.reads.len());
         let asked = readers.iter().map(|reader| async move {
             let left = Unanswered { reads: (0..self.reads.len()).collect(), error: String::new() };
             let asking = Mutex::new(Asking { left, last_success: Instant::now(), failures: 0 });
@@ -83,6 +83,11 @@ impl<'a> FinalReads<'a> {
     /// Returns the reads that no node has answered.
     pub fn unread(&self) -> Vec<&'a Invocation> {
         lock(&self.unread).iter().map(|position| &self.reads[*position]).collect()
+    }
+
+    /// Returns the first process number that has not been used.
+    pub fn next_process(&self) -> ProcessId {
+        *lock(&self.next_process)
     }
 
     async fn work(&self, reader: &Reader, asking: &Mutex<Asking>, stop: &watch::Receiver<bool>) -> io::Result<()> {
