@@ -1,14 +1,186 @@
-//! The promise by which a test is judged.
+//! The promise by which a test or a history is judged: which promises fit which data, and their checkers.
 
 use crate::registry;
-use harness::{test::Test, workload::Workload};
+use harness::{
+    checker::{
+        AtLeastOnce, Bank, BankTotal, Checker,
+        objects::ObjectKind,
+        promise::{Eventual, Promise, Sequential},
+        transactions::{Isolation, KeyType, models::Model},
+    },
+    nearest,
+    test::Test,
+    workload::Workload,
+};
+use serde_json::Value;
+use std::{sync::Arc, time::Duration};
+use workloads::Promised;
 
-/// Returns the name of a promise, if it fits the workload.
-pub fn chosen(_workload: &str, name: &str) -> Result<String, String> {
-    Ok(name.to_owned())
+/// The kinds of data that have a choice of promises.
+#[derive(Clone, Copy)]
+enum Data {
+    Object(ObjectKind),
+    Transactions(KeyType),
+    Bank,
+    LongFork,
 }
 
-/// Returns the workload of a test, with the checkers of its promise.
+/// What a checker needs to know besides the history.
+#[derive(Clone, Default)]
+struct Setting {
+    initial: Value,
+    recovery: Duration,
+    reconnects: bool,
+}
+
+impl Data {
+    fn of_workload(name: &str) -> Option<Data> {
+        match name {
+            "register" | "follower-reads" => Some(Data::Object(ObjectKind::CasRegister)),
+            "append" => Some(Data::Transactions(KeyType::ListAppend)),
+            // The other workloads have the name of their model.
+            name => Data::of_model(name),
+        }
+    }
+
+    fn of_model(name: &str) -> Option<Data> {
+        let objects = ObjectKind::ALL.map(|kind| (kind.name(), Data::Object(kind)));
+        let transactions = KeyType::ALL.map(|kind| (kind.name(), Data::Transactions(kind)));
+        let mut all =
+            objects.into_iter().chain(transactions).chain([("bank", Data::Bank), ("long-fork", Data::LongFork)]);
+        all.find(|(known, _)| *known == name).map(|(_, data)| data)
+    }
+
+    fn fits(self, promise: Promise) -> bool {
+        use ObjectKind::{CasRegister, Counter, Queue, Set};
+        match (self, promise) {
+            (Data::Object(kind), Promise::Linearizable) => kind != Queue,
+            (Data::Object(CasRegister), Promise::Sequential)
+            | (Data::Object(CasRegister | Set | Counter), Promise::Eventual)
+            | (Data::Object(Queue), Promise::Fifo | Promise::AtLeastOnce)
+            | (Data::Transactions(_), Promise::Isolation(_)) => true,
+            // A wrong total is a G-single cycle, and a long fork is a G-nonadjacent one.
+            (Data::Bank | Data::LongFork, Promise::Isolation(model)) if model.implies(Model::RepeatableRead) => true,
+            (Data::Bank, Promise::Isolation(model)) => model.implies(Model::ConsistentView),
+            (Data::LongFork, Promise::Isolation(model)) => model.implies(Model::SnapshotIsolation),
+            _ => false,
+        }
+    }
+
+    /// Returns the checker of a promise that fits, or `None` if the usual checkers demand just that.
+    fn checker(self, promise: Promise, Setting { initial, recovery, reconnects }: Setting) -> Option<Box<dyn Checker>> {
+        Some(match (self, promise) {
+            (_, Promise::Sequential) => Box::new(Sequential { initial, reconnects }),
+            (Data::Object(kind), Promise::Eventual) => Box::new(Eventual { kind, initial, recovery }),
+            (_, Promise::AtLeastOnce) => Box::new(AtLeastOnce { recovery }),
+            (Data::Transactions(kind), Promise::Isolation(model)) if model != Model::StrictSerializable => {
+                Box::new(Isolation { kind, model, reconnects })
+            }
+            (Data::Bank, Promise::Isolation(model)) if !model.implies(Model::StrongSnapshotIsolation) => {
+                Box::new(BankTotal(Bank { total: initial.as_i64(), may_overdraw: false }))
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// Returns the promise with this name.
+///
+/// # Errors
+/// If there is none. The error is a sentence that suggests the nearest name.
+pub fn named(name: &str) -> Result<Promise, String> {
+    let name = name.trim();
+    let promise = Promise::all().find(|promise| promise.name() == name);
+    promise.ok_or_else(|| format!("no promise is named `{name}`{}", nearest(name, Promise::all().map(Promise::name))))
+}
+
+/// Returns the data if the promise fits it. `subject` names the data in the error, such as `the workload set`.
+fn fitting(data: Option<Data>, subject: &str, promise: Promise) -> Result<Data, String> {
+    let fits = |promise: &Promise| data.is_some_and(|data| data.fits(*promise));
+    data.filter(|data| data.fits(promise)).ok_or_else(|| {
+        let others = match Vec::from_iter(Promise::all().filter(fits).map(Promise::name))[..] {
+            [] => "it has no choice of promises".to_owned(),
+            [one] => format!("only {one} does"),
+            ref names => format!("these do: {}", names.join(", ")),
+        };
+        format!("--consistency {} does not fit {subject}; {others}", promise.name())
+    })
+}
+
+/// Returns the name of a promise.
+///
+/// # Errors
+/// If there is no such promise, or it does not fit the workload. The error is a sentence that names those that do.
+pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
+    let promise = named(name)?;
+    fitting(Data::of_workload(workload), &format!("the workload {workload}"), promise)?;
+    Ok(promise.name().to_owned())
+}
+
+/// Returns the workload of a test, with the checkers of its promise. Returns `None` if either is unknown, or if they do
+/// not fit.
 pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
-    registry::workload(&test.workload)
+    let workload = registry::workload(&test.workload)?;
+    let Some(name) = &test.consistency else { return Some(workload) };
+    let promise = named(name).ok()?;
+    let data = Data::of_workload(&test.workload).filter(|data| data.fits(promise))?;
+    let setting = Setting { recovery: Duration::from_millis(test.recovery_ms), reconnects: true, ..Setting::default() };
+    Some(match data.checker(promise, setting) {
+        Some(checker) => Box::new(Promised { workload, checker: Arc::from(checker) }),
+        None => workload,
+    })
+}
+
+/// Returns the checker of a model for a history from a file, as [`registry::checker_of`] does, but for a promise.
+///
+/// # Errors
+/// If the promise or the initial value does not fit the model.
+pub fn checker_of(model: &str, initial: Value, promise: Promise) -> Result<Box<dyn Checker>, String> {
+    let data = fitting(Data::of_model(model), &format!("--model {model}"), promise)?;
+    if promise == Promise::AtLeastOnce && !initial.is_null() {
+        return Err(format!("--initial {initial}: at-least-once knows only queues that are empty at first"));
+    }
+    let usual = registry::checker_of(model, initial.clone())?;
+    Ok(data.checker(promise, Setting { initial, ..Setting::default() }).unwrap_or(usual))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn promises_of(workload: &str) -> String {
+        let names = Promise::all().filter_map(|promise| chosen(workload, promise.name()).ok());
+        names.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn each_workload_has_the_promises_that_imply_what_it_checks() {
+        assert_eq!(promises_of("follower-reads"), "linearizable sequential eventual");
+        assert_eq!([promises_of("set"), promises_of("counter")], ["linearizable eventual"; 2]);
+        assert_eq!(promises_of("queue"), "fifo at-least-once");
+        assert_eq!(["append", "rw-register"].map(|workload| promises_of(workload).split(' ').count()), [10; 2]);
+        assert!(promises_of("bank").ends_with(" snapshot-isolation repeatable-read consistent-view"));
+        assert!(promises_of("long-fork").ends_with(" snapshot-isolation repeatable-read"));
+        assert_eq!(["lock", "session", "unique-ids", "stale-read"].map(promises_of), [""; 4]);
+    }
+
+    #[test]
+    fn a_wrong_promise_is_answered_with_the_right_ones() {
+        let error = |workload, name| chosen(workload, name).unwrap_err();
+        assert_eq!(error("set", "eventaul"), "no promise is named `eventaul`; did you mean `eventual`?");
+        let misfit = "--consistency sequential does not fit the workload set; these do: linearizable, eventual";
+        assert_eq!(error("set", "sequential"), misfit);
+        assert!(error("lock", "eventual").ends_with("it has no choice of promises"));
+    }
+
+    #[test]
+    fn a_promise_replaces_the_checkers_even_without_cas() {
+        let checkers = |consistency: &str| {
+            let test = Test { workload: "register".into(), consistency: Some(consistency.into()), ..Test::example() };
+            let workload = workload(&test).and_then(|workload| workload.without("cas")).expect("a workload");
+            workload.checkers().iter().map(|checker| checker.name()).collect::<Vec<_>>()
+        };
+        assert_eq!(checkers("linearizable"), ["linearizability"]);
+        assert_eq!(checkers("eventual"), [Eventual::NAME]);
+    }
 }

@@ -4,7 +4,7 @@
 use harness::{
     checker::{
         Bank, Checker, FifoQueue, Linearizability, LongFork, SessionGuarantees, Sessions, SetFull, TotalQueue,
-        Transactions, UniqueIds, objects::ObjectKind, transactions::KeyType,
+        Transactions, UniqueIds, objects::ObjectKind, promise::Promise, transactions::KeyType,
     },
     nearest,
     nemesis::{FAMILIES, Target},
@@ -72,7 +72,13 @@ pub const WORKLOADS: Names = names(&[
 
 pub const CHECKERS: Names = names(&[
     ("linearizability", "each operation takes effect at one moment between its start and its end"),
-    ("transactions", "transactions are strictly serializable"),
+    ("transactions", "transactions are strictly serializable, or keep the model that --consistency names"),
+    ("sequential-consistency", "the operations on each register have an order that keeps the order of each session"),
+    (
+        "eventual-consistency",
+        "no value is invented, no element or addition is lost, and all nodes agree after recovery",
+    ),
+    ("at-least-once", "each acknowledged element leaves its queue, and none is invented"),
     ("exactly-once", "each request takes effect once, however often it is sent"),
     ("unique-ids", "no id is given out twice"),
     ("set-full", "no element is lost or duplicated"),
@@ -196,9 +202,10 @@ pub fn crash_points() -> Names {
 }
 
 /// Returns everything that can be listed, by kind.
-pub fn kinds() -> [(&'static str, Names); 9] {
+pub fn kinds() -> [(&'static str, Names); 10] {
     [
         ("workloads", WORKLOADS),
+        ("promises", Names(Promise::all().map(|promise| (promise.name(), promise.summary())).collect())),
         ("nemeses", nemeses()),
         ("shapes", Names(Shape::ALL.iter().map(|shape| (shape.name(), shape.summary())).collect())),
         ("targets", Names(Target::ALL.iter().map(|target| (target.name(), target.summary())).collect())),

@@ -106,6 +106,9 @@ impl Run {
             "{} · {} · {nemesis} · {} nodes · {} clients · {length}",
             test.system, test.workload, test.nodes, test.concurrency
         );
+        if let Some(promise) = &test.consistency {
+            line += &format!(" · promise: {promise}");
+        }
         if !test.bugs.is_empty() {
             line += &format!(" · seeded bug: {}", test.bugs.join(", "));
         }

@@ -48,6 +48,11 @@ fn each_model_judges_what_its_histories_show() {
 }
 
 #[test]
+fn a_history_is_judged_by_its_promise() {
+    all_is_as_written(include_str!("check/promises.txt"));
+}
+
+#[test]
 fn histories_are_written_as_others_read_them() {
     all_is_as_written(include_str!("check/export.txt"));
 }

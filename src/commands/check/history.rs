@@ -1,14 +1,16 @@
 //! Checks a history of any system with the chosen model.
 
-use super::{Limits, confirmed, fitting::fitting, history_file, is_served, usable};
+use super::{Limits, as_promised, confirmed, fitting::fitting, history_file, is_served, usable};
 use crate::{
     cli::CheckOptions,
+    promise,
     registry::{self, models},
 };
 use harness::{
     checker::{
         CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
+        promise::Promise,
     },
     store::{Notation, read_any_history},
 };
@@ -24,19 +26,23 @@ pub struct Model {
     /// Whether the user chose the model.
     pub is_chosen: bool,
     initial: Value,
-    checker: Box<dyn Checker>,
+    pub promise: Option<Promise>,
+    /// The checker, or the reason why the promise does not fit. It need not fit if only runs are checked.
+    checker: Result<Box<dyn Checker>, String>,
 }
 
 impl Model {
     /// Returns the model that the options name.
     ///
     /// # Errors
-    /// If there is no such model, or if it does not accept the initial value.
+    /// If there is no such model, or no such promise, or if the model does not accept the initial value.
     pub fn of(options: &CheckOptions) -> Result<Model, String> {
         let name = models().find("model", options.model.as_deref().unwrap_or(USUAL))?;
         let initial = initial(&options.initial)?;
-        let checker = registry::checker_of(name, initial.clone())?;
-        Ok(Model { name, is_chosen: options.model.is_some(), initial, checker })
+        let usual = registry::checker_of(name, initial.clone())?;
+        let promise = options.consistency.as_deref().map(promise::named).transpose()?;
+        let checker = promise.map_or(Ok(usual), |promise| promise::checker_of(name, initial.clone(), promise));
+        Ok(Model { name, is_chosen: options.model.is_some(), initial, promise, checker })
     }
 }
 
@@ -63,14 +69,15 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, 
         end: recorded.end,
         ..Record::default()
     };
-    let mut result = ask(model.checker.as_ref(), &record, limits.budget);
     let other = || fitting(&record.operations).filter(|other| *other != model.name);
+    let advice = || other().map(|other| format!("; --model {other} may fit")).unwrap_or_default();
+    let checker = model.checker.as_ref().map_err(|why| format!("{}: {why}{}", path.display(), advice()))?;
+    let mut result = ask(checker.as_ref(), &record, limits.budget);
     // If operations do not fit the model, the user has probably chosen a wrong one. This is reported as an error, and
     // not as an unknown verdict.
     if result.verdict == Verdict::Unknown && result.counts.contains_key(UNFIT) {
         let (path, name, why) = (path.display(), model.name, &result.summary);
-        let other = other().map(|other| format!("; --model {other} may fit")).unwrap_or_default();
-        return Err(format!("{path}: --model {name} does not fit: {why}{other}"));
+        return Err(format!("{path}: --model {name} does not fit: {why}{}", advice()));
     }
     if result.violations.iter().any(|violation| violation.property == IMPOSSIBLE_VALUE)
         && let Some(other) = other().filter(|other| !model.name.starts_with(other))
@@ -81,5 +88,5 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, 
     result.counts.remove(NOT_JUDGED);
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);
-    Ok(confirmed(result, served))
+    Ok(as_promised(confirmed(result, served), model.promise.map(Promise::name)))
 }

@@ -75,6 +75,9 @@ pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
         Some(traces::MODEL) if options.initial != "null" => {
             return Err(Failure::bad_input(format!("--initial: the model {} knows no initial value", traces::MODEL)));
         }
+        Some(traces::MODEL) if options.consistency.is_some() => {
+            return Err(Failure::bad_input(format!("--consistency: the model {} knows no promise", traces::MODEL)));
+        }
         Some(traces::MODEL) => vec![traces::judge(&files, limits).map_err(Failure::bad_input)?],
         _ => each(files, &Model::of(options).map_err(Failure::bad_input)?, limits),
     };
@@ -92,7 +95,7 @@ pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
 /// Checks the files one after the other.
 fn each(files: Vec<PathBuf>, model: &Model, limits: Limits) -> Vec<Judged> {
     let judge = |path: &Path| match path.is_dir() && !model.is_chosen {
-        true => run::judge(path, limits),
+        true => run::judge(path, model.promise, limits),
         false => history::judge(path, model, limits),
     };
     files.into_iter().map(|path| Judged { result: judge(&path), path }).collect()
@@ -136,6 +139,14 @@ fn confirmed(result: CheckResult, is_served: bool) -> CheckResult {
             CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned())
         }
         _ => result,
+    }
+}
+
+/// Returns the result with the name of the promise in its summary, if one was stated.
+fn as_promised(result: CheckResult, promise: Option<&str>) -> CheckResult {
+    match promise {
+        Some(promise) => CheckResult { summary: format!("as {promise}: {}", result.summary), ..result },
+        None => result,
     }
 }
 

@@ -1,36 +1,54 @@
-//! Checks a run of this program again with the checkers of its workload.
+//! Checks a run of this program again with the checkers of its workload and its promise.
 
-use super::{Limits, confirmed, is_served, usable};
-use crate::registry;
+use super::{Limits, as_promised, confirmed, is_served, usable};
+use crate::promise;
 use harness::{
-    checker::{self, CheckResult, Verdict, Violation, judge::is_judged},
+    checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
     runner::{never_succeeded, record_of},
     store::{RunDir, read_history},
     test::Test,
 };
 use std::{collections::BTreeMap, fs, path::Path};
 
-/// Checks the run in the folder `path`.
-pub fn judge(path: &Path, limits: Limits) -> Result<CheckResult, String> {
+/// Checks the run in the folder `path`, by the `other` promise or else by its own.
+pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<CheckResult, String> {
     let refuse = |why: String| format!("{}: {why}", path.display());
     let run = RunDir::new(path);
     let test =
         fs::read(run.test()).map_err(|error| refuse(format!("it is not the folder of a run: test.json: {error}")))?;
-    let test: Test = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
-    let workload = registry::workload(&test.workload)
+    let mut test: Test = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
+    let name = other.map(Promise::name).or(test.consistency.as_deref());
+    test.consistency = name.map(|name| promise::chosen(&test.workload, name)).transpose().map_err(refuse)?;
+    let workload = promise::workload(&test)
         .ok_or_else(|| refuse(format!("no workload is named `{}`; --model chooses a model", test.workload)))?;
     let recorded = read_history(&run.history(), limits.memory);
     if let Some(result) = usable(path, &recorded, limits)? {
         return Ok(result);
     }
     let served = is_served(&recorded.operations);
-    let record = record_of(&run, &test, recorded).map_err(refuse)?;
-    let (verdict, results) = checker::judge(&record, &workload.checkers(), limits.budget);
+    let (mut record, checkers) = (record_of(&run, &test, recorded).map_err(refuse)?, workload.checkers());
+    record.workload_end = workload_end(&run);
+    // A node that is only assumed must not end sessions, or the verdict would differ from that of the run. But it does
+    // tell the last answers of the nodes apart.
+    if test.consistency.is_some()
+        && test.clients.is_some_and(|clients| clients.are_nodes_assumed)
+        && checkers.iter().all(|checker| checker.rounds() != Rounds::UntilNodesAgree)
+    {
+        record.operations.iter_mut().for_each(|operation| operation.node = None);
+    }
+    let (verdict, results) = checker::judge(&record, &checkers, limits.budget);
     let untested = never_succeeded(&record).into_iter().find(|(_, is_decisive)| *is_decisive);
-    Ok(match untested.filter(|_| served && verdict == Verdict::Valid) {
+    let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
         Some((sentence, _)) => CheckResult::not_judged(sentence),
         None => confirmed(joined(verdict, results), served),
-    })
+    };
+    Ok(as_promised(result, test.consistency.as_deref()))
+}
+
+/// Returns the time at which the workload ended. In a run without results, no read is known to be a final one.
+fn workload_end(run: &RunDir) -> u64 {
+    let results = fs::read(run.results()).ok().and_then(|text| serde_json::from_slice::<Results>(&text).ok());
+    results.map_or(u64::MAX, |results| results.stats.duration)
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.

@@ -2,7 +2,7 @@
 
 use crate::{
     cli::{TestAllOptions, TestOptions},
-    plan, registry, system_file,
+    plan, promise, registry, system_file,
 };
 use harness::{
     nemesis::{Family, suitable},
@@ -72,12 +72,15 @@ impl FromStr for Slice {
 /// # Errors
 /// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
 pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
-    let any = plan::test(&TestOptions { workload: None, nemesis: None, ..options.test.clone() })?;
+    let with = |workload| plan::test(&TestOptions { workload, nemesis: None, ..options.test.clone() });
+    // The promise may not fit the default workload.
+    let other = || registry::WORKLOADS.iter().find_map(|(name, _)| with(Some(name.to_owned())).ok());
+    let any = with(None).or_else(|error| other().ok_or(error))?;
     let (first, system) = (any.seed, system_file::system(&any)?);
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.test.workload {
         Some(names) => names.split(',').map(str::to_owned).collect(),
-        None => workloads_of(&*system),
+        None => keeping(any.consistency.as_deref(), workloads_of(&*system))?,
     };
     let nemeses = match (&options.test.schedule, &options.test.nemesis) {
         (Some(_), _) => vec![None],
@@ -102,6 +105,24 @@ pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
 fn workloads_of(system: &dyn System) -> Vec<String> {
     let is_offered = |name: &&str| registry::workload(name).is_some_and(|workload| offered(workload, system).is_ok());
     registry::WORKLOADS.iter().map(|(name, _)| name).filter(is_offered).map(str::to_owned).collect()
+}
+
+/// Returns the workloads that a promise fits, and names the others on standard error.
+///
+/// # Errors
+/// If it fits none.
+fn keeping(promise: Option<&str>, workloads: Vec<String>) -> Result<Vec<String>, String> {
+    let Some(promise) = promise else { return Ok(workloads) };
+    let (fitting, others): (Vec<_>, Vec<_>) =
+        workloads.into_iter().partition(|workload| promise::chosen(workload, promise).is_ok());
+    let names = others.join(", ");
+    if fitting.is_empty() {
+        return Err(format!("--consistency {promise} fits none of the workloads that this system offers: {names}"));
+    }
+    if !others.is_empty() {
+        eprintln!("note: left out, because {promise} does not fit them: {names}");
+    }
+    Ok(fitting)
 }
 
 /// Returns the names of all usual nemeses whose faults the system can have, and of all sets of them.
@@ -153,6 +174,18 @@ mod tests {
             |workload, nemesis| tests.iter().any(|test| (test.0.as_str(), test.1.as_str()) == (workload, nemesis));
         assert!(has("register", "partition") && has("append", "all") && has("set", "swarm"));
         assert!(!has("session", "partition") && !has("register", "crash"));
+    }
+
+    #[test]
+    fn a_promise_selects_the_workloads_that_it_fits() {
+        let workloads = |options: &str| {
+            let tests = tests(&format!("--nemesis kill {options}"))?;
+            Ok::<_, String>(tests.into_iter().map(|test| test.0).collect::<Vec<_>>().join(" "))
+        };
+        assert_eq!(workloads("--consistency eventual").as_deref(), Ok("register follower-reads set counter"));
+        assert_eq!(workloads("--consistency consistent-view").as_deref(), Ok("append rw-register bank"));
+        assert!(workloads("--consistency fifo --workload queue,set").unwrap_err().contains("not fit the workload set"));
+        assert!(workloads("--consistency fivo").unwrap_err().contains("did you mean `fifo`"));
     }
 
     #[test]
