@@ -122,7 +122,7 @@ impl Checker for Eventual {
         let strongest = Linearizability { initial: self.initial.clone(), kind: self.kind };
         let allowed = super::not_linearizable(&strongest, record, budget).saturating_sub(violations.len() as u64);
         let mut result = CheckResult::of(violations, [("keys", keys), ("keys_unknown", open)], || {
-            format!("nothing was invented or lost, and the last answers agree on all {keys} keys")
+            format!("nothing was invented or lost, and the last answers agree ({keys} keys)")
         });
         if result.verdict == Verdict::Valid && open > 0 {
             result.verdict = Verdict::Unknown;

@@ -137,7 +137,7 @@ impl Checker for AtLeastOnce {
             result.verdict = Verdict::Unknown;
             result.summary = format!(
                 "{waiting} of {acknowledged} acknowledged elements have not come out, but their queues were not found \
-                 empty at the end"
+                 empty after the time for recovery"
             );
         }
         let reordered = FifoQueue.check(record, budget).counts.get("out_of_order").copied().unwrap_or_default();
