@@ -72,10 +72,8 @@ impl FromStr for Slice {
 /// # Errors
 /// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
 pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
-    let with = |workload| plan::test(&TestOptions { workload, nemesis: None, ..options.test.clone() });
-    // The promise may not fit the default workload.
-    let other = || registry::WORKLOADS.iter().find_map(|(name, _)| with(Some(name.to_owned())).ok());
-    let any = with(None).or_else(|error| other().ok_or(error))?;
+    let any =
+        plan::test(&TestOptions { workload: any_workload(&options.test), nemesis: None, ..options.test.clone() })?;
     let (first, system) = (any.seed, system_file::system(&any)?);
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.test.workload {
@@ -99,6 +97,13 @@ pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
         }
     }
     Ok(cells)
+}
+
+/// Returns a workload of the matrix, or `None` for the default one. A promise may not fit the default.
+fn any_workload(options: &TestOptions) -> Option<String> {
+    let named = options.workload.as_deref().and_then(|names| names.split(',').next());
+    let fits = |name: &&str| options.consistency.as_ref().is_some_and(|promise| promise::chosen(name, promise).is_ok());
+    named.or(registry::WORKLOADS.iter().map(|(name, _)| name).find(fits)).map(str::to_owned)
 }
 
 /// Returns the names of all workloads for which the system has the operations.
