@@ -165,8 +165,9 @@ mod tests {
     #[test]
     fn all_names_have_their_turn_with_each_seed() {
         let all = tests("--seed 5 --times 2").expect("a matrix");
-        // `upgrade` needs a program that only the user can name, and `file-crash` and `file-damage` another system.
-        let pairs = registry::WORKLOADS.iter().count() * (registry::nemeses().iter().count() - 3);
+        // `upgrade` needs a program that only the user can name, and `file-crash`, `file-damage` and `action` another
+        // system.
+        let pairs = registry::WORKLOADS.iter().count() * (registry::nemeses().iter().count() - 4);
         assert_eq!(all.len(), 2 * pairs);
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "no test comes twice");
         assert!(all[..pairs].iter().all(|(.., seed)| *seed == 5) && all[pairs..].iter().all(|(.., seed)| *seed == 6));
