@@ -117,7 +117,7 @@ pub enum Command {
     Report(ReportOptions),
     /// Show all runs on a web page, with their trends, and follow running tests
     Serve(ServeOptions),
-    /// List the names for options and schedules: workloads, nemeses, shapes, targets, systems, checkers, models, bugs, crash-points
+    /// List the names for options and schedules: workloads, promises, nemeses, shapes, targets, systems, checkers, models, bugs, crash-points
     List(ListOptions),
     /// Print all settings with their defaults, to be saved as a file for --config
     Config,
@@ -143,9 +143,6 @@ pub struct TestOptions {
     /// of your own, such as mykv.toml
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
-    /// The variant of the system's settings, one of those in its file [default: the seed chooses]
-    #[arg(long, value_name = "NAME")]
-    pub variant: Option<String>,
     /// Files to start in place of the installed programs of the system, separated by commas, such as etcd=./etcd
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]
@@ -180,6 +177,9 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE")]
     #[serde(skip)]
     pub schedule: Option<PathBuf>,
+    /// The variant of the system's settings, one of those in its file [default: the seed chooses]
+    #[arg(long, value_name = "NAME")]
+    pub variant: Option<String>,
     /// How the nodes are connected: through `proxies`, or in a `sandbox` in which each node has an IP address of its own [default: proxies, if the system can use them]
     #[arg(long, value_name = "KIND")]
     pub network: Option<NetworkKind>,

@@ -5,7 +5,7 @@
 //! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]: `plan.rs`
 //! fills it in, and writes it into the command that repeats a run.
 
-use crate::{cli::TestOptions, registry, toml_text};
+use crate::{cli::TestOptions, promise, registry, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
 use serde::{Deserialize, Serialize};
@@ -80,6 +80,7 @@ pub fn check(name: &str, value: &Value) -> Result<(), String> {
     check_name(name)?;
     let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?;
     registry::WORKLOADS.find_all("workload", setting.workload.as_slice())?;
+    setting.consistency.as_deref().map(promise::named).transpose()?;
     registry::nemeses().find_all("nemesis", &setting.nemesis.unwrap_or_default())?;
     registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }
