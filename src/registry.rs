@@ -97,6 +97,8 @@ pub const CHECKERS: Names = names(&[
     ("elections", "at most `--max-elections` leaders are elected (exit code 3 if not)"),
     ("record", "the record of the run does not contradict itself"),
     ("processes", "no node crashes by itself"),
+    ("logs", "no node prints a line that the system's file makes a violation"),
+    ("own-check", "the command `check` of the system's file finds no violation"),
     ("network", "the proxies worked: nodes rejected each corrupted message, and no node bypassed the proxies"),
 ]);
 

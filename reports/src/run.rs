@@ -106,6 +106,12 @@ impl Run {
             "{} · {} · {nemesis} · {} nodes · {} clients · {length}",
             test.system, test.workload, test.nodes, test.concurrency
         );
+        for (role, nodes) in test.nodes_by_role().into_iter().filter(|_| test.roles.len() > 1) {
+            line += &format!(" · {}: {}", role.name, nodes.join(" "));
+        }
+        if let Some(variant) = &test.variant {
+            line += &format!(" · variant: {variant}");
+        }
         if let Some(promise) = &test.consistency {
             line += &format!(" · promise: {promise}");
         }

@@ -37,6 +37,8 @@ impl FaultEffect {
 pub fn effect(fault: &Fault, node: &str) -> Option<String> {
     let is_node = |name: &String| name == node;
     if fault.nodes_down.iter().any(is_node) {
+        let process = fault.parameters.get("process").and_then(|name| name.as_str());
+        let node = process.map_or(node.to_owned(), |process| format!("the process {process} of {node}"));
         return Some(match fault.nemesis.as_str() {
             "pause" => format!("stopped {node}"),
             "power" => format!("cut the power of {node}"),
@@ -59,6 +61,10 @@ pub fn effect(fault: &Fault, node: &str) -> Option<String> {
     fault.nodes.iter().any(is_node).then(|| match (fault.nemesis.as_str(), fault.kind.as_str()) {
         ("membership", "transfer") => format!("made {node} the leader"),
         ("membership", _) => format!("removed {node} from the members"),
+        ("action", _) => {
+            let name = fault.parameters.get("name").and_then(|name| name.as_str());
+            format!("ran {} at {node}", name.unwrap_or("an action"))
+        }
         ("clock" | "disk", _) => format!("hit the {} of {node}", fault.nemesis),
         _ => format!("hit {node}"),
     })
