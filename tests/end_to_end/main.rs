@@ -14,6 +14,7 @@ mod clocks;
 mod comebacks;
 mod compare;
 mod described_system;
+mod descriptions;
 mod disks;
 mod endings;
 mod examples;

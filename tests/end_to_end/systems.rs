@@ -19,6 +19,20 @@ fn etcd_is_valid_under_partitions_and_its_leaders_are_known() {
     assert_eq!(nodes_of_last_reads(&run), BTreeSet::from(["n1", "n2", "n3"].map(str::to_owned)));
 }
 
+#[test]
+#[ignore = "needs a sandbox and etcd"]
+fn etcd_is_valid_under_actions_and_sends_a_snapshot_to_a_new_member() {
+    let out = crate::folder();
+    let output = run("test --system etcd --nemesis action,membership --nodes 3 --rate 100 --seed 1", out.path());
+    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    let run = latest(out.path());
+    let logs =
+        ["n1", "n2", "n3"].map(|node| fs::read_to_string(run.join(format!("nodes/{node}/stderr"))).expect("a log"));
+    for text in ["send database snapshot", "finished scheduled compaction", "finished defragmenting"] {
+        assert!(logs.iter().any(|log| log.contains(text)), "{text}");
+    }
+}
+
 /// Demands that one of a few runs shows a known weakness. Whether one does depends on the timing.
 fn finds_a_violation(options: &str, out: &Path) {
     let is_violated = |seed| run(&format!("test {options} --fail-fast --seed {seed}"), out).status.code() == Some(1);
