@@ -3,6 +3,7 @@
 
 use super::{
     Aim, Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target,
+    reservation::Reservation,
     run::{NemesisContext, POLL_NS},
 };
 use crate::{
@@ -69,7 +70,8 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let of_role = action.role.as_ref().and_then(|role| cluster.test().nodes_of(role));
     let of_role = of_role.unwrap_or_else(|| cluster.test().first_nodes());
     let runs = |node: &str| of_role.iter().any(|name| name == node) && cluster.state(node) == ProcessState::Running;
-    if planned.aim == Aim::Nodes(Target::Leader) && planned.nodes.is_empty() {
+    let is_at_leader = planned.aim == Aim::Nodes(Target::Leader) && planned.nodes.is_empty();
+    if is_at_leader {
         // A follower would refuse the action.
         let end_ns = context.now() + cluster.test().fail_over().as_nanos() as u64;
         while !cluster.leader().await.is_some_and(|(leader, _)| runs(&leader)) {
@@ -79,7 +81,12 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             }
         }
     }
-    let Some((planned, nodes)) = context.choose_awaited("ran", runs, &planned, fault, &mut notes).await else { return };
+    // A leader that is being removed is reserved, and still takes actions.
+    let is_free = |node: &str| is_at_leader || !context.reservations.is_held(node, Reservation::Killed);
+    let chosen = context.choose_awaited("ran", |node| runs(node) && is_free(node), &planned, fault, &mut notes).await;
+    let Some((planned, nodes)) = chosen else { return };
+    // A node that has just been started may not be ready.
+    join_all(nodes.iter().map(|node| cluster.wait_answering(node, cluster.test().fail_over()))).await;
 
     let started = context.now();
     (fault.started, fault.evidence.effect) = (Some(started), Effect::Indeterminate);
