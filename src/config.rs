@@ -5,7 +5,7 @@
 //! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]: `plan.rs`
 //! fills it in, and writes it into the command that repeats a run.
 
-use crate::{cli::TestOptions, promise, registry, toml_text};
+use crate::{cli::TestOptions, promise, registry, schedule, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
 use serde::{Deserialize, Serialize};
@@ -24,11 +24,24 @@ pub const DEFAULT: &str = include_str!("default.toml");
 pub fn complete(options: &TestOptions, of_system: Table) -> Result<TestOptions, String> {
     let mut settings = built_in();
     settings.extend(of_system);
+    settings.extend(chosen(options)?);
+    typed(settings)
+}
+
+/// Returns the settings that the user has chosen: in a schedule, in the configuration file, and on the command line.
+///
+/// # Errors
+/// As for [`complete`].
+pub fn chosen(options: &TestOptions) -> Result<Table, String> {
+    let mut settings = Table::new();
+    if let Some(path) = &options.schedule {
+        settings = schedule::settings(path).map_err(|error| format!("--schedule {error}"))?;
+    }
     if let Some(path) = &options.config {
         settings.extend(read(path).map_err(|error| format!("--config {}: {error}", path.display()))?);
     }
     settings.extend(Table::try_from(options).map_err(|error| format!("the options cannot be used: {error}"))?);
-    typed(settings)
+    Ok(settings)
 }
 
 /// Returns the default of each setting, as written on the command line. Settings with an empty default are left out.
@@ -85,7 +98,7 @@ pub fn check(name: &str, value: &Value) -> Result<(), String> {
     registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }
 
-fn typed(settings: Table) -> Result<TestOptions, String> {
+pub fn typed(settings: Table) -> Result<TestOptions, String> {
     settings.try_into().map_err(|error| error.to_string().trim_end().replace('\n', ", "))
 }
 

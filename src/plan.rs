@@ -66,7 +66,7 @@ pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> 
     }
     (test.nemesis, test.skip_faults, test.swarm, test.pacing) = (families(&faults), Vec::new(), false, None);
     (test.role, test.process) = (None, None);
-    test.reproduce = reproduce(&test, &format!("--schedule {}", quote(path)));
+    test.reproduce = reproduce_over(&test, &format!("--schedule {}", quote(path)), schedule::settings(path)?);
     Ok((test, faults))
 }
 
@@ -328,6 +328,11 @@ const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];
 /// Returns the command that repeats a test. It contains every setting that matters, including those from a
 /// configuration file.
 pub fn reproduce(test: &Test, faults: &str) -> String {
+    reproduce_over(test, faults, Table::new())
+}
+
+/// Returns that command for faults from a file that has these settings.
+fn reproduce_over(test: &Test, faults: &str, mut of_files: Table) -> String {
     let time = |ms| Span(Duration::from_millis(ms)).to_string();
     let [election_min, election_max] =
         [test.election_timeout_ms_min, test.election_timeout_ms_max].map(Duration::from_millis);
@@ -339,10 +344,11 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     // Faults that are given a time do not follow the system.
     let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
     let fail_over = (!is_own(test)).then(|| test.fail_over());
-    // A setting for which the system's file has a default is always written, because the built-in one does not apply.
-    let of_system = SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default().settings(test.variant.as_deref());
+    // A setting for which a file has a default is always written, because the built-in one does not apply.
+    of_files
+        .extend(SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default().settings(test.variant.as_deref()));
     let unless_usual = |name, usual: Duration, ms: u64| {
-        (name, unless(usual.as_millis() == ms.into() && !of_system.contains_key(name), ms))
+        (name, unless(usual.as_millis() == ms.into() && !of_files.contains_key(name), ms))
     };
     // The faults of a schedule have their own targets.
     let drawn = |name: &Option<String>| name.clone().filter(|_| !faults.starts_with("--schedule")).unwrap_or_default();
@@ -382,7 +388,7 @@ pub fn reproduce(test: &Test, faults: &str) -> String {
     let is_default =
         |name: &str, value: &str| defaults.get(name).is_some_and(|usual| usual.trim_end_matches(".0") == value);
     let is_needed = |(name, value): &(&str, String)| {
-        let is_always = ALWAYS.contains(name) || of_system.contains_key(*name) && value != "false";
+        let is_always = ALWAYS.contains(name) || of_files.contains_key(*name) && value != "false";
         !value.is_empty() && (is_always || !is_default(name, value))
     };
     let options: String = settings.into_iter().filter(is_needed).map(|(name, value)| option(name, &value)).collect();

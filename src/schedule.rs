@@ -1,15 +1,20 @@
 //! Reads schedules. A file that begins with `{` is JSON, any other is TOML.
 
-use crate::toml_text;
+use crate::{cli::TestOptions, config, plan, toml_text};
 use harness::{
     nearest,
     nemesis::{PlannedFault, Schedule, ScheduledFault, Targets},
     store::read_text,
     test::Test,
 };
+use reports::text::from_here;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
+use toml::Table;
+
+/// The table of a schedule that has settings for its test.
+const SETTINGS: &str = "test";
 
 /// Reads the faults for a test from a schedule file.
 ///
@@ -17,10 +22,46 @@ use std::path::Path;
 /// If the schedule is invalid. The error is a sentence that names the file, the line or the fault and its field, and
 /// the nearest valid choice.
 pub fn read(path: &Path, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
-    let refuse = |error: String| format!("{}: {error}", path.display());
-    let text = read_text(path).map_err(|error| refuse(error.to_string()))?;
-    let value = if text.trim_start().starts_with('{') { json(&text) } else { toml_text::parse(&text) };
-    value.and_then(|value| parse(value, test, targets)).map_err(refuse)
+    value(path).and_then(|value| parse(value, test, targets)).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn value(path: &Path) -> Result<Value, String> {
+    let text = read_text(path).map_err(|error| error.to_string())?;
+    if text.trim_start().starts_with('{') { json(&text) } else { toml_text::parse(&text) }
+}
+
+/// Reads the settings that a schedule has for its test.
+///
+/// # Errors
+/// If one of them is invalid, or the file cannot be read.
+pub fn settings(path: &Path) -> Result<Table, String> {
+    // A pipe can be read only once, and its faults are needed. `read` reports a missing file.
+    if !path.is_file() {
+        return Ok(Table::new());
+    }
+    let read = || {
+        let Some(settings) = value(path)?.get(SETTINGS).cloned() else { return Ok(Table::new()) };
+        let settings = Table::try_from(settings).map_err(|_| format!("`{SETTINGS}` is no table of settings"))?;
+        settings.iter().try_for_each(|(name, value)| config::check(name, value)).map(|()| settings)
+    };
+    read().map_err(|error: String| format!("{}: {error}", path.display()))
+}
+
+/// Returns the text of a schedule that has all settings of its test, with a comment at the top.
+///
+/// # Errors
+/// If a setting cannot be written as TOML.
+pub fn with_settings(comment: &str, test: &Test, faults: &[PlannedFault]) -> Result<String, String> {
+    let command = plan::reproduce(test, "--schedule -");
+    let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
+    // The file is meant to be kept beside the system's own.
+    options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
+    let settings = Table::try_from(&options).map(|settings| Table::from_iter([(SETTINGS.to_owned(), settings.into())]));
+    let schedule = Schedule { epoch: None, ..Schedule::of(0, faults, &BTreeMap::new()) };
+    let printable = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));
+    let parts = [toml::to_string(&schedule), settings.and_then(|settings| toml::to_string(&settings))];
+    let parts = parts.into_iter().collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+    Ok(comment.lines().map(printable).collect::<String>() + &parts.join("\n"))
 }
 
 /// Returns the faults for a test from a parsed schedule.
@@ -36,7 +77,8 @@ fn json(text: &str) -> Result<Value, String> {
 }
 
 fn schedule(value: Value) -> Result<Schedule, String> {
-    let mut top: Map<String, Value> = fields(value, &Schedule::FIELDS)?;
+    let mut top: Map<String, Value> = fields(value, &[&Schedule::FIELDS[..], &[SETTINGS]].concat())?;
+    top.remove(SETTINGS);
     let faults = match top.remove("faults") {
         Some(Value::Array(faults)) => faults,
         Some(_) => {

@@ -89,7 +89,7 @@ pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
 }
 
 /// Returns whether this system can have faults of a kind in this test.
-pub(super) fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
+pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
     kind.needs.is_met(system, test.network == NetworkKind::Sandbox, !test.upgrade_to.is_empty())
 }
 

@@ -115,6 +115,10 @@ impl Parameters {
         if let Value::Name(value) = self.0.get(name)? { Some(value) } else { None }
     }
 
+    pub(super) fn extend(&mut self, more: Parameters) {
+        self.0.extend(more.0);
+    }
+
     pub(super) fn set_name(&mut self, name: &'static str, value: &str) {
         self.0.insert(name, Value::Name(value.to_owned()));
     }

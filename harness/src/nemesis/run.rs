@@ -11,7 +11,7 @@ use super::{
 use crate::{cluster::Cluster, future::join_all, history::Fault, world::ProcessState};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::OnceLock,
     time::{Duration, Instant},
 };
@@ -84,6 +84,8 @@ pub(super) struct NemesisContext<'a> {
     pub(super) core: OnceLock<Vec<String>>,
     /// Every set of voters that may be in force.
     pub(super) voters: std::sync::Mutex<Vec<BTreeSet<String>>>,
+    /// The position of the leader among the nodes when each episode began.
+    pub(super) episodes: Mutex<BTreeMap<String, usize>>,
     epoch: Instant,
     stop: watch::Receiver<bool>,
     pub(super) sink: &'a dyn Sink,
@@ -105,6 +107,7 @@ impl<'a> NemesisContext<'a> {
             reservations: &cluster.reservations,
             operator: Mutex::default(),
             core: OnceLock::new(),
+            episodes: Mutex::default(),
             voters: std::sync::Mutex::new(vec![cluster.test().first_nodes().into_iter().collect()]),
             epoch,
             stop,
@@ -132,7 +135,8 @@ impl NemesisContext<'_> {
             ..Fault::default()
         };
         match self.await_turn(planned).await {
-            Ok(planned) => {
+            Ok(mut planned) => {
+                self.resolve_names(&mut planned).await;
                 fault.planned = (planned.start_ns, planned.end_ns);
                 (planned.kind.inject)(self, &planned, &mut fault).await;
             }

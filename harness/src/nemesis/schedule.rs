@@ -2,7 +2,7 @@
 //! TOML. A recorded schedule also contains the outcome of each fault, which is not part of the plan.
 
 use super::{
-    Aim, Aims, FAMILIES, Family, FaultKind, Parameters, PlannedFault, Target, Wait,
+    Aim, Aims, EPISODE, FAMILIES, Family, FaultKind, Parameter, Parameters, PlannedFault, Target, Wait,
     action::ACTION,
     contract::breach,
     role::{ROLE, nodes_of_role},
@@ -18,6 +18,9 @@ use crate::{
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{collections::BTreeMap, time::Duration};
+
+/// The parameters that a fault of any kind can have.
+static GENERAL: [Parameter; 2] = [ROLE, EPISODE];
 
 /// The longest duration that a fault can have.
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -206,7 +209,7 @@ impl ScheduledFault {
         let families = Family::find(nemesis).map_or(FAMILIES, std::slice::from_ref);
         let kinds = families.iter().flat_map(|family| family.kinds);
         let parameters = kinds.flat_map(|kind| kind.parameters).map(|parameter| parameter.name);
-        ScheduledFault::FIELDS.into_iter().chain([ROLE.name]).chain(parameters).collect()
+        ScheduledFault::FIELDS.into_iter().chain(GENERAL.map(|parameter| parameter.name)).chain(parameters).collect()
     }
 
     fn of(planned: &PlannedFault) -> ScheduledFault {
@@ -344,14 +347,14 @@ impl ScheduledFault {
 
     /// Completes the parameters, and checks that their names are known.
     fn parameters(&self, kind: &FaultKind, random: u64, intensity: f64) -> Result<Parameters, String> {
-        let is_known = |name: &str| kind.parameters.iter().chain([&ROLE]).any(|parameter| parameter.name == name);
+        let is_known = |name: &str| kind.parameters.iter().chain(&GENERAL).any(|parameter| parameter.name == name);
         if let Some(unknown) = self.parameters.keys().find(|name| !is_known(name)) {
-            let parameters = kind.parameters.iter().chain([&ROLE]).map(|parameter| parameter.name);
+            let parameters = kind.parameters.iter().chain(&GENERAL).map(|parameter| parameter.name);
             let fields = ScheduledFault::FIELDS.into_iter().chain(parameters);
             return Err(format!("a {} has no field `{unknown}`{}", kind.name, nearest(unknown, fields)));
         }
         let mut parameters = Parameters::complete(kind.parameters, &self.parameters, random, intensity)?;
-        self.role()?.inspect(|role| parameters.set_name(ROLE.name, role));
+        parameters.extend(Parameters::complete(&GENERAL, &self.parameters, random, intensity)?);
         Ok(parameters)
     }
 }
