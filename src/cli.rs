@@ -61,7 +61,24 @@ pub fn command() -> clap::Command {
             .after_help(names.clone());
         help::with_option_groups(test)
     };
-    let command = command.mut_subcommand("test-all", several);
+    let searching = |search: clap::Command| {
+        let search = search
+            .mut_arg("workload", |option| {
+                option.help("The workloads to draw from, separated by commas [default: all that the system offers]")
+            })
+            .mut_arg("nemesis", |option| {
+                option.help("The nemeses to draw from, separated by commas [default: all that the system can have]")
+            })
+            .mut_arg("time_limit", |option| {
+                option.help("How long each trial lasts at least [default: follows from the system]")
+            })
+            .mut_arg("fail_fast", |option| option.help("End the search at the first finding that is not accepted"))
+            .mut_arg("out", |option| option.help("Where to make the folder `search` for the results [default: runs]"))
+            .mut_arg("schedule", |option| option.hide(true))
+            .after_help("The search varies each setting that you do not give.");
+        help::with_option_groups(search)
+    };
+    let command = command.mut_subcommand("test-all", several).mut_subcommand("search", searching);
     help::with_groups(command.mut_subcommand("plan", |plan| several(plan).mut_arg("slice", |slice| slice.hide(true))))
 }
 
@@ -81,7 +98,9 @@ fn with_defaults(test: clap::Command) -> clap::Command {
 pub enum Command {
     /// Test a cluster under faults, and write a report
     Test(TestCommandOptions),
-    /// Write a file that describes a system of your own, with a client and a small server to try
+    /// Search for unknown bugs with many different short tests, and list the distinct findings
+    Search(Box<crate::commands::search::SearchOptions>),
+    /// Write an example to start from: a small system of your own, PostgreSQL, MongoDB and others
     Init(crate::commands::init::InitOptions),
     /// Test each workload with each nemesis (kind of fault)
     TestAll(TestAllOptions),
@@ -173,7 +192,7 @@ pub struct TestOptions {
     /// Let `kill` and `pause` hit only this process of a node: `main`, or the name of another one
     #[arg(long, value_name = "NAME")]
     pub process: Option<String>,
-    /// A file with the faults to inject, in TOML or JSON; replaces --nemesis. `examples/by-hand.toml` is one
+    /// A file with the faults to inject, in TOML or JSON; replaces --nemesis. Its table `test` may have settings. `examples/by-hand.toml` is one
     #[arg(long, value_name = "FILE")]
     #[serde(skip)]
     pub schedule: Option<PathBuf>,
@@ -613,6 +632,9 @@ pub struct ShrinkOptions {
     /// How to print the result
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
+    /// Whether the progress is not printed.
+    #[arg(skip)]
+    pub is_quiet: bool,
 }
 
 /// Options of `bugs`.
@@ -641,9 +663,18 @@ pub struct BugsOptions {
     /// For each bug, how often to repeat the first run that found it
     #[arg(long, value_name = "N", default_value = "0", value_parser = clap::value_parser!(u32).range(0..=1000))]
     pub replays: u32,
-    /// The number of runs that go on at the same time
-    #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u16).range(1..=64))]
-    pub jobs: u16,
+    /// Let `search` look for each bug, and do not use the faults and settings that are known to show it
+    #[arg(long, conflicts_with_all = ["workload", "times", "replays"])]
+    pub search: bool,
+    /// With --search: how long to search for each bug
+    #[arg(long, value_name = "DURATION", default_value = "2m", requires = "search")]
+    pub budget: Span,
+    /// With --search: treat the store like any other system, without its trace and its own faults
+    #[arg(long, requires = "search")]
+    pub black_box: bool,
+    /// The number of runs that go on at the same time [default: 1; with --search, as many as fit on this machine]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub jobs: Option<u16>,
     /// Where to make the folder with the kept runs: the first run that showed each bug, and the control runs that failed
     #[arg(long, value_name = "DIR", default_value = "runs")]
     pub out: PathBuf,

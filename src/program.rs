@@ -52,6 +52,7 @@ fn dispatch(command: Command) -> Result<u8, Failure> {
         Command::Replay(options) => commands::replay::run(&options).map(Exit::code),
         Command::Export(options) => commands::export::run(&options).map(Exit::code),
         Command::Shrink(options) => commands::shrink::run(&options).map(Exit::code),
+        Command::Search(options) => commands::search::run(&options).map(Exit::code),
         Command::Bugs(options) => commands::bugs::run(&options).map(Exit::code),
         Command::Findings(options) => commands::findings::run(&options).map(Exit::code),
         Command::Compare(options) => commands::compare::run(&options).map(Exit::code),

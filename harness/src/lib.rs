@@ -15,6 +15,7 @@ pub mod outcome;
 mod pattern;
 pub mod program;
 pub mod runner;
+pub mod search;
 pub mod series;
 pub mod shell;
 pub mod shrink;

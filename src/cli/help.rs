@@ -10,8 +10,9 @@ const COMMANDS: &[(&str, &[(&str, &str)])] = &[
         "Test a system",
         &[
             ("test", "--nemesis partition,kill --time-limit 30s"),
+            ("search", "--budget 5m --nemesis partition,kill,power"),
             ("test-all", "--workload register --times 4"),
-            ("init", "mykv"),
+            ("init", "postgres"),
             ("findings", "redis --times 3"),
         ],
     ),
@@ -85,6 +86,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
 /// The commands that `-h` describes, each in one line. It only names the others.
 const BRIEF_COMMANDS: &[(&str, &str)] = &[
     ("test", "Test a cluster under faults, and write a report"),
+    ("search", "Search for unknown bugs with many different tests"),
     ("test-all", "Test each workload with each kind of fault"),
     ("init", "Begin the description of a system of your own"),
     ("explain", "Explain what a run has found"),

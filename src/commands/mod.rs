@@ -20,6 +20,7 @@ pub mod node;
 pub mod plan;
 pub mod replay;
 pub mod report;
+pub mod search;
 pub mod serve;
 pub mod shrink;
 pub mod test;

@@ -46,7 +46,7 @@ fn the_examples_in_the_help_work() {
     let folder = crate::folder();
     fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/history.edn"), folder.path().join("history.edn")).unwrap();
     fs::create_dir_all(folder.path().join(".local/share/bash-completion/completions")).unwrap();
-    for command in "test test-all bugs init plan check generate-history list config completions man".split(' ') {
+    for command in "test search test-all bugs init plan check generate-history list config completions man".split(' ') {
         let help = stdout(&whitewater().args([command, "-h"]).output().unwrap());
         let example = help.split_once("Example:\n  whitewater ").and_then(|(_, rest)| rest.lines().next()).unwrap();
         let mut shell = Command::new("sh");

@@ -44,6 +44,7 @@ mod runs;
 mod rust_library;
 mod sandbox;
 mod schedules;
+mod search;
 mod serve;
 mod shrink;
 mod small_system;

@@ -2,6 +2,7 @@
 //! errors are found.
 
 mod row;
+mod search;
 
 use super::carry_out::{enter_network, folder, results, series};
 use crate::{
@@ -28,6 +29,9 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
         [] => names.iter().map(|(name, _)| name.to_owned()).collect(),
         chosen => names.find_all("bug", chosen).map_err(Failure::bad_input)?,
     };
+    if options.search {
+        return search::run(options, &bugs);
+    }
     let workloads = registry::WORKLOADS.find_all("workload", &options.workload).map_err(Failure::bad_input)?;
     let is_asked_for = |recipe: &Recipe| workloads.is_empty() || workloads.contains(&recipe.workload());
     let mut all = recipes();
@@ -37,7 +41,7 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
     all.iter_mut().for_each(|recipe| recipe.options += &network);
     enter_network(options.network)?;
     let out = folder(&options.out, "bugs")?;
-    let (mut series, mut rows) = (series(Keep::Nothing, options.jobs)?, Vec::<Row>::new());
+    let (mut series, mut rows) = (series(Keep::Nothing, options.jobs.unwrap_or(1))?, Vec::<Row>::new());
     for recipe in all.iter().take_while(|_| !is_interrupted()) {
         recipe.save_schedule(&out).map_err(Failure::trouble)?;
         let plans = |label: &str, has_bug| {

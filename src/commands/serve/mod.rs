@@ -5,6 +5,8 @@ mod page;
 mod running;
 mod runs;
 
+pub(super) use page::STYLE;
+
 use super::print;
 use crate::{Failure, cli::ServeOptions, exit::Exit};
 use http::{Request, Response};
@@ -66,7 +68,7 @@ impl Site {
         }
         match request.path.as_str() {
             "/" => Response::html(page::page(&self.runs, &request.filter)),
-            "/page.css" => Response::text("text/css", page::STYLE),
+            "/page.css" => Response::text("text/css", STYLE),
             "/page.js" => Response::text("text/javascript", page::SCRIPT),
             path => {
                 let run = path.strip_prefix("/runs/").and_then(|path| path.strip_suffix("/report.html"));

@@ -24,6 +24,7 @@ use std::{
 /// The runner of trials.
 pub struct Trials {
     series: Series,
+    pub is_quiet: bool,
     /// The settings that all trials share.
     test: Test,
     /// For each scenario that may be the result, the last run that showed a symptom.
@@ -38,7 +39,7 @@ impl Trials {
         let mut series = series(Keep::FirstFinding, 1)?;
         (series.jobs, series.budget, series.is_verbose) = (jobs, budget, false);
         series.wanted = Box::new(move |symptom| wanted.contains(symptom));
-        Ok(Trials { series, test, shown: Vec::new(), failures: BTreeMap::new() })
+        Ok(Trials { series, is_quiet: false, test, shown: Vec::new(), failures: BTreeMap::new() })
     }
 
     /// Returns a line for each way in which trials have ended without a wanted symptom.
@@ -105,6 +106,9 @@ impl TrialRunner for Trials {
     fn tell(&mut self, step: &Step) {
         if !step.is_accepted {
             self.forget(&step.scenario);
+        }
+        if self.is_quiet {
+            return;
         }
         let sign = if step.is_accepted { '✓' } else { '·' };
         let Rate { shown, trials } = step.rate;

@@ -1,0 +1,75 @@
+//! What a search has tried, and what its trials have reached.
+
+use crate::{
+    checker::Results,
+    history::{Effect, Fault},
+    nemesis::PlannedFault,
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Coverage {
+    /// The faults by their kind, and how many of them took effect.
+    pub faults: BTreeMap<String, Tally>,
+    /// The trials by their workload, and in how many of them an operation succeeded.
+    pub workloads: BTreeMap<String, Tally>,
+    /// The situations that the results of a run count, each with the time of the search at which it was first seen, in
+    /// seconds; `None` if it never was.
+    pub situations: BTreeMap<String, Option<f64>>,
+    /// The same for each pair of kinds whose second fault began while the first one was in force.
+    pub overlaps: BTreeMap<String, f64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub tried: u64,
+    pub worked: u64,
+}
+
+impl Tally {
+    fn add(&mut self, has_worked: bool) {
+        self.tried += 1;
+        self.worked += u64::from(has_worked);
+    }
+}
+
+impl Coverage {
+    /// Adds a trial with this plan, which has ended at `now_s`.
+    pub fn add(&mut self, (workload, has_served): (&str, bool), plan: &[PlannedFault], results: &Results, now_s: f64) {
+        self.workloads.entry(workload.to_owned()).or_default().add(has_served);
+        let named = |fault: &'_ Fault| Some(plan.iter().find(|planned| planned.id == fault.id)?.kind.full_name());
+        let has_worked = |fault: &Fault| fault.evidence.effect == Effect::Installed;
+        for (fault, name) in results.faults.iter().filter_map(|fault| Some((fault, named(fault)?))) {
+            let is_earlier = |other: &&Fault| {
+                other.started < fault.started && other.healed.is_none_or(|healed| Some(healed) > fault.started)
+            };
+            let earlier =
+                results.faults.iter().filter(|other| has_worked(other) && has_worked(fault)).filter(is_earlier);
+            for other in earlier.filter_map(named) {
+                self.overlaps.entry(format!("{name} during {other}")).or_insert(now_s);
+            }
+            self.faults.entry(name).or_default().add(has_worked(fault));
+        }
+        for situation in &results.coverage {
+            let first = self.situations.entry(situation.name.clone()).or_default();
+            *first = first.or((situation.count > 0).then_some(now_s));
+        }
+    }
+
+    /// Returns the times at which situations and overlaps were first seen, in order.
+    pub fn discoveries(&self) -> Vec<f64> {
+        let mut times: Vec<f64> = self.situations.values().flatten().chain(self.overlaps.values()).copied().collect();
+        times.sort_by(f64::total_cmp);
+        times
+    }
+
+    /// Returns the kinds of faults that never took effect, the workloads that never ran, and the situations that never arose.
+    pub fn unreached(&self) -> [Vec<&str>; 3] {
+        let [faults, workloads] = [&self.faults, &self.workloads].map(|tallies| {
+            tallies.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
+        });
+        let unseen = self.situations.iter().filter(|(_, first)| first.is_none());
+        [faults, workloads, unseen.map(|(name, _)| name.as_str()).collect()]
+    }
+}

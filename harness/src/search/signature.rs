@@ -1,0 +1,126 @@
+//! Signatures, by which a search tells a new finding from one that it knows.
+
+use crate::{
+    checker::{Results, raft_safety},
+    history::Fault,
+    shrink::Symptom,
+    system::LogRules,
+};
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeSet, fmt};
+
+/// The length of the part of a message that tells crashes apart, in characters.
+const MESSAGE_MAX: usize = 120;
+
+/// What went wrong, and under which nemeses.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Signature {
+    /// One cause shows under many names, one for each workload and each property. So all wrong answers are one kind, and
+    /// only crashes and lines of logs are told apart by their text.
+    pub kind: String,
+    pub nemeses: BTreeSet<String>,
+}
+
+impl Signature {
+    /// Returns whether a violation may have the same cause as this one: it is of the same kind, and had all its nemeses.
+    pub fn explains(&self, other: &Signature) -> bool {
+        self.kind == other.kind && self.nemeses.is_subset(&other.nemeses)
+    }
+}
+
+/// Formats it as `wrong answers under kill and partition`.
+impl fmt::Display for Signature {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match Vec::from_iter(self.nemeses.iter().map(String::as_str)).split_last() {
+            None => write!(f, "{} without a fault", self.kind),
+            Some((last, [])) => write!(f, "{} under {last}", self.kind),
+            Some((last, others)) => write!(f, "{} under {} and {last}", self.kind, others.join(", ")),
+        }
+    }
+}
+
+/// A violation in a trial, with all nemeses that may have caused it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Suspect {
+    pub signature: Signature,
+    pub symptom: Symptom,
+    pub summary: String,
+}
+
+impl Suspect {
+    /// Returns the violations of a run, the most conclusive first. Missed limits count only if nothing else is violated.
+    pub fn all(results: &Results) -> Vec<Suspect> {
+        let mut symptoms = Symptom::all(results);
+        if symptoms.iter().any(|(symptom, _)| symptom.is_safety()) {
+            symptoms.retain(|(symptom, _)| symptom.is_safety());
+        }
+        let suspect = |(symptom, time): (Symptom, Option<u64>)| {
+            let violations = results.checkers.get(&symptom.checker).into_iter().flat_map(|result| &result.violations);
+            let violation = violations.into_iter().find(|violation| violation.property == symptom.property);
+            let summary = violation.map_or(&results.reason, |violation| &violation.summary).clone();
+            let lines = violation.map(|violation| violation.explanation.as_slice()).unwrap_or_default();
+            let is_before =
+                |fault: &&Fault| fault.started.is_some_and(|started| time.is_none_or(|time| started <= time));
+            let nemeses = results.faults.iter().filter(is_before).map(|fault| fault.nemesis.clone()).collect();
+            Suspect { signature: Signature { kind: kind(&symptom, &summary, lines), nemeses }, symptom, summary }
+        };
+        symptoms.into_iter().map(suspect).collect()
+    }
+}
+
+fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
+    match symptom.checker.as_str() {
+        "processes" => {
+            let message = explanation.iter().find(|line| LogRules::default().judge(line).is_some());
+            let status = summary.split_once(": ").map_or(summary, |(_, status)| status);
+            format!("crash ({})", message.map_or(status.to_owned(), |message| masked(message)))
+        }
+        "logs" => format!("forbidden line ({})", masked(explanation.get(1).map_or(summary, String::as_str))),
+        "own-check" => "failed own check".to_owned(),
+        raft_safety::NAME => "broken rules of Raft".to_owned(),
+        "elections" => "too many elections".to_owned(),
+        _ if symptom.is_safety() => "wrong answers".to_owned(),
+        _ => "outage".to_owned(),
+    }
+}
+
+/// Replaces each word that has a digit by `#`. Such words are numbers, times, addresses and IDs, which differ between runs.
+fn masked(line: &str) -> String {
+    let mut text = String::new();
+    for piece in line.trim().split_inclusive(|letter: char| !letter.is_alphanumeric()) {
+        let word = piece.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+        text += if word.contains(|letter: char| letter.is_ascii_digit()) { "#" } else { word };
+        text += &piece[word.len()..];
+    }
+    text.chars().take(MESSAGE_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_crashes_are_of_one_kind_if_they_differ_only_in_numbers() {
+        let symptom = Symptom { checker: "processes".to_owned(), property: "Process Liveness".to_owned() };
+        let of = |line: &str| {
+            kind(&symptom, "node n2 ended by itself: exit status: 2", &["its output:".into(), line.into()])
+        };
+        let first = of("panic: tocommit(45) is out of range at 0xc0004f, member 8e9e05c5");
+        assert_eq!(first, "crash (panic: tocommit(#) is out of range at #, member #)");
+        assert_eq!(first, of("panic: tocommit(7) is out of range at 0x1, member 11ab"));
+        assert_ne!(first, of("panic: no snapshot"));
+        assert_eq!(of("bye"), "crash (exit status: 2)");
+    }
+
+    #[test]
+    fn a_signature_explains_violations_that_had_all_its_nemeses() {
+        let of = |kind: &str, nemeses: &str| Signature {
+            kind: kind.to_owned(),
+            nemeses: nemeses.split_whitespace().map(str::to_owned).collect(),
+        };
+        let known = of("outage", "kill partition");
+        assert_eq!(known.to_string(), "outage under kill and partition");
+        assert!(known.explains(&of("outage", "delay kill partition")));
+        assert!(!known.explains(&of("outage", "kill")) && !known.explains(&of("wrong answers", "kill partition")));
+    }
+}

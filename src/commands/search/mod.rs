@@ -1,0 +1,200 @@
+//! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
+
+mod accepted;
+mod findings;
+mod page;
+mod space;
+mod state;
+mod summary;
+mod trials;
+
+use super::carry_out::{enter_network, folder, series, writable};
+use crate::{
+    Failure,
+    cli::TestOptions,
+    config::Span,
+    exit::Exit,
+    interrupt::{exit_of, is_interrupted, remember_violation},
+    registry,
+};
+use accepted::Accepted;
+use harness::{
+    search::Suspect,
+    series::{Keep, Series},
+    system::missing,
+    test::Test,
+};
+use space::Space;
+use state::State;
+use std::{
+    fs::{self, File},
+    path::PathBuf,
+    time::{Duration, Instant},
+};
+
+const BUDGET_MIN: Duration = Duration::from_secs(5);
+const BUDGET_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
+
+/// Options of `search`: those of `test`, which narrow the search, and its own.
+#[derive(Clone, Debug, clap::Args)]
+#[command(allow_negative_numbers = true)]
+pub struct SearchOptions {
+    /// How long to search
+    #[arg(long, value_name = "DURATION", default_value = "10m")]
+    pub budget: Span,
+    /// A file with known findings, which do not fail the search. Each search writes `findings.toml` in this format
+    #[arg(long, value_name = "FILE")]
+    pub accept: Option<PathBuf>,
+    /// Go on with the search in this folder. Give the same options as before
+    #[arg(long, value_name = "DIR")]
+    pub resume: Option<PathBuf>,
+    /// Treat Whitewater's own store like any other system, without its trace and its own faults
+    #[arg(long, conflicts_with = "system")]
+    pub black_box: bool,
+    /// The number of trials that run at the same time [default: as many as fit on this machine]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub jobs: Option<u16>,
+    #[command(flatten)]
+    pub test: TestOptions,
+}
+
+pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
+    let (state, folder) = search(options)?;
+    options.test.format.print(&summary::Json::of(&state), || summary::text(&state, &folder))?;
+    Ok(exit_of(state.verdict().0))
+}
+
+/// Searches, and returns the result with its folder.
+pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
+    let Span(budget) = options.budget;
+    if !(BUDGET_MIN..=BUDGET_MAX).contains(&budget) {
+        return Err(Failure::bad_input(format!("--budget {} is not between 5s and 7days", options.budget)));
+    }
+    let system = options.black_box.then(|| registry::BLACK_BOX.to_owned()).or(options.test.system.clone());
+    let space = Space::new(TestOptions { system, ..options.test.clone() }).map_err(Failure::bad_input)?;
+    let usual = &space.usual;
+    let accepted = options.accept.as_ref().map(|path| {
+        Accepted::read(path).map_err(|error| Failure::bad_input(format!("--accept {}: {error}", path.display())))
+    });
+    let accepted = accepted.transpose()?.unwrap_or_default();
+    if let Some(missing) = missing(space.system.programs(), usual) {
+        return Err(Failure::bad_input(missing));
+    }
+    let resumed = options.resume.as_ref().map(|folder| {
+        let refuse = |error| Failure::bad_input(format!("--resume {}: {error}", folder.display()));
+        State::read(folder, &usual.system).map(|state| (state, folder.clone())).map_err(refuse)
+    });
+    let resumed = resumed.transpose()?;
+    if resumed.is_none() {
+        writable(usual)?;
+    }
+    enter_network(usual.network)?;
+    let (mut state, folder) = match resumed {
+        Some(resumed) => resumed,
+        None => (State::new(usual.system.clone(), usual.seed), folder(&usual.out, "search")?),
+    };
+    let lock = File::open(&folder).map_err(Failure::trouble)?;
+    if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        return Err(Failure::bad_input(format!("another search works in {}", folder.display())));
+    }
+    space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
+    space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
+    eprintln!("seed {} · {} · {} · {}", state.seed, state.system, options.budget, folder.display());
+
+    let mut series = series(Keep::All, 1)?;
+    series.is_verbose = false;
+    let mut search = Search {
+        options,
+        space: &space,
+        accepted,
+        earlier_s: state.spent_s,
+        state,
+        folder,
+        series,
+        start: Instant::now(),
+        budget,
+        refining: Duration::ZERO,
+        refined: Vec::new(),
+        outages: Vec::new(),
+    };
+    let searched = search.go();
+    let _absent = fs::remove_dir_all(search.trials_folder());
+    searched?;
+    summary::write(&search.state, &search.folder).map_err(Failure::trouble)?;
+    Ok((search.state, search.folder))
+}
+
+/// A search while it runs.
+struct Search<'a> {
+    options: &'a SearchOptions,
+    space: &'a Space,
+    accepted: Accepted,
+    state: State,
+    folder: PathBuf,
+    series: Series,
+    start: Instant,
+    budget: Duration,
+    /// The time of the searches that this one continues, in seconds.
+    earlier_s: f64,
+    /// The time that replays and shrinking have taken.
+    refining: Duration,
+    /// The findings that this search has tried to shrink.
+    refined: Vec<u32>,
+    /// The missed limits that have still to be confirmed, with their runs.
+    outages: Vec<(Suspect, PathBuf)>,
+}
+
+impl Search<'_> {
+    fn go(&mut self) -> Result<(), Failure> {
+        self.save()?;
+        self.learn()?;
+        while !self.is_over() {
+            if let Some((suspect, run)) = self.outages.pop() {
+                self.confirm(suspect, &run)?;
+                let _moved = fs::remove_dir_all(run);
+            } else if let Some((number, time)) = self.next_to_shrink() {
+                self.shrink(number, time)?;
+            } else if self.explore()? == 0 {
+                break;
+            }
+        }
+        self.state.unconfirmed += self.outages.len() as u64;
+        self.conclude()
+    }
+
+    fn is_over(&self) -> bool {
+        let has_finding = self.state.findings.iter().any(|finding| !finding.is_accepted);
+        is_interrupted() || self.left().is_zero() || self.space.usual.fail_fast && has_finding
+    }
+
+    fn left(&self) -> Duration {
+        self.budget.saturating_sub(self.start.elapsed())
+    }
+
+    fn now_s(&self) -> f64 {
+        self.earlier_s + self.start.elapsed().as_secs_f64()
+    }
+
+    /// Returns the time that a run of this test takes.
+    fn cost(&self, test: &Test) -> Duration {
+        Duration::from_millis(test.time_limit_ms)
+            + self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default()
+    }
+
+    fn trials_folder(&self) -> PathBuf {
+        self.folder.join("trials")
+    }
+
+    fn say(&self, line: &str) {
+        eprint!("{}", reports::wrap::beside(&format!("{:>7.1} s  ", self.now_s()), line));
+    }
+
+    fn save(&mut self) -> Result<(), Failure> {
+        self.state.spent_s = self.now_s();
+        for finding in &mut self.state.findings {
+            finding.is_accepted = self.accepted.covers(finding);
+            remember_violation(finding.exit());
+        }
+        self.state.save(&self.folder).map_err(|error| Failure::trouble(format!("{}: {error}", self.folder.display())))
+    }
+}

@@ -1,0 +1,112 @@
+//! The page of a search. All texts of runs are escaped, and the page loads nothing.
+
+use super::{
+    state::{Finding, State},
+    summary::{doubts, evidence, learned, trend},
+};
+use crate::{commands::serve::STYLE, exit::Exit};
+use harness::{search::Tally, store::RunDir};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use reports::{Explanation, Question, text::from_here};
+use std::{collections::BTreeMap, path::Path};
+
+pub const FILE: &str = "report.html";
+const MORE_STYLE: &str = "h2 { margin-top: 28px; } h3 { font-size: 15px; margin: 0; } svg { margin: 0; max-width: 100%; }
+pre { overflow-x: auto; } section { background: var(--panel); padding: 12px 16px; margin: 12px 0; }
+section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; flex-wrap: wrap; gap: 0 48px; align-items: start; }
+.columns table { width: auto; } .columns td { min-width: 0; font-weight: normal; }";
+/// The size of the chart, in pixels.
+const CHART: (f64, f64) = (600.0, 120.0);
+
+pub fn page(state: &State, folder: &Path) -> String {
+    let (exit, reason) = state.verdict();
+    let tone = match exit {
+        Exit::Valid => "good",
+        Exit::Violation | Exit::Gate => "bad",
+        _ => "doubt",
+    };
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
+                title { "Search in " (state.system) }
+                style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
+            }
+            body {
+                h1 { "Search in " (state.system) ": " span class=(tone) { (reason) } }
+                p.muted {
+                    "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
+                    @if let Some(profile) = &state.profile { "; " (learned(profile)) } "."
+                }
+                @for doubt in doubts(state) { p.doubt { (doubt) } }
+                @for one in &state.findings { (finding(one, folder)) }
+                h2 { "New situations over time" }
+                p { (trend(state)) "." }
+                (chart(state))
+                h2 { "Never reached" }
+                @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
+                    p { b { (what) ": " } @if names.is_empty() { "none" } @else { (names.join(", ")) } }
+                }
+                h2 { "Tried" }
+                div.columns {
+                    (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
+                    (tallies(["workload", "trials", "with successes"], &state.coverage.workloads))
+                }
+            }
+        }
+    };
+    page.into_string()
+}
+
+fn finding(finding: &Finding, folder: &Path) -> Markup {
+    let (run, link) = (finding.folder(folder).join("run"), finding.folder(Path::new("")).display().to_string());
+    let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
+    html! {
+        section {
+            h3 class=(if finding.is_accepted { "muted" } else { "bad" }) {
+                (finding.number) ". " (finding.signature) @if finding.is_accepted { " (accepted)" }
+            }
+            p { (finding.summary) }
+            p.muted { (evidence(finding)) ". Symptoms: " (Vec::from_iter(finding.symptoms.iter().cloned()).join("; ")) "." }
+            pre { (finding.reproduce) }
+            p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
+            @if let Ok(explanation) = explanation { details { summary { "Explanation" } pre { (explanation.text()) } } }
+        }
+    }
+}
+
+/// Draws the number of situations over the time of the search.
+fn chart(state: &State) -> Markup {
+    let (times, (width, height)) = (state.coverage.discoveries(), CHART);
+    let point = |time: f64, seen: usize| {
+        format!(
+            "{:.1},{:.1}",
+            time / state.spent_s.max(1.0) * width,
+            height - seen as f64 / times.len().max(1) as f64 * (height - 2.0)
+        )
+    };
+    let steps = times.iter().enumerate().flat_map(|(seen, time)| [point(*time, seen), point(*time, seen + 1)]);
+    let points: Vec<String> =
+        [point(0.0, 0)].into_iter().chain(steps).chain([point(state.spent_s, times.len())]).collect();
+    html! {
+        svg width=(width) height=(height + 20.0) viewBox={ "0 0 " (width) " " (height + 20.0) } role="img" aria-label=(trend(state)) {
+            line x1="0" x2=(width) y1=(height) y2=(height) stroke="currentColor" opacity="0.3" {}
+            polyline points=(points.join(" ")) {}
+            text x="0" y=(height + 16.0) fill="currentColor" font-size="12" { "0 s" }
+            text x=(width) y=(height + 16.0) fill="currentColor" font-size="12" text-anchor="end" { (format!("{:.0} s", state.spent_s)) }
+        }
+    }
+}
+
+fn tallies(head: [&str; 3], rows: &BTreeMap<String, Tally>) -> Markup {
+    html! {
+        table {
+            tr { th { (head[0]) } th.number { (head[1]) } th.number { (head[2]) } }
+            @for (name, tally) in rows { tr { td { (name) } td.number { (tally.tried) } td.number { (tally.worked) } } }
+        }
+    }
+}

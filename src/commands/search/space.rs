@@ -1,0 +1,312 @@
+//! What a search may vary, and the trials that it draws from that. An option that the user has given is never varied.
+
+use super::state::Profile;
+use crate::{
+    cli::TestOptions,
+    config::{self, Span, SpanRange},
+    plan, promise, registry,
+    system_defaults::SystemDefaults,
+    system_file,
+};
+use harness::{
+    client::ReadConsistency,
+    disk,
+    nemesis::{self, Family, FaultKind, Need, PlannedFault, Targets, suitable},
+    runner::offered,
+    search::{Episodes, Load, Rng, multiple, weight},
+    seed,
+    system::System,
+    test::Test,
+};
+use node::server::ByteSize;
+use rand::{RngExt, seq::IndexedRandom};
+use serde_json::json;
+use std::{fs::File, sync::Arc, time::Duration};
+use toml::Table;
+
+/// The share of the trials whose nemeses inject their faults independently, as in `test`. The others have episodes.
+const INDEPENDENT: f64 = 0.3;
+/// A trial lasts at least this many times as long as the start and the end of its cluster.
+const LENGTH_PER_OVERHEAD: u32 = 6;
+const LENGTH_MIN: Duration = Duration::from_secs(3);
+/// How long the two trials last that learn the system, besides the time that a fail-over may take.
+const LEARNING: Duration = Duration::from_secs(1);
+/// A trial of this length is checked while it runs, so that it ends soon after a violation.
+const LONG: Duration = Duration::from_secs(12);
+/// The nemeses that need not cause an election, if they hit one follower.
+const QUIET: [&str; 4] = ["partition", "flap", "pause", "kill"];
+
+pub struct Space {
+    given: TestOptions,
+    /// The names of the settings that the user has chosen.
+    fixed: Vec<String>,
+    /// The test with default settings.
+    pub usual: Test,
+    pub system: Arc<dyn System>,
+    pub workloads: Vec<String>,
+    pub kinds: Vec<&'static FaultKind>,
+}
+
+/// A test of a search.
+pub struct Trial {
+    pub test: Test,
+    pub faults: Vec<PlannedFault>,
+    /// Whether the system has to stay available under its load and its settings.
+    pub is_bearable: bool,
+}
+
+impl Space {
+    /// # Errors
+    /// If an option is invalid, or leaves nothing to search.
+    pub fn new(mut given: TestOptions) -> Result<Space, String> {
+        if given.schedule.is_some() {
+            return Err("--schedule: a search draws its own faults; `test` runs a schedule".to_owned());
+        }
+        let mut fixed: Vec<String> = config::chosen(&given)?.into_iter().map(|(name, _)| name).collect();
+        let named = given.workload.take();
+        let first = named.as_ref().and_then(|names| names.split(',').next()).map(str::to_owned);
+        let usual = plan::test(&TestOptions { workload: first, ..given.clone() });
+        // The default workload may not fit the promise.
+        let with = |name: &str| plan::test(&TestOptions { workload: Some(name.to_owned()), ..given.clone() });
+        let usual = usual.or_else(|error| {
+            registry::WORKLOADS.iter().filter(|_| named.is_none()).find_map(|(name, _)| with(name).ok()).ok_or(error)
+        })?;
+        let system = system_file::system(&usual)?;
+        // A system may not work with another number of nodes than its file names.
+        if SystemDefaults::of(usual.system_file.as_ref())?.settings(usual.variant.as_deref()).contains_key("nodes") {
+            fixed.push("nodes".to_owned());
+        }
+        let workload = |name: &str| {
+            let workload = promise::workload(&with(name)?).ok_or("the workload has no constructor")?;
+            offered(workload, &*system).map(|workload| workload.reads())
+        };
+        // Only the own store promises something about reads at any node.
+        let is_promised = |reads| reads == ReadConsistency::Leader || is_own_server(&usual);
+        let workloads: Vec<String> = match named
+            .or_else(|| fixed.contains(&"workload".to_owned()).then(|| usual.workload.clone()))
+        {
+            Some(names) => {
+                names.split(',').map(|name| workload(name).map(|_| name.trim().to_owned())).collect::<Result<_, _>>()?
+            }
+            None => registry::WORKLOADS
+                .iter()
+                .map(|(name, _)| name.to_owned())
+                .filter(|name| workload(name).is_ok_and(is_promised))
+                .collect(),
+        };
+        if workloads.is_empty() {
+            return Err(format!("{} lacks operations for each workload", usual.system));
+        }
+        let kinds = kinds(&usual, &*system, fixed.contains(&"nemesis".to_owned()))?;
+        Ok(Space { given, fixed, usual, system, workloads, kinds })
+    }
+
+    fn is_free(&self, setting: &str) -> bool {
+        !self.fixed.iter().any(|fixed| fixed == setting)
+    }
+
+    /// Returns the test for these settings, as far as the user has not chosen others.
+    fn options(&self, drawn: TestOptions, seed: u64) -> Result<TestOptions, String> {
+        let mut settings = Table::try_from(&self.given).map_err(|error| error.to_string())?;
+        let drawn = Table::try_from(&drawn).map_err(|error| error.to_string())?;
+        settings.extend(
+            drawn
+                .into_iter()
+                .filter(|(name, _)| self.is_free(name) || ["workload", "nemesis"].contains(&name.as_str())),
+        );
+        Ok(TestOptions { seed: Some(seed), config: self.given.config.clone(), ..config::typed(settings)? })
+    }
+
+    fn small(&self, seed: u64, time_limit: Duration, rate: Option<f64>) -> Result<Test, String> {
+        let (workload, nemesis) = (self.workloads.first().cloned(), Some(vec![registry::NONE.to_owned()]));
+        let drawn = TestOptions { workload, nemesis, nodes: Some(3), rate, ..TestOptions::default() };
+        let options = TestOptions { time_limit: Some(Span(time_limit)), ..self.options(drawn, seed)? };
+        plan::test(&options)
+    }
+
+    /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
+    pub fn fail_over_trial(&self, seed: u64) -> Result<Trial, String> {
+        let limit = self.usual.fail_over();
+        let test = self.small(seed, LEARNING / 2 + limit, None)?;
+        let kill = json!({"nemesis": "kill", "target": "leader", "start": Span(LEARNING / 2), "duration": Span(limit)});
+        let may_kill = self.kinds.iter().any(|kind| kind.name == "kill")
+            && test.first_nodes().len() > 1
+            && test.elections_max.is_none();
+        if !may_kill {
+            return Ok(Trial { test: self.small(seed, LEARNING * 2, None)?, faults: Vec::new(), is_bearable: true });
+        }
+        let faults = crate::schedule::parse(json!({"version": 1, "faults": [kill]}), &test, Targets::Written)?;
+        Ok(Trial { test: Test { nemesis: plan::families(&faults), ..test }, faults, is_bearable: true })
+    }
+
+    /// Returns the trial that measures the greatest rate.
+    pub fn rate_trial(&self, seed: u64) -> Result<Trial, String> {
+        Ok(Trial { test: self.small(seed, LEARNING, Some(0.0))?, faults: Vec::new(), is_bearable: false })
+    }
+
+    /// Draws a trial without the nemeses in `avoided`, unless no others are left.
+    pub fn draw(&self, seed: u64, profile: &Profile, avoided: &[String]) -> Result<Trial, String> {
+        let rng = &mut seed::rng(seed, "search");
+        let mut kinds = self.kinds.clone();
+        kinds.retain(|kind| !avoided.iter().any(|name| name == kind.family().name));
+        let kinds = if kinds.is_empty() { &self.kinds } else { &kinds };
+
+        let mut drawn = self.draw_settings(rng);
+        let so_far = plan::test(&self.options(drawn.clone(), seed)?);
+        // A variant may have a promise that the workload does not fit.
+        let so_far = so_far.or_else(|_| {
+            drawn.variant.clone_from(&self.usual.variant);
+            plan::test(&self.options(drawn.clone(), seed)?)
+        })?;
+        let fail_over = profile.fail_over.0.mul_f64(so_far.fail_over().div_duration_f64(self.usual.fail_over()));
+        let usual = Load { clients: so_far.concurrency, rate: so_far.rate.unwrap_or(f64::MAX), patience: None };
+        let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, self.usual.system_file.is_some());
+        let length = LENGTH_MIN.max(profile.overhead.0 * LENGTH_PER_OVERHEAD);
+        let is_bearable =
+            load.is_bearable(Duration::from_millis(so_far.operation_timeout_ms)) && !has_equal_timeouts(&so_far);
+        (drawn.concurrency, drawn.rate) = (Some(load.clients), Some(load.rate));
+        (drawn.operation_timeout, drawn.time_limit) = (load.patience.map(Span), Some(Span(length)));
+
+        let has_own_rules = ["role", "process", "nemesis_interval", "nemesis_duration", "upgrade_to", "leave_broken"];
+        let is_independent = rng.random_bool(INDEPENDENT) && so_far.elections_max.is_none();
+        let (mut test, faults) = if !kinds.is_empty()
+            && (is_independent || !has_own_rules.iter().all(|it| self.is_free(it)))
+        {
+            let mut families: Vec<String> = (0..rng.random_range(1..=3))
+                .filter_map(|_| Some(kinds.choose_weighted(rng, |kind| weight(kind)).ok()?.family().name.to_owned()))
+                .collect();
+            families.extend(self.usual.process.as_ref().map(|_| "kill".to_owned()));
+            let interval = multiple(rng, fail_over, 2.0, 8.0);
+            (drawn.nemesis, drawn.nemesis_interval) = (Some(families), Some(Span(interval)));
+            drawn.time_limit = Some(Span(length.max(3 * interval)));
+            plan::plan(&self.options(drawn, seed)?)?
+        } else {
+            let test = plan::test(&self.options(drawn, seed)?)?;
+            let (faults, end) =
+                Episodes { test: &test, kinds, fail_over, names_leader: self.system.names_leader() }.draw(rng);
+            (Test { nemesis: plan::families(&faults), time_limit_ms: end.as_millis() as u64, ..test }, faults)
+        };
+        test.fail_fast = Duration::from_millis(test.time_limit_ms) > LONG;
+        Ok(Trial { test, faults, is_bearable })
+    }
+
+    /// Draws the workload, and the settings of the cluster.
+    fn draw_settings(&self, rng: &mut Rng) -> TestOptions {
+        // Registers have the shortest proofs, and most systems offer them.
+        let workload = self
+            .workloads
+            .choose_weighted(rng, |name| if *name == self.workloads[0] { self.workloads.len() / 2 + 1 } else { 1 });
+        let mut drawn = TestOptions {
+            workload: workload.ok().cloned(),
+            nemesis: Some(vec![registry::NONE.to_owned()]),
+            nodes: [3, 3, 3, 3, 4, 5].choose(rng).copied(),
+            ..TestOptions::default()
+        };
+        let usual = &self.usual;
+        let slower =
+            Test { election_timeout_ms_max: 2 * usual.election_timeout_ms_max, fail_over_ms: None, ..usual.clone() };
+        // Only a system whose fail-over follows the election timeout reads these settings.
+        if self.system.fail_over(&slower) > usual.fail_over() {
+            let (least, most) = (usual.election_timeout_ms_min as f64, usual.election_timeout_ms_max as f64);
+            let ranges = [
+                (least, most),
+                (least, most),
+                (least, most),
+                (least, least * 1.05),
+                (least, 3.0 * most),
+                (3.0 * least, 3.0 * most),
+            ];
+            let time = |ms: f64| Duration::from_millis(ms as u64);
+            drawn.election_timeout = ranges.choose(rng).map(|(least, most)| SpanRange(time(*least), time(*most)));
+            let bytes = usual.snapshot_bytes.unwrap_or_default();
+            drawn.snapshot_bytes = [bytes / 16, bytes, bytes, bytes * 128].choose(rng).copied().map(ByteSize);
+        }
+        drawn
+    }
+}
+
+/// Returns whether the election timeouts are so close together that votes may be split for long.
+fn has_equal_timeouts(test: &Test) -> bool {
+    2 * test.election_timeout_ms_max < 3 * test.election_timeout_ms_min
+}
+
+fn is_own_server(test: &Test) -> bool {
+    test.system_file.is_none() && [registry::RAFT, registry::BLACK_BOX].contains(&test.system.as_str())
+}
+
+/// Returns the kinds of faults that the system can have on this machine, within its promises.
+fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'static FaultKind>, String> {
+    let are_named = are_named && !usual.swarm;
+    if let Some(refusal) = nemesis::refusal(&nemesis::plan_for(system, usual), system, usual).filter(|_| are_named) {
+        return Err(refusal);
+    }
+    let mut families =
+        if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
+    let can_serve_disks = plan::is_own(usual) || File::options().read(true).write(true).open(disk::DEVICE).is_ok();
+    let has_peers = usual.nodes > 1;
+    families.retain(|family| {
+        let is_excluded = !can_serve_disks && disk::NEMESES.contains(&family.name)
+            // A lease is safe only while clocks keep their speed.
+            || family.name == "clock" && usual.reads.as_deref() == Some("lease")
+            || usual.elections_max.is_some() && !QUIET.contains(&family.name);
+        are_named || !is_excluded
+    });
+    let is_possible = |kind: &&FaultKind| {
+        let needs_peers = matches!(kind.needs, Need::Links | Need::Members | Need::Transfer);
+        nemesis::is_suitable(kind, system, usual)
+            && !usual.skips(kind.name)
+            && kind.needs != Need::NewProgram
+            && (has_peers || !needs_peers)
+    };
+    Ok(families.iter().flat_map(|family| family.kinds).copied().filter(is_possible).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {
+        let space = Space::new(TestOptions::parse(options).expect("options")).expect("a space");
+        let time = |ms| Span(Duration::from_millis(ms));
+        let profile = Profile { overhead: time(500), fail_over: time(300), greatest_rate: 5000.0, jobs: 1 };
+        (0..100).map(|seed| space.draw(seed, &profile, avoided).expect("a trial")).collect()
+    }
+
+    fn different<T: Ord>(trials: &[Trial], of: impl Fn(&Test) -> T) -> BTreeSet<T> {
+        trials.iter().map(|trial| of(&trial.test)).collect()
+    }
+
+    fn nemeses(trials: &[Trial]) -> BTreeSet<String> {
+        trials.iter().flat_map(|trial| plan::families(&trial.faults)).collect()
+    }
+
+    #[test]
+    fn everything_varies_that_the_user_has_not_chosen() {
+        let free = trials("", &[]);
+        assert_eq!(different(&free, |test| test.nodes), [3, 4, 5].into());
+        assert!(different(&free, |test| test.workload.clone()).len() > 10 && nemeses(&free).len() > 15);
+        assert!(different(&free, |test| (test.concurrency, test.rate.is_some(), test.snapshot_bytes)).len() > 10);
+
+        let narrow = trials("--nodes 5 --rate 7 --workload set,queue --nemesis kill,clock --skip-faults freeze", &[]);
+        assert_eq!(different(&narrow, |test| (test.nodes, test.rate == Some(7.0))), [(5, true)].into());
+        assert_eq!(different(&narrow, |test| test.workload.clone()), ["queue", "set"].map(String::from).into());
+        assert_eq!(nemeses(&narrow), ["clock", "kill"].map(String::from).into());
+        assert!(narrow.iter().flat_map(|trial| &trial.faults).all(|fault| fault.kind.name != "freeze"));
+    }
+
+    #[test]
+    fn trials_stay_within_the_promises_and_do_not_depend_on_a_bug() {
+        assert!(!nemeses(&trials("--reads lease", &[])).contains("clock"));
+        assert!(!nemeses(&trials("", &["kill".to_owned()])).contains("kill"));
+        let eventual = trials("--system etcd --consistency eventual", &[]);
+        assert_eq!(
+            different(&eventual, |test| test.workload.clone()),
+            ["counter", "register", "set"].map(String::from).into()
+        );
+        for (with, without) in trials("--bug stale-read", &[]).into_iter().zip(trials("", &[])) {
+            assert_eq!(with.faults, without.faults);
+            assert_eq!(Test { bugs: Vec::new(), reproduce: without.test.reproduce.clone(), ..with.test }, without.test);
+        }
+    }
+}
