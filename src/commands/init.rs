@@ -1,42 +1,258 @@
-//! `whitewater init`: writes the description of a small system, its server and its client, to start from.
+//! `whitewater init`: writes one of the examples under `examples/`, to start from.
 
 use super::print;
-use crate::{Failure, exit::Exit};
-use harness::shell::quote;
-use std::{fs, io::Write, path::PathBuf};
+use crate::{Failure, exit::Exit, plan::start_command};
+use harness::{nearest, shell::quote};
+use std::{
+    fmt::Write as _,
+    fs,
+    io::Write as _,
+    path::{Path, PathBuf},
+};
 
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// Where to write the files
-    #[arg(value_name = "DIR", default_value = ".")]
-    pub folder: PathBuf,
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj or galera. Any other single word is the folder for the small
+    /// example mykv, which is the default
+    #[arg(value_name = "NAME")]
+    pub name: Option<PathBuf>,
+    /// Where to write the files [default: .]
+    #[arg(value_name = "DIR")]
+    pub folder: Option<PathBuf>,
+    /// The language of mykv's client [default: python]
+    #[arg(long, value_name = "LANGUAGE")]
+    pub client: Option<Language>,
 }
 
-const FILES: [(&str, &str); 3] = [
-    ("mykv.toml", include_str!("../../examples/mykv/mykv.toml")),
-    ("client.py", include_str!("../../examples/mykv/client.py")),
-    ("mykv.py", include_str!("../../examples/mykv/mykv.py")),
+/// The languages in which mykv has a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Language {
+    Python,
+    Go,
+    Rust,
+    Node,
+}
+
+#[derive(Clone, Copy)]
+struct File {
+    /// The path in the user's folder.
+    path: &'static str,
+    text: &'static str,
+    /// Completes a sentence that begins with the path.
+    purpose: &'static str,
+}
+
+/// A step that the user takes before the first test.
+#[derive(Clone, Copy)]
+enum Preparation {
+    /// Installs these packages of Debian.
+    Packages(&'static str),
+    /// Runs a command, in which each word that begins with `./` is a path in the user's folder.
+    Command(&'static str),
+}
+
+struct Example {
+    name: &'static str,
+    /// The text of the system file.
+    system: &'static str,
+    files: &'static [File],
+    preparation: Option<Preparation>,
+}
+
+/// A client of mykv.
+struct Client {
+    /// The first words of its command in the system file.
+    command: &'static str,
+    files: &'static [File],
+    build: Option<Preparation>,
+}
+
+macro_rules! text {
+    ($path:literal) => {
+        include_str!(concat!("../../examples/", $path))
+    };
+}
+
+const fn client(path: &'static str, text: &'static str) -> File {
+    File { path, text, purpose: "is its client" }
+}
+
+const MYKV: Example = Example {
+    name: "mykv",
+    system: text!("mykv/mykv.toml"),
+    files: &[File { path: "mykv.py", text: text!("mykv/mykv.py"), purpose: "is a small server with an error" }],
+    preparation: None,
+};
+
+const REAL_SYSTEMS: &[Example] = &[
+    Example {
+        name: "postgres",
+        system: text!("postgres/postgres.toml"),
+        files: &[client("client.py", text!("postgres/client.py"))],
+        preparation: Some(Preparation::Packages("postgresql python3-psycopg2")),
+    },
+    Example {
+        name: "mongodb",
+        system: text!("mongodb/mongodb.toml"),
+        files: &[
+            client("client.py", text!("mongodb/client.py")),
+            File { path: "admin.py", text: text!("mongodb/admin.py"), purpose: "founds and changes the replica set" },
+        ],
+        preparation: Some(Preparation::Command("micromamba create -y -p ./env -c conda-forge mongodb pymongo")),
+    },
+    Example {
+        name: "rabbitmq",
+        system: text!("rabbitmq/rabbitmq.toml"),
+        files: &[client("client.py", text!("rabbitmq/client.py"))],
+        preparation: Some(Preparation::Packages("rabbitmq-server python3-pika")),
+    },
+    Example {
+        name: "pysyncobj",
+        system: text!("pysyncobj/pysyncobj.toml"),
+        files: &[
+            client("client.py", text!("pysyncobj/client.py")),
+            File { path: "server.py", text: text!("pysyncobj/server.py"), purpose: "is a server on the library" },
+        ],
+        preparation: Some(Preparation::Command("python3 -m venv ./env && ./env/bin/pip install pysyncobj==0.3.17")),
+    },
+    Example {
+        name: "galera",
+        system: text!("galera/galera.toml"),
+        files: &[client("client.py", text!("galera/client.py"))],
+        preparation: Some(Preparation::Packages("mariadb-server galera-4 rsync python3-pymysql")),
+    },
 ];
+
+/// The client that `examples/mykv/mykv.toml` names.
+const PYTHON: Client = Client {
+    command: r#""python3", "client.py""#,
+    files: &[client("client.py", text!("mykv/client.py"))],
+    build: None,
+};
+
+const GO: Client = Client {
+    command: r#""./client""#,
+    files: &[client("client.go", text!("mykv/client.go"))],
+    build: Some(Preparation::Command("go build -o ./client ./client.go")),
+};
+
+// It has a folder of its own, because the user's folder may have a Cargo.toml.
+const RUST: Client = Client {
+    command: r#""./client/target/debug/client""#,
+    files: &[
+        client("client/src/main.rs", text!("mykv/client.rs")),
+        File { path: "client/Cargo.toml", text: text!("mykv/client.cargo.toml"), purpose: "is the client's manifest" },
+    ],
+    build: Some(Preparation::Command("cargo build --manifest-path ./client/Cargo.toml --target-dir ./client/target")),
+};
+
+const NODE: Client = Client {
+    command: r#""node", "client.mjs""#,
+    files: &[client("client.mjs", text!("mykv/client.mjs"))],
+    build: None,
+};
+
+impl Language {
+    fn client(self) -> &'static Client {
+        match self {
+            Language::Python => &PYTHON,
+            Language::Go => &GO,
+            Language::Rust => &RUST,
+            Language::Node => &NODE,
+        }
+    }
+}
+
+impl Preparation {
+    /// Returns the line for a shell in the current folder.
+    fn line(self, folder: &Path) -> String {
+        match self {
+            Preparation::Packages(names) => {
+                let sudo = if nix::unistd::geteuid().is_root() { "" } else { "sudo " };
+                format!("{sudo}apt-get install {names}")
+            }
+            Preparation::Command(command) => {
+                let word =
+                    |word: &str| word.strip_prefix("./").map_or(word.to_owned(), |path| quote(folder.join(path)));
+                command.split(' ').map(word).collect::<Vec<_>>().join(" ")
+            }
+        }
+    }
+}
+
+impl InitOptions {
+    /// Returns the chosen example, and the folder for it.
+    fn choice(&self) -> Result<(&'static Example, &Path), Failure> {
+        let here = Path::new(".");
+        // As text, because the paths `postgres/` and `postgres` are equal.
+        let real = |name: &Path| REAL_SYSTEMS.iter().find(|example| name.as_os_str() == example.name);
+        match (self.name.as_deref(), self.folder.as_deref()) {
+            (None, _) => Ok((&MYKV, here)),
+            (Some(word), None) => Ok(real(word).map_or((&MYKV, word), |example| (example, here))),
+            (Some(name), Some(folder)) if name.as_os_str() == MYKV.name => Ok((&MYKV, folder)),
+            (Some(name), Some(folder)) => real(name).map(|example| (example, folder)).ok_or_else(|| {
+                let name = name.to_string_lossy();
+                let known = REAL_SYSTEMS.iter().chain([&MYKV]).map(|example| example.name);
+                Failure::bad_input(format!("no example is named `{name}`{}", nearest(&name, known)))
+            }),
+        }
+    }
+}
 
 /// Writes the files, and prints what to do next. Existing files are never changed.
 pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
-    let folder = &options.folder;
-    let paths = FILES.map(|(name, _)| folder.join(name));
-    if let Some(path) = paths.iter().find(|path| path.exists()) {
+    let (example, folder) = options.choice()?;
+    let name = example.name;
+    let is_small = name == MYKV.name;
+    let (system, client_files, preparation) = match options.client {
+        language if is_small => {
+            let client = language.unwrap_or(Language::Python).client();
+            (example.system.replace(PYTHON.command, client.command), client.files, client.build)
+        }
+        None => (example.system.to_owned(), &[][..], example.preparation),
+        Some(_) => {
+            return Err(Failure::bad_input(format!("--client is only for mykv; the client of {name} is in Python")));
+        }
+    };
+    let system_path = folder.join(format!("{name}.toml"));
+    let mut files = vec![(system_path.clone(), system.as_str(), "describes the system")];
+    files
+        .extend(client_files.iter().chain(example.files).map(|file| (folder.join(file.path), file.text, file.purpose)));
+
+    // A link without a target also counts.
+    if let Some((path, ..)) = files.iter().find(|(path, ..)| path.symlink_metadata().is_ok()) {
         return Err(Failure::bad_input(format!("{} exists already; name another folder", path.display())));
     }
-    fs::create_dir_all(folder).map_err(|error| Failure::bad_input(format!("{}: {error}", folder.display())))?;
-    for ((_, text), path) in FILES.iter().zip(&paths) {
-        let written = fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes()));
+    for (path, text, _) in &files {
+        let written = fs::create_dir_all(path.parent().unwrap_or(folder))
+            .and_then(|()| fs::File::create_new(path)?.write_all(text.as_bytes()));
         written.map_err(|error| Failure::bad_input(format!("{}: {error}", path.display())))?;
     }
-    let [system, client, server] = paths.map(|path| path.display().to_string());
-    print(&format!(
-        "{system}  describes a system\n{client}  is its client\n{server}  is a small server with an error, to try it with\n\n\
-         to find the error, run\n{} test --system {} --nodes 3 --nemesis partition",
-        crate::plan::start_command(),
-        quote(&system)
-    ));
+
+    let mut said = format!("wrote the example {name}\n");
+    let width = files.iter().map(|(path, ..)| path.to_string_lossy().chars().count()).max().unwrap_or(0);
+    for (path, _, purpose) in &files {
+        let _ = writeln!(said, "  {:width$}  {purpose}", path.to_string_lossy());
+    }
+    if is_small {
+        let others: Vec<&str> = REAL_SYSTEMS.iter().map(|example| example.name).collect();
+        let _ = writeln!(said, "other examples for `init NAME`: {}", others.join(", "));
+    }
+    let (prepare, test) = if is_small {
+        ("build the client", "find the error")
+    } else {
+        ("install the system and its library", "test it")
+    };
+    let command = |name: &str| format!("{} {name} --system {}", start_command(), quote(&system_path));
+    let steps = [
+        preparation.map(|preparation| (prepare, preparation.line(folder))),
+        Some(("try the description", command("doctor"))),
+        Some((test, command("test"))),
+    ];
+    for (goal, line) in steps.into_iter().flatten() {
+        let _ = write!(said, "\nto {goal}, run\n{line}\n");
+    }
+    print(&said);
     Ok(Exit::Valid)
 }
