@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 pub const JOBS_MAX: usize = 8;
 /// The share of the processors and of the free memory that the tests may need on average. All clusters start at the same
 /// time, and need much more then.
-const SHARE: f64 = 0.6;
+pub const SHARE: f64 = 0.6;
 
 /// The measurement of a test that runs alone.
 pub struct Meter {
@@ -25,11 +25,11 @@ impl Meter {
     }
 
     /// Returns the number of such tests that fit on this machine. All processes of the test must have ended.
-    pub fn jobs(&self, nodes: usize) -> usize {
+    pub fn jobs(&self, nodes: usize, processor_share: f64) -> usize {
         let load = (processor_time() - self.used).as_secs_f64() / self.start.elapsed().as_secs_f64();
         let largest_kib = getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| usage.max_rss());
         let memory = (largest_kib as f64 * 1024.0 * nodes as f64) / free_bytes().max(1) as f64;
-        fitting(load / threads() as f64, memory)
+        fitting(load / threads() as f64 * SHARE / processor_share, memory)
     }
 }
 

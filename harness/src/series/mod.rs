@@ -40,6 +40,8 @@ pub trait Host {
 pub struct Series {
     /// The number of tests that run at a time. If it is `None`, the next test runs alone, and its cost decides.
     pub jobs: Option<usize>,
+    /// The share of the processors that so many tests may need, by that cost.
+    pub processor_share: f64,
     /// The time since the creation of the series after which no test begins.
     pub budget: Duration,
     pub keep: Keep,
@@ -64,6 +66,7 @@ impl Series {
         let (wanted, start) = (Box::new(Symptom::is_safety), Instant::now());
         Ok(Series {
             jobs: Some(1),
+            processor_share: cost::SHARE,
             budget: Duration::MAX,
             keep,
             wanted,
@@ -100,7 +103,7 @@ impl Series {
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
             let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
             if self.jobs.is_none() {
-                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes));
+                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes, self.processor_share));
                 self.host.say(&format!("{jobs} at a time, by what the first one cost (--jobs)"));
             }
             let mut outcome = Outcome::new(&proposal, ended, &*self.wanted);

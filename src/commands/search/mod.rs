@@ -35,6 +35,9 @@ use std::{
 const BUDGET_MIN: Duration = Duration::from_secs(5);
 const BUDGET_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors.
+const PROCESSOR_SHARE: f64 = 1.2;
+
 /// Options of `search`: those of `test`, which narrow the search, and its own.
 #[derive(Clone, Debug, clap::Args)]
 #[command(allow_negative_numbers = true)]
@@ -102,7 +105,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     eprintln!("seed {} · {} · {} · {}", state.seed, state.system, options.budget, folder.display());
 
     let mut series = series(Keep::All, 1)?;
-    series.is_verbose = false;
+    (series.is_verbose, series.processor_share) = (false, PROCESSOR_SHARE);
     let mut search = Search {
         options,
         space: &space,

@@ -32,7 +32,7 @@ impl Json<'_> {
 
 pub fn learned(Profile { overhead, fail_over, greatest_rate, jobs }: &Profile) -> String {
     format!(
-        "a cluster starts and ends in {}, fails over in about {}, and bears {} operations a second; {jobs} at a time",
+        "a cluster starts and ends in {}, fails over in about {}, and bears {} operations a second; {jobs} can run at a time",
         duration_of(overhead.0),
         duration_of(fail_over.0),
         count(*greatest_rate as u64)
