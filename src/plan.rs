@@ -196,6 +196,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         replay_of: None,
         host: host(),
         clients: None,
+        stops: Vec::new(),
     };
     if let Some(role) = &test.role {
         nemesis::nodes_of_role(role, &test).map_err(|error| format!("--role {role}: {error}"))?;

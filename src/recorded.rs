@@ -68,7 +68,7 @@ impl Recorded {
         test.program_version = plan::PROGRAM_VERSION.to_owned();
         test.host = plan::host();
         // The schedule has the times that the faults had in the end.
-        (test.pacing, test.clients) = (None, None);
+        (test.pacing, test.clients, test.stops) = (None, None, Vec::new());
         Ok(Recorded { folder, test, results })
     }
 

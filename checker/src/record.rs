@@ -50,6 +50,21 @@ impl Record {
         if self.workload_end == 0 { self.end } else { self.workload_end }
     }
 
+    /// Returns each time in which a node may have been down or started again: the node, and the start and the end in ns.
+    pub(super) fn absences(&self) -> impl Iterator<Item = (&str, u64, u64)> {
+        let of_faults = self.faults.iter().flat_map(|fault| {
+            // These faults end processes at times that they do not know, so their `nodes_down` may be empty.
+            let (hit, spares): (&[String], &[String]) = match fault.nemesis.as_str() {
+                "restart" | "upgrade" | "disk" => (&fault.nodes, &[]),
+                "membership" if fault.kind != "transfer" => (&fault.nodes, &self.spares),
+                _ => (&[], &[]),
+            };
+            let nodes = fault.nodes_down.iter().chain(hit).chain(spares);
+            nodes.filter_map(|node| Some((node.as_str(), fault.started?, fault.healed.unwrap_or(u64::MAX))))
+        });
+        of_faults.chain(self.stops.iter().map(|(node, from, to)| (node.as_str(), *from, *to)))
+    }
+
     /// Returns whether any operation told its client anything about the stored data. If none did, every history is
     /// correct.
     pub(super) fn shows_data(&self) -> bool {

@@ -27,11 +27,8 @@ pub(crate) fn sessions(record: &Record, reconnects: bool) -> Vec<u64> {
 fn may_reconnect(record: &Record, before: &Operation, after: &Operation) -> bool {
     let has_failed = before.outcome == Outcome::Fail && before.error.as_deref() != Some(MISMATCH);
     let was_down = |node: &str| {
-        let mut faults = record.faults.iter().filter(|fault| fault.nodes_down.iter().any(|down| down == node));
-        faults.any(|fault| {
-            fault.started.is_some_and(|started| started <= after.end_time.unwrap_or(u64::MAX))
-                && fault.healed.is_none_or(|healed| healed >= before.call_time)
-        })
+        let end = after.end_time.unwrap_or(u64::MAX);
+        record.absences().any(|(absent, from, to)| absent == node && from <= end && to >= before.call_time)
     };
     has_failed || before.node != after.node || after.node.as_deref().is_some_and(was_down)
 }

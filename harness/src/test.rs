@@ -138,6 +138,10 @@ pub struct Test {
     /// The runner sets this after the final reads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ObservedClients>,
+    /// The stops that nodes have announced: the node, and the times of its stop and its return in ns. The runner sets this,
+    /// too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stops: Vec<(String, u64, u64)>,
 }
 
 /// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.
@@ -327,6 +331,7 @@ impl Test {
             replay_of: None,
             host: String::new(),
             clients: None,
+            stops: vec![],
         }
     }
 

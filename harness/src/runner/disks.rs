@@ -13,11 +13,8 @@ use std::time::Duration;
 
 /// Adds what the disks know to the facts of a run.
 pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
-    for stop in cluster.stops() {
-        if stop.is_announced {
-            let back = stop.back.map_or(u64::MAX, |back| facts.clock.time(back));
-            facts.stops.push((stop.exit.node, facts.clock.time(stop.exit.noticed), back));
-        } else if has_worked_before(&stop, cluster, facts) {
+    for stop in cluster.stops().into_iter().filter(|stop| !stop.is_announced) {
+        if has_worked_before(&stop, cluster, facts) {
             facts.exits.push(stop.exit);
         } else {
             prolong_cause(&stop, &mut facts.faults, facts.clock);

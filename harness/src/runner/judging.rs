@@ -58,8 +58,6 @@ pub(super) struct Facts {
     /// `None` if the system does not report its leader.
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
-    /// See [`Record::stops`].
-    pub(super) stops: Vec<(String, u64, u64)>,
     pub(super) log_rules: LogRules,
     pub(super) own_check: Option<CheckResult>,
     pub(super) clock: Clock,
@@ -231,7 +229,7 @@ fn gather(facts: &mut Facts, traces: Vec<NodeTrace>) -> Record {
         nodes: test.node_names(),
         spares: test.spare_names(),
         quorums: test.quorums(),
-        stops: std::mem::take(&mut facts.stops),
+        stops: test.stops.clone(),
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),

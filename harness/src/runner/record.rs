@@ -29,6 +29,7 @@ pub fn record_of(run: &RunDir, test: &Test, recorded: Recorded) -> Result<Record
         nodes: test.node_names(),
         spares: test.spare_names(),
         quorums: test.quorums(),
+        stops: test.stops.clone(),
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),

@@ -363,7 +363,6 @@ impl TestRun<'_> {
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: self.system.names_leader().then_some(leaders),
             exits,
-            stops: Vec::new(),
             log_rules: self.system.log_rules(),
             own_check: progress.own_check,
             clock,
@@ -457,7 +456,10 @@ impl TestRun<'_> {
 
     /// Returns the test with what the run has observed, so that it can be replayed and judged again.
     fn as_observed(&self, clients: &Clients, leaders: &Leaders, progress: &Progress) -> Test {
-        let mut test = Test { clients: Some(clients.counts.observed()), ..self.test.clone() };
+        let announced = self.cluster.stops().into_iter().filter(|stop| stop.is_announced);
+        let time = |instant| clients.clock.time(instant);
+        let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
+        let mut test = Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..self.test.clone() };
         if test.pacing.is_none() {
             return test;
         }

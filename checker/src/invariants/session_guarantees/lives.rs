@@ -21,7 +21,7 @@ impl<'a> Lives<'a> {
             (trace.node.as_str(), starts.map(|(_, event)| event.t.saturating_sub(record.epoch)).collect())
         });
         let starts: BTreeMap<&str, Vec<u64>> = crate::sort::tree(starts);
-        let died = record.faults.iter().flat_map(|fault| &fault.nodes_down).map(String::as_str);
+        let died = record.absences().map(|(node, ..)| node);
         Lives { unknown: died.filter(|node| !starts.contains_key(node)).collect(), starts }
     }
 

@@ -1,7 +1,10 @@
 use super::{check, operation, random, shown};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use whitewater_checker::{SessionGuarantees, Verdict, Witness, history::Operation};
+use whitewater_checker::{
+    Budget, Checker, Record, SessionGuarantees, Sessions, Verdict, Witness,
+    history::{Fault, Operation},
+};
 
 /// Returns whether two operations of one process saw versions in the wrong order, whatever the order of the writes was.
 fn is_broken(operations: &[Operation]) -> bool {
@@ -74,6 +77,23 @@ fn each_guarantee_is_named_with_the_two_operations() {
         assert_eq!(shown(&result), words, "{property}");
         assert!(result.summary.contains(words[1]) && result.summary.contains(words[0]), "{}", result.summary);
     }
+}
+
+#[test]
+fn a_node_without_a_trace_may_be_behind_after_any_restart() {
+    let verdict = |nemesis: &str, stops: &[&str]| {
+        let at_n1 = |operation: Operation| Operation { node: Some("n1".into()), ..operation };
+        let operations = [add(0, 1, 0), read(1, json!(1), 2), read(1, json!(0), 6)].map(at_n1).into();
+        let fault =
+            Fault { nemesis: nemesis.to_owned(), nodes: vec!["n1".to_owned()], started: Some(4), ..Fault::default() };
+        let stops = stops.iter().map(|node| ((*node).to_owned(), 4, 5)).collect();
+        let record = Record { operations, faults: vec![fault], stops, ..Record::default() };
+        let checker = SessionGuarantees { sessions: Sessions::ProcessesAtNodes, ..SessionGuarantees::default() };
+        checker.check(&record, Budget::default()).verdict
+    };
+    assert_eq!(verdict("starve", &["n2"]), Verdict::Invalid);
+    assert_eq!(verdict("starve", &["n1"]), Verdict::Valid);
+    assert_eq!(["disk", "restart", "upgrade", "membership"].map(|nemesis| verdict(nemesis, &[])), [Verdict::Valid; 4]);
 }
 
 #[test]
