@@ -49,8 +49,8 @@ pub const PEER_PORT: u16 = 7000;
 /// The port at which every node listens to clients.
 pub const CLIENT_PORT: u16 = 8000;
 
-/// The subnets that are in use: several tests may run at the same time.
-static SUBNETS: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
+/// The subnets that are in use, because several tests may run at the same time, and the one that was given out last.
+static SUBNETS: Mutex<(BTreeSet<u8>, u8)> = Mutex::new((BTreeSet::new(), 0));
 
 /// Continues this program in a sandbox, as a child process. Does nothing if it is in one already.
 ///
@@ -245,10 +245,14 @@ struct ReservedSubnet(Subnet);
 
 impl ReservedSubnet {
     fn reserve() -> io::Result<ReservedSubnet> {
-        let mut taken = SUBNETS.lock().unwrap_or_else(PoisonError::into_inner);
-        let free = (1..=u8::MAX).find(|number| !taken.contains(number));
+        let (taken, last) = &mut *SUBNETS.lock().unwrap_or_else(PoisonError::into_inner);
+        // The subnets take turns. The device of one that was just released may still exist, because a process that another
+        // test is starting has a copy of its file until it executes its program.
+        let free =
+            (1..=u8::MAX).filter(|number| !taken.contains(number)).min_by_key(|number| (number <= last, *number));
         let number = free.ok_or_else(|| io::Error::other("too many tests run at the same time"))?;
         taken.insert(number);
+        *last = number;
         Ok(ReservedSubnet(Subnet(number)))
     }
 }
@@ -256,6 +260,6 @@ impl ReservedSubnet {
 impl Drop for ReservedSubnet {
     fn drop(&mut self) {
         let ReservedSubnet(Subnet(number)) = self;
-        SUBNETS.lock().unwrap_or_else(PoisonError::into_inner).remove(number);
+        SUBNETS.lock().unwrap_or_else(PoisonError::into_inner).0.remove(number);
     }
 }
