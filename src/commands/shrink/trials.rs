@@ -52,7 +52,7 @@ impl Trials {
     /// Notes why a trial has not shown a wanted symptom. The first one that could not show it is reported at once.
     fn note_failure(&mut self, Outcome { exit, reason, .. }: Outcome) {
         let (count, last) = self.failures.entry(exit.code()).or_default();
-        if *count == 0 && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
+        if *count == 0 && !self.is_quiet && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
             eprint!("{}", beside("a trial failed: ", &reason));
         }
         (*count, *last) = (*count + 1, reason);
