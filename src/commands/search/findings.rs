@@ -46,8 +46,12 @@ impl Search<'_> {
         for Suspect { signature, symptom, summary } in suspects {
             let findings = &mut self.state.findings;
             let known = findings.iter().position(|it| it.signature.explains(&signature));
-            // Until a finding is shrunk, its nemeses say too little to tell it from another one of its kind.
-            let is_open = |it: &Finding| !it.is_shrunk && it.signature.kind == signature.kind;
+            // Until a finding is shrunk, any of its nemeses may be the cause.
+            let is_open = |it: &Finding| {
+                !it.is_shrunk
+                    && it.signature.kind == signature.kind
+                    && !it.signature.nemeses.is_disjoint(&signature.nemeses)
+            };
             let position = known.or_else(|| findings.iter().position(|it| is_open(it) && !it.is_accepted));
             if let Some(finding) = position.map(|position| &mut findings[position]) {
                 finding.trials += u64::from(!counted.contains(&finding.number));
