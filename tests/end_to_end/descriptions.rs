@@ -129,7 +129,7 @@ fn the_cluster_is_set_up_once_after_a_command_has_found_each_node_ready() {
     assert!(said.contains("the command `setup` has failed (exit status: 3): no such table"), "{said}");
     let system = system.replace("system.toml", "test -s", "test -d").node("start_limit = '2s'");
     let said = system.run("test --system system.toml", 255);
-    assert!(said.contains("not ready within 2s") && said.contains("raise `start_limit`"), "{said}");
+    assert!(said.contains("not ready within 2s") && said.contains("set `start_limit`"), "{said}");
 }
 
 /// Lets the client answer `leader` with this expression, after a start that is longer than a request for a status may take.

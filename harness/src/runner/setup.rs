@@ -52,7 +52,7 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
     let printed = cluster.statuses().await.into_iter().filter_map(|(_, status)| status.ok()?.leader);
     Err(match printed.into_iter().find(|name| !cluster.nodes().contains(name)) {
         Some(text) => NotUp::Description(format!(
-            "`leader` gave `{}` after {}, which is no node's name; it has to give one of {}, or nothing",
+            "the command `leader` printed `{}` after {}, which is no node's name; it has to print one of {}, or nothing, and so does a client that answers `leader`",
             text.chars().take(200).collect::<String>().escape_debug(),
             Span(limit),
             cluster.nodes().join(", ")
