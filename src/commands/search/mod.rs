@@ -35,6 +35,8 @@ use std::{
 const BUDGET_MIN: Duration = Duration::from_secs(5);
 const BUDGET_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// How long the processes of a search that was just killed may take to release its folder.
+const LOCK_WAIT: Duration = Duration::from_secs(5);
 /// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors.
 const PROCESSOR_SHARE: f64 = 1.2;
 
@@ -97,8 +99,12 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         None => (State::new(usual.system.clone(), usual.seed), folder(&usual.out, "search")?),
     };
     let lock = File::open(&folder).map_err(Failure::trouble)?;
-    if matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
-        return Err(Failure::bad_input(format!("another search works in {}", folder.display())));
+    let asked = Instant::now();
+    while matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        if asked.elapsed() > LOCK_WAIT {
+            return Err(Failure::bad_input(format!("another search works in {}", folder.display())));
+        }
+        std::thread::sleep(LOCK_WAIT / 100);
     }
     space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
     space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
