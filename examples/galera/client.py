@@ -11,7 +11,7 @@ import pymysql  # type: ignore[import-untyped]
 
 # These errors say that a request was not executed.
 NOT_SUPPORTED, UNAVAILABLE, CONFLICT = 10, 11, 30
-# This one says that nobody knows.
+# This error says that the outcome is unknown.
 UNKNOWN = 13
 # MariaDB's error for a deadlock, and for a conflict with a transaction of another node.
 DEADLOCK = 1213

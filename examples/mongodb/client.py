@@ -11,7 +11,7 @@ import pymongo  # type: ignore[import-not-found]
 
 # These errors say that a request was not executed.
 NOT_SUPPORTED, UNAVAILABLE, MISMATCH, CONFLICT = 10, 11, 22, 30
-# This one says that nobody knows.
+# This error says that the outcome is unknown.
 UNKNOWN = 13
 
 Body = dict[str, Any]

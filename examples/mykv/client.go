@@ -21,7 +21,7 @@ import (
 // These errors say that a request was not executed.
 const notSupported, unavailable, mismatch = 10, 11, 22
 
-// This one says that nobody knows.
+// This error says that the outcome is unknown.
 const unknown = 13
 
 type object = map[string]any

@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 
 // These errors say that a request was not executed.
 const [NOT_SUPPORTED, UNAVAILABLE, MISMATCH] = [10, 11, 22];
-// This one says that nobody knows.
+// This error says that the outcome is unknown.
 const UNKNOWN = 13;
 
 class Failure extends Error {

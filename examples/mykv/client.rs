@@ -18,7 +18,7 @@ use std::{
 const NOT_SUPPORTED: u32 = 10;
 const UNAVAILABLE: u32 = 11;
 const MISMATCH: u32 = 22;
-// This one says that nobody knows.
+// This error says that the outcome is unknown.
 const UNKNOWN: u32 = 13;
 
 /// The code and the text of an error.

@@ -14,7 +14,7 @@ import pika  # type: ignore[import-not-found]
 
 # These errors say that a request was not executed.
 NOT_SUPPORTED, UNAVAILABLE = 10, 11
-# This one says that nobody knows.
+# This error says that the outcome is unknown.
 UNKNOWN = 13
 ERRORS = (pika.exceptions.AMQPError, OSError)
 

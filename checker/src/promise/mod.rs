@@ -1,4 +1,4 @@
-//! What a system may promise, and the checkers of the promises that are weaker than linearizability.
+//! The promises of a system, and the checkers of those that are weaker than linearizability.
 
 mod ending;
 mod eventual;

@@ -54,7 +54,7 @@ impl<'a, O: Object> ObjectHistory<'a, O> {
         self.object.describe_state(self.object.initial())
     }
 
-    /// Returns the violation of the first operation that saw a value which nobody had begun to write, or saw one twice.
+    /// Returns the violation of the first operation that saw a value which no client had begun to write, or saw one twice.
     pub fn invented(&self) -> Option<Violation> {
         let mut since: FxHashMap<Item, Option<u64>> = FxHashMap::default();
         since.extend(self.object.held_at_first().into_iter().map(|item| (item, None)));

@@ -57,7 +57,7 @@ impl Broken {
     }
 }
 
-/// Returns whether an anomaly breaks the promise of a model. No promise allows a value that nobody wrote, although the
+/// Returns whether an anomaly breaks the promise of a model. No promise allows a value that no client wrote, although the
 /// definition of read-uncommitted says nothing about reads. For `inferred`, see [`ruling_out`].
 pub(super) fn forbids(model: Model, anomaly: Anomaly, inferred: bool) -> bool {
     anomaly == Anomaly::GarbageRead || ruling_out(anomaly, inferred).iter().any(|weakest| model.implies(*weakest))

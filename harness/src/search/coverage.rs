@@ -1,4 +1,4 @@
-//! What a search has tried, and what its trials have reached.
+//! Counts the faults and workloads that a search has tried, and the situations that its trials have reached.
 
 use crate::{
     checker::Results,

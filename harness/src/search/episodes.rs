@@ -35,7 +35,7 @@ pub fn weight(kind: &FaultKind) -> f64 {
     }
 }
 
-/// What the episodes of a trial can be made of.
+/// The inputs from which the episodes of a trial are drawn.
 pub struct Episodes<'a> {
     /// The test, whose time limit is that after which no episode begins.
     pub test: &'a Test,

@@ -26,7 +26,7 @@ pub struct AtLeastOnce {
     pub recovery: Duration,
 }
 
-/// What became of the acknowledged elements of a queue.
+/// The fate of the acknowledged elements of a queue.
 enum Fate<'a> {
     /// The queue is empty, and all have come out or are excused.
     Delivered,

@@ -1,4 +1,4 @@
-//! What it means for each kind of object that a value is invented, or that an update is lost.
+//! Defines invented values and lost updates for each kind of object.
 
 use crate::{
     Violation,
