@@ -29,8 +29,10 @@ pub(super) fn breach(planned: &PlannedFault, nodes: usize) -> Option<String> {
     if hit > spare {
         return Some(format!("a {kind} of {hit} of {nodes} nodes leaves no good copy of what was committed"));
     }
-    let is_unnoticed = planned.kind.parameters.contains(&FILE) && planned.parameters.word(FILE.name) == UNNOTICED;
-    is_unnoticed.then(|| format!("a {kind} of a log's {UNNOTICED} may go unnoticed"))
+    let part = planned.kind.parameters.contains(&FILE).then(|| planned.parameters.word(FILE.name))?;
+    // A log that was cut short looks like one that never was longer.
+    let is_unnoticed = part == UNNOTICED || part == "middle" && planned.kind == &TRUNCATE;
+    is_unnoticed.then(|| format!("a {kind} of a log's {part} may go unnoticed"))
 }
 
 fn is_at_rest(kind: &FaultKind) -> bool {

@@ -14,10 +14,15 @@ const HEADER_BYTES: u64 = 80;
 /// The position in the header of the index of the last entry in the snapshot that the log begins after, or 0 if there is
 /// none. The entry's term follows. Both are little-endian.
 const SNAPSHOT_AT: usize = 56;
+/// The header of a record: its length, its first bytes, and the positions of two of its fields.
+const RECORD_HEADER_BYTES: usize = 32;
+const RECORD_MAGIC: &[u8] = b"WWR";
+const BODY_LENGTH: Range<usize> = 4..8;
+const BATCH: Range<usize> = 20..28;
 
 impl DataFiles for RaftSystem {
     /// The parts are `snapshot`, `identity`, `header` (of the newest log segment), `middle` (the first half of the
-    /// records in that segment) and `records` (all of them). If the log needs no snapshot, `snapshot` stands for the
+    /// records in that segment, without their last batch) and `records` (all of them). If the log needs no snapshot, `snapshot` stands for the
     /// header. A newer snapshot that the log does not need yet is of no importance.
     fn locate(&self, data: &Path, part: &str) -> io::Result<(PathBuf, Range<u64>)> {
         let missing = || io::Error::new(io::ErrorKind::NotFound, format!("there is no {part}"));
@@ -37,11 +42,25 @@ impl DataFiles for RaftSystem {
         let range = match part {
             _ if !is_log => 0..bytes.len() as u64,
             "records" => header..used,
-            "middle" => header..HEADER_BYTES.midpoint(used).min(used),
+            "middle" => header..HEADER_BYTES.midpoint(used).min(last_batch(&bytes)),
             _ => 0..header,
         };
         if range.is_empty() { Err(missing()) } else { Ok((path, range)) }
     }
+}
+
+/// Returns the position of the last records in a segment that were synced together. Damage to them looks like an incomplete
+/// write.
+fn last_batch(segment: &[u8]) -> u64 {
+    let (mut at, mut last) = (HEADER_BYTES as usize, (0, None));
+    while let Some(header) = segment.get(at..at + RECORD_HEADER_BYTES).filter(|header| header.starts_with(RECORD_MAGIC))
+    {
+        if last.1 != Some(&header[BATCH]) {
+            last = (at as u64, Some(&header[BATCH]));
+        }
+        at += RECORD_HEADER_BYTES + u32::from_le_bytes(header[BODY_LENGTH].try_into().expect("four bytes")) as usize;
+    }
+    last.0
 }
 
 /// Returns the name of the snapshot that the log begins after, according to the header of its newest segment.
@@ -97,9 +116,13 @@ mod tests {
             ("identity", "identity", 0..7),
             ("header", "wal-2.log", 0..80),
             ("records", "wal-2.log", 80..200),
-            ("middle", "wal-2.log", 80..140),
         ] {
             assert_eq!(locate(part).expect(part), (name.to_owned(), range));
+        }
+        let record = |batch: u8| [&b"WWR\x01\x08\0\0\0"[..], &[7; 12], &[batch; 8], &[7; 12]].concat();
+        for (batches, middle) in [([1, 2, 3, 4], Some(80..160)), ([1, 2, 2, 2], Some(80..120)), ([1; 4], None)] {
+            write("wal-2.log", &[vec![7; 80], batches.map(record).concat()].concat());
+            assert_eq!(locate("middle").ok().map(|(_, range)| range), middle);
         }
         write("wal-3.log", &[7; 80]);
         assert!(locate("records").is_err(), "there are none in the newest file");
