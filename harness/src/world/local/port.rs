@@ -49,7 +49,15 @@ mod tests {
         assert!(TcpStream::connect(port.address()).await.is_err(), "nobody listens on a port that is only reserved");
         for _ in 0..3 {
             // This sets SO_REUSEADDR, as servers do.
-            let listener = TcpListener::bind(port.address()).await.expect("the port is the server's");
+            let mut bound = TcpListener::bind(port.address()).await;
+            // A child of another test has a copy of the last listener until it executes its program.
+            for _ in 0..100 {
+                if bound.is_err() {
+                    tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+                    bound = TcpListener::bind(port.address()).await;
+                }
+            }
+            let listener = bound.expect("the port is the server's");
             let (client, server) = tokio::join!(TcpStream::connect(port.address()), listener.accept());
             let (mut client, mut server) = (client.expect("connected"), server.expect("accepted").0);
             client.write_all(b"hello").await.expect("sent");
