@@ -197,6 +197,8 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         host: host(),
         clients: None,
         stops: Vec::new(),
+        awaits_files: false,
+        notes_events: false,
     };
     if let Some(role) = &test.role {
         nemesis::nodes_of_role(role, &test).map_err(|error| format!("--role {role}: {error}"))?;

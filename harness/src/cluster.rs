@@ -6,6 +6,9 @@ mod leaders;
 mod members;
 pub(crate) mod reservation;
 pub(crate) mod stop;
+mod tail;
+
+pub(crate) use tail::Tail;
 
 use crate::{
     client::Endpoint,
@@ -359,6 +362,12 @@ impl Cluster {
         }
         self.known_leaders().note(self.now(), &statuses);
         statuses
+    }
+
+    /// Returns the role that a node reports, if it runs and answers.
+    pub(crate) async fn role(&self, node: &str) -> Option<String> {
+        let status = (self.state(node) == ProcessState::Running).then(|| self.status(self.control_address(node)))?;
+        Some(status.await.ok()?.role)
     }
 
     /// Returns each leader that the statuses have shown, with the time at which it was first seen.

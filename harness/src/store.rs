@@ -42,6 +42,10 @@ impl RunDir {
     pub fn schedule(&self) -> PathBuf {
         self.0.join("schedule.json")
     }
+    /// Returns the path of the events of the nodes. Only the trials of a search have it.
+    pub fn events(&self) -> PathBuf {
+        self.0.join("events.json")
+    }
     /// Returns the path of the messages between nodes before the first violation. It exists if there is one.
     pub fn messages(&self) -> PathBuf {
         self.0.join("messages.jsonl")

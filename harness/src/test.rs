@@ -142,6 +142,12 @@ pub struct Test {
     /// too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stops: Vec<(String, u64, u64)>,
+    /// Whether file operations have to be seen. The runner sets this if a fault waits for one.
+    #[serde(skip)]
+    pub awaits_files: bool,
+    /// Whether the run writes the events of its nodes to [`RunDir::events`](crate::store::RunDir::events).
+    #[serde(skip)]
+    pub notes_events: bool,
 }
 
 /// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.
@@ -332,6 +338,8 @@ impl Test {
             host: String::new(),
             clients: None,
             stops: vec![],
+            awaits_files: false,
+            notes_events: false,
         }
     }
 

@@ -22,6 +22,7 @@ mod tests;
 mod unsynced;
 mod usage;
 mod volume;
+mod watch;
 mod wound;
 
 pub use faults::Space;
@@ -32,6 +33,7 @@ pub use server::DEVICE;
 pub use step::{DiskAction, DiskStep, is_meant};
 pub use unsynced::Unsynced;
 pub(crate) use usage::{DiskError, refusal};
+pub use watch::{FileEvent, Hold};
 pub(crate) use wound::Wound;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -16,6 +16,8 @@ pub(super) struct Names {
     directories: BTreeMap<u64, BTreeMap<OsString, u64>>,
     /// How many names each file has.
     links: BTreeMap<u64, u32>,
+    /// The result of [`Names::paths`], until a name changes.
+    paths: Option<BTreeMap<u64, PathBuf>>,
     pub journal: Journal,
 }
 
@@ -90,7 +92,13 @@ impl Names {
         paths
     }
 
+    pub fn path(&mut self, file: u64) -> Option<PathBuf> {
+        let paths = self.paths.take().unwrap_or_else(|| self.paths());
+        self.paths.insert(paths).get(&file).cloned()
+    }
+
     fn set(&mut self, directory: u64, name: &OsStr, after: Option<u64>) -> Option<u64> {
+        self.paths = None;
         let names = self.directories.entry(directory).or_default();
         let before = match after {
             Some(file) => names.insert(name.to_owned(), file),

@@ -1,7 +1,7 @@
 //! The disk of a node, mounted at its data directory.
 
 use super::{
-    DiskError, DiskStep, FileSystem, Loss, Space, Unsynced,
+    DiskAction, DiskError, DiskStep, FileEvent, FileSystem, Hold, Loss, Space, Unsynced,
     call::{self, Call},
     lock, server,
     volume::{Metadata, Volume},
@@ -23,6 +23,7 @@ use std::{
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
+use tokio::sync::oneshot;
 
 /// How long the sync takes in which the power fails. A program that does not wait for it has time to show that.
 const LAST_SYNC: Duration = Duration::from_millis(20);
@@ -193,6 +194,17 @@ impl NodeDisk {
     /// Revokes [`NodeDisk::kill_at`]. Returns false if the step has been reached, so that the processes are being killed.
     pub fn do_not_kill(&self) -> bool {
         self.parts.volume.faults.do_not_kill()
+    }
+
+    /// Holds the operation in which an event happens for the last of so many times, which are at least 1. If its process is
+    /// killed meanwhile, an operation that has not taken effect never does. The receiver gets an error if the operation fails.
+    pub fn hold_at(&self, event: FileEvent, times: u64) -> oneshot::Receiver<Hold> {
+        self.parts.volume.watch.hold_at(event, times)
+    }
+
+    /// Returns the operations since the last call, with the numbers in the names of their files masked.
+    pub(crate) fn take_seen(&self) -> BTreeSet<(DiskAction, String)> {
+        self.parts.volume.watch.take_seen()
     }
 
     /// Returns what was not synced when the power failed, or the error that the disk below had then. Returns `None` while

@@ -4,7 +4,11 @@
 //! reading. It passes each write on at once, and what was written through a memory map when the map or the file is synced
 //! or closed.
 
-use super::volume::{Metadata, Volume};
+use super::{
+    DiskAction,
+    volume::{Metadata, Volume},
+    watch::Reached,
+};
 use fuser::{
     BackgroundSession, BsdFileFlags, Config, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
     INodeNo, InitFlags, IoctlFlags, KernelConfig, LockOwner, MountOption, OpenFlags, Owner, RenameFlags, ReplyAttr,
@@ -41,6 +45,9 @@ pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundS
 
 struct Server(Arc<Volume>);
 
+/// A function that sends a result with a reply of this type.
+type Answer<R, T> = fn(R, Result<T, Error>);
+
 impl Server {
     /// Refuses a call that real file systems serve.
     fn refuse(&self, call: &'static str, error: Error) -> Error {
@@ -48,12 +55,42 @@ impl Server {
         error
     }
 
+    /// Counts an operation on a file, or on a name in a directory.
+    fn count(&self, request: &Request, action: DiskAction, file: INodeNo, name: Option<&OsStr>) -> Option<Reached> {
+        let path = || self.0.path(file.0).map(|path| name.map(|name| path.join(name)).unwrap_or(path));
+        self.0.watch.count(request.pid(), action, path)
+    }
+
+    /// Carries out an operation, and answers with its result. One that is held has a thread of its own.
+    fn serve<R: Send + 'static, T: 'static>(
+        &self,
+        reached: Option<Reached>,
+        (answer, reply): (Answer<R, T>, R),
+        work: impl FnOnce(&Volume) -> Result<T, Error> + Send + 'static,
+    ) {
+        let Some(mut reached) = reached else { return answer(reply, work(&self.0)) };
+        let volume = Arc::clone(&self.0);
+        thread::spawn(move || {
+            let result = if reached.hold(false) { work(&volume) } else { Err(Error::EIO) };
+            answer(reply, result.inspect(|_| _ = reached.hold(true)));
+        });
+    }
+
     /// Syncs a file or directory. A sync that takes long has a thread of its own, and delays no other request.
-    fn sync(&self, file: INodeNo, is_data_only: bool, reply: ReplyEmpty) {
+    fn sync(&self, request: &Request, file: INodeNo, is_data_only: bool, reply: ReplyEmpty) {
+        if let reached @ Some(_) = self.count(request, DiskAction::Sync, file, None) {
+            let work = move |volume: &Volume| volume.finish_sync(volume.begin_sync(file.0, is_data_only));
+            return self.serve(reached, (empty, reply), work);
+        }
         let volume = Arc::clone(&self.0);
         let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
         let finish = move || empty(reply, volume.finish_sync(sync));
         if is_slow { drop(thread::spawn(finish)) } else { finish() }
+    }
+
+    fn remove(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        let (reached, name) = (self.count(request, DiskAction::Delete, parent, Some(name)), name.to_owned());
+        self.serve(reached, (empty, reply), move |volume| volume.remove(parent.0, &name));
     }
 }
 
@@ -78,7 +115,7 @@ impl Filesystem for Server {
 
     fn setattr(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         mode: Option<u32>,
         uid: Option<u32>,
@@ -95,15 +132,19 @@ impl Filesystem for Server {
         _: bool,
         reply: ReplyAttr,
     ) {
-        let resized = size.map_or(Ok(()), |size| self.0.set_length(ino.0, size));
-        let change = |metadata: &mut Metadata| {
+        let shortens = size.is_some_and(|size| self.0.metadata(ino.0).is_ok_and(|file| size < file.length));
+        let reached = shortens.then(|| self.count(request, DiskAction::Truncate, ino, None)).flatten();
+        let change = move |metadata: &mut Metadata| {
             metadata.mode = mode.map_or(metadata.mode, |mode| metadata.file_type() | mode & 0o7777);
             metadata.user = uid.unwrap_or(metadata.user);
             metadata.group = gid.unwrap_or(metadata.group);
             metadata.accessed = atime.map_or(metadata.accessed, time);
             metadata.modified = mtime.map_or(metadata.modified, time);
         };
-        attributes(reply, resized.and_then(|()| self.0.change(ino.0, change)));
+        self.serve(reached, (attributes, reply), move |volume| {
+            size.map_or(Ok(()), |size| volume.set_length(ino.0, size))?;
+            volume.change(ino.0, change)
+        });
     }
 
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
@@ -128,17 +169,27 @@ impl Filesystem for Server {
         entry(reply, self.0.make(parent.0, name, metadata));
     }
 
-    fn mkdir(&self, _: &Request, parent: INodeNo, name: &OsStr, mode: u32, _: u32, owner: Owner, reply: ReplyEntry) {
+    fn mkdir(
+        &self,
+        request: &Request,
+        parent: INodeNo,
+        name: &OsStr,
+        mode: u32,
+        _: u32,
+        owner: Owner,
+        reply: ReplyEntry,
+    ) {
         let metadata = Metadata::new(libc::S_IFDIR | mode & 0o7777, owner.uid, owner.gid);
-        entry(reply, self.0.make(parent.0, name, metadata));
+        let (reached, name) = (self.count(request, DiskAction::Create, parent, Some(name)), name.to_owned());
+        self.serve(reached, (entry, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
 
-    fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        empty(reply, self.0.remove(parent.0, name));
+    fn unlink(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.remove(request, parent, name, reply);
     }
 
-    fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        empty(reply, self.0.remove(parent.0, name));
+    fn rmdir(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
+        self.remove(request, parent, name, reply);
     }
 
     fn symlink(&self, _: &Request, parent: INodeNo, name: &OsStr, target: &Path, owner: Owner, reply: ReplyEntry) {
@@ -148,7 +199,7 @@ impl Filesystem for Server {
 
     fn rename(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         newparent: INodeNo,
@@ -157,8 +208,7 @@ impl Filesystem for Server {
         _: Option<Owner>,
         reply: ReplyEmpty,
     ) {
-        let (from, to) = ((parent.0, name), (newparent.0, newname));
-        if self.0.is_killed_before(to) {
+        if self.0.is_killed_before((newparent.0, newname)) {
             // The process can only end when its request does.
             let volume = Arc::clone(&self.0);
             thread::spawn(move || {
@@ -168,12 +218,14 @@ impl Filesystem for Server {
             return;
         }
         // The kernel itself refuses to replace a file that must not be replaced.
-        let renamed = match flags.difference(RenameFlags::RENAME_NOREPLACE) {
-            RenameFlags::RENAME_EXCHANGE => self.0.exchange(from, to),
-            flags if flags.is_empty() => self.0.rename(from, to),
-            _ => Err(self.refuse("renameat2 with RENAME_WHITEOUT", Error::EINVAL)),
+        let rename = match flags.difference(RenameFlags::RENAME_NOREPLACE) {
+            RenameFlags::RENAME_EXCHANGE => Volume::exchange,
+            flags if flags.is_empty() => Volume::rename,
+            _ => return reply.error(code(self.refuse("renameat2 with RENAME_WHITEOUT", Error::EINVAL))),
         };
-        empty(reply, renamed);
+        let reached = self.count(request, DiskAction::Rename, newparent, Some(newname));
+        let (from, to) = (name.to_owned(), newname.to_owned());
+        self.serve(reached, (empty, reply), move |volume| rename(volume, (parent.0, &from), (newparent.0, &to)));
     }
 
     fn link(&self, _: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
@@ -191,7 +243,7 @@ impl Filesystem for Server {
 
     fn create(
         &self,
-        _: &Request,
+        request: &Request,
         parent: INodeNo,
         name: &OsStr,
         mode: u32,
@@ -202,7 +254,8 @@ impl Filesystem for Server {
         reply: ReplyCreate,
     ) {
         let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
-        created(reply, self.0.make(parent.0, name, metadata));
+        let (reached, name) = (self.count(request, DiskAction::Create, parent, Some(name)), name.to_owned());
+        self.serve(reached, (created, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
 
     fn tmpfile(
@@ -322,12 +375,12 @@ impl Filesystem for Server {
         reply.error(code(self.refuse(call, Error::ENOTTY)));
     }
 
-    fn fsync(&self, _: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
-        self.sync(ino, datasync, reply);
+    fn fsync(&self, request: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
+        self.sync(request, ino, datasync, reply);
     }
 
-    fn fsyncdir(&self, _: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        self.sync(ino, false, reply);
+    fn fsyncdir(&self, request: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
+        self.sync(request, ino, false, reply);
     }
 
     fn readdir(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {

@@ -4,15 +4,19 @@ use crate::pattern::matches;
 use std::path::Path;
 
 /// An action that a program must be able to interrupt at any time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DiskAction {
     Sync,
     Rename,
+    Create,
+    Truncate,
+    Delete,
 }
 
 /// A step at which the processes of a node are killed: before the action takes effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskStep {
+    /// A sync or a rename.
     pub action: DiskAction,
     /// The pattern that describes the file (see [`is_meant`]), after a rename under its new name.
     pub file: String,

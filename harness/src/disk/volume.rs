@@ -12,6 +12,7 @@ use super::{
     lock,
     names::{Names, ROOT},
     usage::Usage,
+    watch::Watch,
 };
 use nix::{errno::Errno, libc, unistd::Whence};
 use std::{
@@ -31,6 +32,8 @@ pub(super) struct Volume {
     folder: PathBuf,
     pub file_system: FileSystem,
     pub faults: Faults,
+    // Locked before the state.
+    pub watch: Watch,
     // Locked last.
     usage: Mutex<Usage>,
     // Locked before the content of a file, never after it.
@@ -119,7 +122,8 @@ impl Volume {
         let root = Inode::new(Metadata { number: ROOT, ..root }, Data::None);
         let state =
             State { names: Names::default(), inodes: BTreeMap::from([(ROOT, root)]), next: ROOT + 1, setup_mark: None };
-        Ok(Volume { folder, file_system, faults: Faults::default(), usage: Mutex::default(), state: Mutex::new(state) })
+        let (faults, watch, usage) = Default::default();
+        Ok(Volume { folder, file_system, faults, watch, usage, state: Mutex::new(state) })
     }
 
     /// Stores all that is written before this file exists, and does not count it as the node's own work.
@@ -249,8 +253,7 @@ impl Volume {
         if !self.faults.awaits(DiskAction::Rename) {
             return false;
         }
-        let path = self.state().names.paths().get(&directory).map(|directory| directory.join(name));
-        path.is_some_and(|path| self.faults.reach(DiskAction::Rename, &path))
+        self.path(directory).is_some_and(|path| self.faults.reach(DiskAction::Rename, &path.join(name)))
     }
 
     /// Exchanges the names of two files.
@@ -338,6 +341,11 @@ impl Volume {
     pub fn seek(&self, file: u64, offset: i64, whence: Whence) -> Result<i64, Errno> {
         let content = self.state().content(file)?;
         lock(&content).seek(offset, whence)
+    }
+
+    /// Returns a path of a file from the data directory.
+    pub fn path(&self, file: u64) -> Option<PathBuf> {
+        self.state().names.path(file)
     }
 
     /// Returns a path for each file that has one.

@@ -23,6 +23,9 @@ pub(super) static KILL: FaultKind = FaultKind {
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 };
 
+/// The name of the evidence, after that of a node, for the time from its restart to its answer.
+pub const ANSWERING_AFTER: &str = "answering after ms";
+
 /// How long to wait for an answer before checking whether another fault has hit the node.
 pub(super) const ANSWER_STEP: Duration = Duration::from_millis(100);
 
@@ -82,7 +85,7 @@ pub(super) async fn bring_all_back(
             Return::Answering { pid, after } => {
                 answering += 1;
                 fault.evidence.numbers.insert(format!("{node} pid after"), pid.into());
-                fault.evidence.numbers.insert(format!("{node} answering after ms"), after.as_millis() as u64);
+                fault.evidence.numbers.insert(format!("{node} {ANSWERING_AFTER}"), after.as_millis() as u64);
             }
             Return::Held(why) => notes.push(why),
             Return::Left(why) => {

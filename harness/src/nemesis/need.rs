@@ -1,7 +1,7 @@
 //! The requirements of faults for the system under test, besides processes that can be started and signalled. The
 //! runner refuses a fault whose requirement is not met before it starts anything.
 
-use super::{Aim, Family, FaultKind, PlannedFault, Target, Wait, are_all, usual_families};
+use super::{Aim, Event, Family, FaultKind, PlannedFault, Target, Wait, are_all, usual_families};
 use crate::{
     clock,
     net::grudge::Shape,
@@ -93,6 +93,10 @@ pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
     kind.needs.is_met(system, test.network == NetworkKind::Sandbox, !test.upgrade_to.is_empty())
 }
 
+fn can_await_files(system: &dyn System, test: &Test) -> bool {
+    Need::ServedDisk.is_met(system, test.network == NetworkKind::Sandbox, false)
+}
+
 /// Returns why this system cannot have all faults of a plan in this test, if there is a reason.
 pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Option<String> {
     let name = system.name();
@@ -102,6 +106,16 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     }
     if let Some(unknown) = faults.iter().find_map(|fault| super::role::unknown_name(fault, system, test)) {
         return Some(format!("{name}: {unknown}"));
+    }
+    if faults.iter().any(PlannedFault::awaits_file) && !can_await_files(system, test) {
+        return Some(format!(
+            "{name} cannot have faults that wait for a file: they need {}",
+            Need::ServedDisk.summary()
+        ));
+    }
+    let mut events = faults.iter().flat_map(|fault| &fault.when).filter_map(Wait::event);
+    if !system.names_leader() && events.any(|event| matches!(event, Event::Role(_))) {
+        return Some(format!("{name} cannot have faults that wait for a role: its nodes do not say who leads"));
     }
     let waits = |fault: &PlannedFault| fault.when.iter().any(|wait| matches!(wait, Wait::Snapshot(_)));
     let is_refused = !system.has_trace() && faults.iter().any(waits);

@@ -119,7 +119,7 @@ impl Parameters {
         self.0.extend(more.0);
     }
 
-    pub(super) fn set_name(&mut self, name: &'static str, value: &str) {
+    pub(crate) fn set_name(&mut self, name: &'static str, value: &str) {
         self.0.insert(name, Value::Name(value.to_owned()));
     }
 }

@@ -22,8 +22,8 @@ pub(crate) const STORED_NOTHING: &str = "stored nothing";
 
 const PARAMETERS: &[Parameter] = &[Parameter {
     name: "sync",
-    summary: "the number of the sync in which the power fails; 1 is the first after the fault began",
-    allowed: Domain::Count(1, 1_000_000),
+    summary: "the number of the sync in which the power fails; 1 is the first after the fault began, and 0 means at once",
+    allowed: Domain::Count(0, 1_000_000),
     drawn: Domain::Count(1, 20),
 }];
 const AIMS: Aims = Aims::Nodes(&{
@@ -73,9 +73,15 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         context.reservations.take(node, Reservation::Killed);
         cluster.expect(node, OwnEnd::Killed);
     }
-    let failure = InnerFault::PowerFailure { loss, at_sync: Some(planned.parameters.count("sync")) };
-    let victims = context.inject_inside(&nodes, &failure, &mut notes).await;
-    let ends = join_all(victims.iter().map(|victim| die(cluster, victim, loss))).await;
+    let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
+    let (victims, patience) = match planned.parameters.count("sync") {
+        0 => (nodes.iter().filter_map(victim).collect(), Duration::ZERO),
+        sync => {
+            let failure = InnerFault::PowerFailure { loss, at_sync: Some(sync) };
+            (context.inject_inside(&nodes, &failure, &mut notes).await, SYNC_TIMEOUT)
+        }
+    };
+    let ends = join_all(victims.iter().map(|victim| die(cluster, victim, loss, patience))).await;
     let mut failures = 0;
     for (victim, end) in victims.iter().zip(ends) {
         match end {
@@ -121,10 +127,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
 }
 
-/// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `SYNC_TIMEOUT`.
-async fn die(cluster: &Cluster, victim: &Victim, loss: Loss) -> Option<Ended> {
+/// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `patience`.
+async fn die(cluster: &Cluster, victim: &Victim, loss: Loss, patience: Duration) -> Option<Ended> {
     let Victim { node, pid } = victim;
-    if let Some(ended) = cluster.await_own_end(node, *pid, SYNC_TIMEOUT).await {
+    if let Some(ended) = cluster.await_own_end(node, *pid, patience).await {
         return Some(ended);
     }
     // The node dies instead of answering, so an error is expected.

@@ -2,11 +2,11 @@
 //! evidence. All faults run concurrently within one task, so a fault that takes long to undo does not delay the others.
 
 use super::{
-    Aim, PlannedFault, Target, Wait,
+    Aim, PlannedFault, Target,
     links::NAMED,
     reservation::{Reservation, Reservations},
     role::{self, ROLE},
-    wait::{ConditionWatcher, Stage},
+    wait::Stage,
 };
 use crate::{cluster::Cluster, future::join_all, history::Fault, world::ProcessState};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
@@ -19,6 +19,8 @@ use tokio::sync::{Mutex, mpsc, watch};
 
 /// How often to check whether a node is back, or whether a condition is met.
 pub(super) const POLL_NS: u64 = 20_000_000;
+/// How long a file operation waits for the fault that it has started. Some faults, such as a pause, begin only after it.
+const HOLD_MAX: Duration = Duration::from_millis(100);
 
 /// A receiver of notifications about the faults of a run. Its methods must return quickly, because they are called from
 /// the task that runs all faults.
@@ -135,10 +137,19 @@ impl NemesisContext<'_> {
             ..Fault::default()
         };
         match self.await_turn(planned).await {
-            Ok(mut planned) => {
+            Ok((mut planned, hold)) => {
                 self.resolve_names(&mut planned).await;
                 fault.planned = (planned.start_ns, planned.end_ns);
-                (planned.kind.inject)(self, &planned, &mut fault).await;
+                let release = async {
+                    if hold.is_some() {
+                        tokio::select! {
+                            () = self.await_stage(planned.id, Stage::Begun) => {}
+                            () = self.cluster.sleep(HOLD_MAX) => {}
+                        }
+                    }
+                    drop(hold);
+                };
+                tokio::join!(biased; (planned.kind.inject)(self, &planned, &mut fault), release);
             }
             Err(why) => fault.evidence.note = why,
         }
@@ -151,49 +162,15 @@ impl NemesisContext<'_> {
         fault
     }
 
-    /// Waits until the conditions of a fault are met, and then until its start. In the returned plan, times count from
-    /// the start of the run.
-    ///
-    /// # Errors
-    /// Returns the reason why the fault did not begin.
-    async fn await_turn(&self, planned: &PlannedFault) -> Result<PlannedFault, String> {
-        let mut planned = planned.clone();
-        for wait in &planned.when {
-            if !self.await_condition(wait).await {
-                return Err(format!("the workload was over before this could be said: {wait}"));
-            }
-        }
-        if !planned.when.is_empty() {
-            let now = self.now();
-            planned.start_ns += now;
-            planned.end_ns += now;
-        }
-        let has_come = self.wait_until(planned.start_ns).await;
-        has_come.then_some(planned).ok_or_else(|| "the workload ended before the fault began".to_owned())
+    /// Waits until a fault has reached a stage.
+    pub(super) async fn await_stage(&self, id: u64, stage: Stage) {
+        let is_reached = |stages: &Vec<Stage>| stages.get(id as usize).is_none_or(|reached| *reached >= stage);
+        drop(self.stages.subscribe().wait_for(is_reached).await);
     }
 
-    /// Waits until a condition is met. Returns false if the run was stopped before.
-    async fn await_condition(&self, wait: &Wait) -> bool {
-        let needed = match wait {
-            Wait::Begun(fault) => Some((*fault, Stage::Begun)),
-            Wait::Healed(fault) => Some((*fault, Stage::Over)),
-            Wait::Leader | Wait::Snapshot(_) => None,
-        };
-        if let Some((fault, stage)) = needed {
-            let (mut stages, mut stop) = (self.stages.subscribe(), self.stop.clone());
-            return tokio::select! {
-                biased;
-                _ = stop.wait_for(|stop| *stop) => false,
-                _ = stages.wait_for(|stages| stages.get(fault as usize).is_none_or(|reached| *reached >= stage)) => true,
-            };
-        }
-        let mut lookout = ConditionWatcher::new(self.cluster);
-        while !lookout.is_met(wait).await {
-            if !self.wait_until(self.now() + POLL_NS).await {
-                return false;
-            }
-        }
-        true
+    /// Waits until the run is told to stop.
+    pub(super) async fn stopped(&self) {
+        drop(self.stop.clone().wait_for(|stop| *stop).await);
     }
 
     /// Records the stage that a fault has reached.
@@ -342,10 +319,9 @@ impl NemesisContext<'_> {
 
     /// Waits until `time_ns`, in ns since the start of the run. Returns false if the run was stopped before.
     pub async fn wait_until(&self, time_ns: u64) -> bool {
-        let mut stop = self.stop.clone();
         tokio::select! {
             biased;
-            _ = stop.wait_for(|stop| *stop) => false,
+            () = self.stopped() => false,
             () = self.cluster.sleep_until(self.epoch + Duration::from_nanos(time_ns)) => true,
         }
     }

@@ -2,7 +2,7 @@
 //! TOML. A recorded schedule also contains the outcome of each fault, which is not part of the plan.
 
 use super::{
-    Aim, Aims, EPISODE, FAMILIES, Family, FaultKind, Parameter, Parameters, PlannedFault, Target, Wait,
+    Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Parameter, Parameters, PlannedFault, Target, Wait,
     action::ACTION,
     contract::breach,
     role::{ROLE, nodes_of_role},
@@ -63,9 +63,8 @@ pub struct ScheduledFault {
     /// The parameters of the kind, by name. Missing parameters are drawn.
     #[serde(flatten)]
     pub parameters: BTreeMap<String, serde_json::Value>,
-    /// The conditions that must be met, in this order, before `start` is counted: `there is a leader`,
-    /// `n2 has installed a snapshot`, `fault 1 has begun`, `fault 1 is healed`. Faults are numbered from 1, in the
-    /// order in which they are written.
+    /// The conditions that must be met, in this order, before `start` is counted (see [`Wait`]). Faults are numbered
+    /// from 1, in the order in which they are written.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "one_or_more")]
     pub when: Vec<Wait>,
     /// When the fault begins, since the start of the workload or, if there are conditions, since the last of them was
@@ -136,30 +135,42 @@ impl Schedule {
             }
             plan.push(planned);
         }
-        let earliest = earliest(&plan);
-        plan.sort_by_key(|fault| earliest[fault.id as usize]);
-        Ok(PlannedFault::number(plan))
+        Ok(PlannedFault::sorted(plan))
     }
 }
 
-/// Returns the earliest possible start of each fault of a plan, in ns. A fault can only wait for faults before it.
-fn earliest(plan: &[PlannedFault]) -> Vec<u64> {
+/// Returns the earliest possible start of each fault of a plan whose faults are numbered in their order, in ns. A fault can
+/// only wait for faults before it.
+pub(crate) fn earliest(plan: &[PlannedFault]) -> Vec<u64> {
     let mut earliest: Vec<u64> = Vec::new();
     for fault in plan {
-        let after = fault.when.iter().map(|wait| match wait {
-            Wait::Begun(other) => earliest[*other as usize],
+        let after = fault.when.iter().fold(0, |time, wait| match wait {
+            Wait::Begun(other) => earliest[*other as usize].max(time),
             Wait::Healed(other) => {
                 let length = plan[*other as usize].end_ns - plan[*other as usize].start_ns;
-                earliest[*other as usize] + length
+                (earliest[*other as usize] + length).max(time)
             }
-            Wait::Leader | Wait::Snapshot(_) => 0,
+            Wait::Time(passed) => time + passed.as_nanos() as u64,
+            Wait::Leader | Wait::Snapshot(_) | Wait::Event { .. } => time,
         });
-        earliest.push(after.max().unwrap_or(0) + fault.start_ns);
+        earliest.push(after + fault.start_ns);
     }
     earliest
 }
 
 impl PlannedFault {
+    /// Sorts a plan, whose faults are numbered in their order, by their earliest possible start, and renumbers them.
+    pub(crate) fn sorted(mut plan: Vec<PlannedFault>) -> Vec<PlannedFault> {
+        let earliest = earliest(&plan);
+        plan.sort_by_key(|fault| earliest[fault.id as usize]);
+        PlannedFault::number(plan)
+    }
+
+    /// Returns whether the fault waits for a file operation, which only a disk that the harness serves can report.
+    pub fn awaits_file(&self) -> bool {
+        self.when.iter().any(|wait| matches!(wait.event(), Some(Event::File(_))))
+    }
+
     /// Renumbers the faults of a plan from 0 in their current order, and updates the conditions that refer to them.
     /// Conditions on faults that are no longer in the plan are removed.
     pub fn number(mut plan: Vec<PlannedFault>) -> Vec<PlannedFault> {
@@ -212,7 +223,7 @@ impl ScheduledFault {
         ScheduledFault::FIELDS.into_iter().chain(GENERAL.map(|parameter| parameter.name)).chain(parameters).collect()
     }
 
-    fn of(planned: &PlannedFault) -> ScheduledFault {
+    pub(crate) fn of(planned: &PlannedFault) -> ScheduledFault {
         let family = planned.kind.family();
         let (shape, target) = match planned.aim {
             Aim::Links(shape) => (Some(shape.name()), None),

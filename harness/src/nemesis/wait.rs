@@ -1,19 +1,10 @@
 //! Conditions that a fault can wait for before its start time is counted. They let a schedule depend on events, and not
 //! only on times.
 
-use crate::{
-    cluster::Cluster,
-    history::trace::{TraceEvent, TraceEventKind},
-    nearest,
-};
+use super::event::{Event, after};
+use crate::{nearest, span::Span};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use std::{
-    fmt,
-    fs::File,
-    io::{self, Read, Seek, SeekFrom},
-    path::Path,
-    str::FromStr,
-};
+use std::{fmt, str::FromStr, time::Duration};
 
 /// A condition for the start of a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +17,11 @@ pub enum Wait {
     Begun(u64),
     /// The fault with this number, counted from 0, is over, even if it could not be undone or never began.
     Healed(u64),
+    /// This time has passed since the condition before, or since the start of the workload.
+    Time(Duration),
+    /// An event has happened so many times at one node since the condition before. Without a name, any node of the first
+    /// role counts.
+    Event { node: Option<String>, event: Event, times: u64 },
 }
 
 /// The progress of a fault.
@@ -39,14 +35,28 @@ pub(super) enum Stage {
     Over,
 }
 
-const FORMS: [&str; 4] = ["there is a leader", "n2 has installed a snapshot", "fault 1 has begun", "fault 1 is healed"];
+const FORMS: [&str; 11] = [
+    "there is a leader",
+    "n2 has installed a snapshot",
+    "fault 1 has begun",
+    "fault 1 is healed",
+    "2s have passed",
+    "n2 is about to sync `*.wal`",
+    "n2 has renamed `*.snap`",
+    "n2 has logged `saved snapshot` 3 times",
+    "n2 has become leader",
+    "a node has become follower",
+    "n2 has started",
+];
+/// The longest time that a condition can name.
+const TIME_MAX: Duration = Duration::from_secs(24 * 3600);
 
 impl Wait {
     /// Returns the number of the fault that the condition refers to.
     pub fn fault(&self) -> Option<u64> {
         match self {
             Wait::Begun(fault) | Wait::Healed(fault) => Some(*fault),
-            Wait::Leader | Wait::Snapshot(_) => None,
+            _ => None,
         }
     }
 
@@ -61,7 +71,27 @@ impl Wait {
 
     /// Returns the node that the condition refers to.
     pub fn node(&self) -> Option<&str> {
-        if let Wait::Snapshot(node) = self { Some(node) } else { None }
+        if let Wait::Snapshot(node) | Wait::Event { node: Some(node), .. } = self { Some(node) } else { None }
+    }
+
+    pub fn node_mut(&mut self) -> Option<&mut String> {
+        if let Wait::Snapshot(node) | Wait::Event { node: Some(node), .. } = self { Some(node) } else { None }
+    }
+
+    pub fn event(&self) -> Option<&Event> {
+        if let Wait::Event { event, .. } = self { Some(event) } else { None }
+    }
+
+    /// Parses a condition such as `n2 has started 3 times`.
+    fn parse_event(text: &str) -> Option<Wait> {
+        let counted = text.strip_suffix("times").and_then(|text| text.trim_end().rsplit_once(char::is_whitespace));
+        let counted = counted.and_then(|(text, times)| Some((text, times.parse().ok()?)));
+        let (text, times) = counted.unwrap_or((text, 1));
+        let (node, event) = match after(text, "a node") {
+            Some(event) => (None, event),
+            None => text.split_once(char::is_whitespace).map(|(node, event)| (Some(node.to_owned()), event))?,
+        };
+        (times > 0).then_some(Wait::Event { node, event: Event::parse(event)?, times })
     }
 }
 
@@ -73,6 +103,11 @@ impl fmt::Display for Wait {
             Wait::Snapshot(node) => write!(f, "{node} has installed a snapshot"),
             Wait::Begun(fault) => write!(f, "fault {} has begun", fault + 1),
             Wait::Healed(fault) => write!(f, "fault {} is healed", fault + 1),
+            Wait::Time(time) => write!(f, "{} have passed", Span(*time)),
+            Wait::Event { node, event, times: 1 } => write!(f, "{} {event}", node.as_deref().unwrap_or("a node")),
+            Wait::Event { node, event, times } => {
+                write!(f, "{} {event} {times} times", node.as_deref().unwrap_or("a node"))
+            }
         }
     }
 }
@@ -88,7 +123,10 @@ impl FromStr for Wait {
             [node, "has", "installed", "a", "snapshot"] => Some(Wait::Snapshot((*node).to_owned())),
             ["fault", number, "has", "begun"] => place(number).map(Wait::Begun),
             ["fault", number, "is", "healed"] => place(number).map(Wait::Healed),
-            _ => None,
+            [time @ .., "have" | "has", "passed"] if time.concat().parse::<Span>().is_ok() => {
+                time.concat().parse().ok().filter(|Span(time)| *time <= TIME_MAX).map(|Span(time)| Wait::Time(time))
+            }
+            _ => Wait::parse_event(text.trim()),
         };
         wait.ok_or_else(|| format!("`{text}` is nothing that can be waited for{}", nearest(text, FORMS)))
     }
@@ -121,48 +159,10 @@ pub(super) fn one_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     texts.iter().map(|text| text.parse().map_err(de::Error::custom)).collect()
 }
 
-/// A repeated check of a condition on the cluster.
-pub(super) struct ConditionWatcher<'a> {
-    cluster: &'a Cluster,
-    /// The number of bytes that were read from the node's trace. `rest` holds those of an incomplete last line.
-    read: u64,
-    rest: Vec<u8>,
-}
-
-impl<'a> ConditionWatcher<'a> {
-    pub fn new(cluster: &'a Cluster) -> ConditionWatcher<'a> {
-        ConditionWatcher { cluster, read: 0, rest: Vec::new() }
-    }
-
-    /// Returns whether the condition is met. Conditions on faults are not checked here, and return false.
-    pub async fn is_met(&mut self, wait: &Wait) -> bool {
-        match wait {
-            Wait::Leader => self.cluster.leader().await.is_some(),
-            // A trace that cannot be read yet does not contain the event yet.
-            Wait::Snapshot(node) => {
-                let trace = self.cluster.spec(node).trace.as_deref();
-                trace.is_some_and(|trace| self.has_install(trace).unwrap_or(false))
-            }
-            Wait::Begun(_) | Wait::Healed(_) => false,
-        }
-    }
-
-    /// Reads what was appended to a trace since the last call, and returns whether it reports the installation of a
-    /// snapshot.
-    fn has_install(&mut self, trace: &Path) -> io::Result<bool> {
-        let mut file = File::open(trace)?;
-        file.seek(SeekFrom::Start(self.read))?;
-        self.read += file.read_to_end(&mut self.rest)? as u64;
-        let whole = self.rest.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
-        let lines: Vec<u8> = self.rest.drain(..whole).collect();
-        let mut events = lines.split(|&byte| byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
-        Ok(events.any(|event: TraceEvent| matches!(event.kind, TraceEventKind::Install { .. })))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proptest::{prelude::*, test_runner::RngSeed};
 
     #[test]
     fn a_condition_is_written_as_it_is_read() {
@@ -173,8 +173,27 @@ mod tests {
         assert_eq!(Wait::Healed(2).about(0).to_string(), "fault 1 is healed");
         let error = "there is no leader".parse::<Wait>().expect_err("nobody can wait for that");
         assert_eq!(error, "`there is no leader` is nothing that can be waited for; did you mean `there is a leader`?");
-        for nonsense in ["", "fault 0 is healed", "fault one is healed", "n2 has a snapshot"] {
+        for nonsense in [
+            "",
+            "fault 0 is healed",
+            "fault one is healed",
+            "n2 has a snapshot",
+            "n2 has logged",
+            "n2 has started 0 times",
+            "n2 has become king",
+            "2 years have passed",
+        ] {
             assert!(nonsense.parse::<Wait>().is_err(), "{nonsense}");
+        }
+        assert_eq!(" n2  is about to  sync *.wal ".parse::<Wait>(), FORMS[5].parse());
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+        #[test]
+        fn any_pattern_survives_a_schedule(pattern in "( |`|é|3 times|have passed|\\*){1,6}", times in 1..3_u64) {
+            let wait = Wait::Event { node: None, event: Event::Line(pattern), times };
+            prop_assert_eq!(wait.to_string().parse(), Ok(wait));
         }
     }
 }

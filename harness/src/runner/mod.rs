@@ -23,6 +23,7 @@ mod recovery;
 mod roles;
 mod setup;
 mod shown;
+mod sightings;
 mod test_run;
 mod traces;
 mod warnings;

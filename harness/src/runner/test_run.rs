@@ -125,6 +125,7 @@ pub async fn run(
     // A replay keeps what its run has observed, if the system's own time is only assumed.
     let observed = test.fail_over_ms.filter(|_| !system.states_fail_over());
     test.fail_over_ms = observed.max(Some(system.fail_over(&test).as_millis() as u64));
+    test.awaits_files |= plan.iter().any(PlannedFault::awaits_file);
     machine::raise_open_files();
     let watchers = Watchers::new(observers);
     let run =

@@ -169,7 +169,7 @@ impl<'a> FaultLog<'a> {
         self.save(&faults.iter().map(|fault| (fault.id, fault.clone())).collect());
     }
 
-    fn in_force(&self) -> Vec<String> {
+    pub(super) fn in_force(&self) -> Vec<String> {
         lock(&self.faults).in_force.values().cloned().collect()
     }
 

@@ -25,11 +25,11 @@ impl Meter {
     }
 
     /// Returns the number of such tests that fit on this machine. All processes of the test must have ended.
-    pub fn jobs(&self, nodes: usize, processor_share: f64) -> usize {
+    pub fn jobs(&self, nodes: usize, processor_share: f64, most: usize) -> usize {
         let load = (processor_time() - self.used).as_secs_f64() / self.start.elapsed().as_secs_f64();
         let largest_kib = getrusage(UsageWho::RUSAGE_CHILDREN).map_or(0, |usage| usage.max_rss());
         let memory = (largest_kib as f64 * 1024.0 * nodes as f64) / free_bytes().max(1) as f64;
-        fitting(load / threads() as f64 * SHARE / processor_share, memory)
+        fitting(load / threads() as f64 * SHARE / processor_share, memory).min(most)
     }
 }
 
@@ -42,7 +42,7 @@ fn processor_time() -> Duration {
 
 /// Returns the number of tests that fit, given the shares of the processors and of the memory that one needs.
 fn fitting(processors: f64, memory: f64) -> usize {
-    ((SHARE / processors.max(memory)) as usize).clamp(1, JOBS_MAX)
+    ((SHARE / processors.max(memory)) as usize).max(1)
 }
 
 #[cfg(test)]
@@ -51,6 +51,6 @@ mod tests {
 
     #[test]
     fn the_scarcer_resource_decides() {
-        assert_eq!([fitting(0.14, 0.01), fitting(0.01, 0.25), fitting(0.9, 0.01), fitting(0.0, 0.0)], [4, 2, 1, 8]);
+        assert_eq!([fitting(0.14, 0.01), fitting(0.01, 0.25), fitting(0.9, 0.01)], [4, 2, 1]);
     }
 }

@@ -42,6 +42,8 @@ pub struct Series {
     pub jobs: Option<usize>,
     /// The share of the processors that so many tests may need, by that cost.
     pub processor_share: f64,
+    /// The greatest number of tests that this cost can allow.
+    pub jobs_max: usize,
     /// The time since the creation of the series after which no test begins.
     pub budget: Duration,
     pub keep: Keep,
@@ -67,6 +69,7 @@ impl Series {
         Ok(Series {
             jobs: Some(1),
             processor_share: cost::SHARE,
+            jobs_max: JOBS_MAX,
             budget: Duration::MAX,
             keep,
             wanted,
@@ -103,7 +106,7 @@ impl Series {
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
             let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
             if self.jobs.is_none() {
-                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes, self.processor_share));
+                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes, self.processor_share, self.jobs_max));
                 self.host.say(&format!("{jobs} at a time, by what the first one cost (--jobs)"));
             }
             let mut outcome = Outcome::new(&proposal, ended, &*self.wanted);

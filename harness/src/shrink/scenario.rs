@@ -1,8 +1,8 @@
 //! The parameters of a run and the ways to reduce them.
 
 use super::Tempo;
-use crate::nemesis::PlannedFault;
-use std::collections::BTreeMap;
+use crate::nemesis::{PlannedFault, Wait, earliest};
+use std::{collections::BTreeMap, time::Duration};
 
 /// One millisecond in ns. Times are rounded to whole milliseconds, so that they are readable.
 pub(super) const MS: u64 = 1_000_000;
@@ -76,7 +76,8 @@ impl Scenario {
     /// with the workload.
     pub(super) fn until(&self, time_ns: u64) -> Scenario {
         let limit = time_ns.clamp(TIME_LIMIT_NS_MIN.min(self.time_limit_ns), self.time_limit_ns);
-        let mut cut = self.keeping(|place| self.faults[place].start_ns < limit);
+        let starts = earliest(&self.faults);
+        let mut cut = self.keeping(|place| starts[place] < limit);
         cut.time_limit_ns = limit;
         for fault in &mut cut.faults {
             fault.end_ns = fault.end_ns.min(limit);
@@ -97,13 +98,21 @@ impl Scenario {
     pub(super) fn without_idleness(&self, lead_ns: u64, gap_ns: u64) -> Scenario {
         let mut tight = self.clone();
         let (mut busy_until, mut saved) = (0, 0);
-        // Faults that wait for a condition have no fixed time, so they are not moved.
-        for (place, fault) in tight.faults.iter_mut().filter(|fault| fault.when.is_empty()).enumerate() {
-            let idle_max = if place == 0 { lead_ns } else { gap_ns };
-            saved += fault.start_ns.saturating_sub(busy_until).saturating_sub(idle_max);
-            busy_until = busy_until.max(fault.end_ns);
-            fault.start_ns -= saved;
-            fault.end_ns -= saved;
+        for (place, (fault, start)) in tight.faults.iter_mut().zip(earliest(&self.faults)).enumerate() {
+            let idle = start.saturating_sub(busy_until).saturating_sub(if place == 0 { lead_ns } else { gap_ns });
+            busy_until = busy_until.max(start + fault.end_ns - fault.start_ns);
+            match fault.when.first_mut() {
+                None => {
+                    saved += idle;
+                    (fault.start_ns, fault.end_ns) = (fault.start_ns - saved, fault.end_ns - saved);
+                }
+                Some(Wait::Time(time)) => {
+                    saved += idle;
+                    *time = time.saturating_sub(Duration::from_nanos(saved));
+                }
+                // The fault has no fixed time.
+                Some(_) => {}
+            }
         }
         tight.time_limit_ns = (self.time_limit_ns - saved).max(TIME_LIMIT_NS_MIN);
         tight
@@ -125,7 +134,8 @@ impl Scenario {
     /// Returns the scenario with half the time between the end of the last fault and the end of the workload; `None` if
     /// that time is too short.
     pub fn with_shorter_tail(&self) -> Option<Scenario> {
-        let end = self.faults.iter().map(|fault| fault.end_ns).max().unwrap_or(0).min(self.time_limit_ns);
+        let ends = self.faults.iter().zip(earliest(&self.faults)).map(|(it, start)| start + it.end_ns - it.start_ns);
+        let end = ends.max().unwrap_or(0).min(self.time_limit_ns);
         let tail = self.time_limit_ns - end;
         let time_limit_ns = (end + tail / 2).next_multiple_of(MS).max(TIME_LIMIT_NS_MIN);
         (tail >= 2 * LENGTH_NS_MIN && time_limit_ns < self.time_limit_ns)
@@ -157,6 +167,9 @@ impl Scenario {
                 (link.from, link.to) = (from.clone().unwrap_or_default(), to.clone().unwrap_or_default());
                 from.is_some() && to.is_some()
             });
+            for node in fault.when.iter_mut().filter_map(Wait::node_mut) {
+                *node = anew(node)?;
+            }
             let is_idle = fault.nodes.is_empty() && nodes_before > 0 || fault.links.is_empty() && links_before > 0;
             if is_idle || fault.nodes.len() == nodes {
                 return None;

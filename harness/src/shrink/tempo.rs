@@ -1,6 +1,7 @@
 //! The reductions of a scenario that depend on how fast the system is.
 
 use super::{Scenario, scenario::MS};
+use crate::nemesis::earliest;
 use std::time::Duration;
 
 /// The time that a fail-over of the own store may take. The times below are for that.
@@ -47,17 +48,18 @@ impl Tempo {
 
     pub(super) fn before(self, scenario: &Scenario, seen_ns: u64, count: usize) -> Scenario {
         let cut = self.until_seen(scenario, seen_ns);
-        let end = cut.faults.iter().filter(|fault| fault.start_ns <= seen_ns).count();
+        let end = earliest(&cut.faults).into_iter().filter(|start| *start <= seen_ns).count();
         self.tightened(&cut.keeping(|place| (end.saturating_sub(count)..end).contains(&place)))
     }
 
     pub(super) fn prolonged(self, scenario: &Scenario, seen_ns: u64) -> Option<Scenario> {
-        let last = scenario.faults.iter().rposition(|fault| fault.start_ns <= seen_ns)?;
+        let last = earliest(&scenario.faults).into_iter().rposition(|start| start <= seen_ns)?;
         let mut alone = scenario.keeping(|place| place == last);
         let fault = &mut alone.faults[0];
         let length = fault.end_ns - fault.start_ns;
         fault.end_ns = fault.start_ns + length.max(self.ns(PROLONGED_MAX).min(3 * length));
-        alone.time_limit_ns = fault.end_ns + self.ns(MARGIN);
+        let length = fault.end_ns - fault.start_ns;
+        alone.time_limit_ns = earliest(&alone.faults)[0] + length + self.ns(MARGIN);
         Some(self.tightened(&alone))
     }
 

@@ -20,6 +20,7 @@ use std::{
     collections::BTreeSet,
     io,
     net::SocketAddr,
+    path::PathBuf,
     process::Command,
     sync::Arc,
     time::{Duration, Instant},
@@ -158,6 +159,11 @@ pub trait World: Send + Sync {
 
     /// Returns the last lines that a node's main process has written to standard error since it was started.
     fn last_output(&self, node: &str) -> String;
+
+    /// Returns the files with the output of all processes of a node.
+    fn outputs(&self, _node: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
 
     /// Removes the shared memory of a node that is down, as a power failure does.
     fn clear_memory(&self, _node: &str) {}

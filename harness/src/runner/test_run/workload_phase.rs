@@ -1,6 +1,6 @@
 //! The phase of a run in which clients work under faults.
 
-use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked};
+use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked, save};
 use crate::{
     client::Client,
     generator::{Stagger, TimeLimit},
@@ -10,6 +10,7 @@ use crate::{
         clients::told,
         early::Early,
         exit::PROCESSES,
+        sightings,
         watch::{FaultLog, watch},
     },
     test::{Pacing, Test},
@@ -121,12 +122,17 @@ impl TestRun<'_> {
                 () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
             }
         };
+        let mut seen = Vec::new();
         let ((worked, healing), faults, end) = tokio::select! {
             all = async { tokio::join!(work, hurt, end) } => all,
             never = watch(self.cluster, &clients.counts, clock, log) => match never {},
+            never = sightings::note(cluster, clock, log, &mut seen) => match never {},
             never = early => match never {},
             gone = self.folders.gone() => return Err(gone),
         };
+        if self.test.notes_events {
+            save(self.run.events(), &seen)?;
+        }
         (progress.faults, progress.workload_end) = (faults, Some(end));
         let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
         let core = self.core(log.core());

@@ -156,6 +156,10 @@ impl Member {
         exits
     }
 
+    pub fn outputs(&self) -> Vec<PathBuf> {
+        self.main.outputs().into_iter().chain(self.others().iter().flat_map(|other| other.outputs())).collect()
+    }
+
     fn others(&self) -> Vec<Arc<NodeProcess>> {
         self.others.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }

@@ -30,6 +30,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     net::SocketAddr,
+    path::PathBuf,
     process::Command,
     sync::Arc,
     time::{Duration, Instant},
@@ -366,6 +367,10 @@ impl World for ProcessWorld {
             status: self.member(node).main.last_status(),
             stderr: self.last_output(node),
         }
+    }
+
+    fn outputs(&self, node: &str) -> Vec<PathBuf> {
+        self.member(node).outputs()
     }
 
     fn last_output(&self, node: &str) -> String {

@@ -204,6 +204,10 @@ impl NodeProcess {
         self.last_output_of(&self.lock())
     }
 
+    pub fn outputs(&self) -> [PathBuf; 2] {
+        [self.stdout.clone(), self.stderr.clone()]
+    }
+
     fn last_output_of(&self, process: &Process) -> String {
         let errors = last_words(&self.stderr, process.stderr_from);
         if errors.trim().is_empty() { last_words(&self.stdout, process.stdout_from) } else { errors }

@@ -1,0 +1,49 @@
+//! Rounds: the same faults again and again, for a violation that they show only sometimes.
+
+use super::{EPISODE, PlannedFault, Wait};
+use std::time::Duration;
+
+/// The faults of a plan, numbered in their order, with the time that they and the recovery from them take.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Round {
+    pub faults: Vec<PlannedFault>,
+    pub length: Duration,
+}
+
+impl Round {
+    /// Returns the plan for so many rounds. The episodes of each have their own leader.
+    pub fn repeated(&self, rounds: u32) -> Vec<PlannedFault> {
+        let again = |round: u32, fault: &PlannedFault| {
+            let (mut fault, before) = (fault.clone(), u64::from(round) * self.faults.len() as u64);
+            fault.id += before;
+            for wait in &mut fault.when {
+                *wait = wait.about(wait.fault().unwrap_or_default() + before);
+            }
+            if let Some(episode) =
+                fault.parameters.name(EPISODE.name).map(|name| format!("{name} in round {}", round + 1))
+            {
+                fault.parameters.set_name(EPISODE.name, &episode);
+            }
+            fault.moved(|time| time + self.length * round)
+        };
+        let later = (1..rounds).flat_map(|round| self.faults.iter().map(move |fault| again(round, fault)));
+        PlannedFault::sorted(self.faults.iter().cloned().chain(later).collect())
+    }
+}
+
+impl PlannedFault {
+    /// Changes the time from which the fault counts. One that waits for another fault first moves with that one.
+    pub(crate) fn moved(mut self, to: impl Fn(Duration) -> Duration) -> PlannedFault {
+        match self.when.first_mut() {
+            None => {
+                let start_ns = to(Duration::from_nanos(self.start_ns)).as_nanos() as u64;
+                (self.start_ns, self.end_ns) = (start_ns, start_ns + self.end_ns - self.start_ns);
+            }
+            Some(Wait::Time(time)) => *time = to(*time),
+            Some(Wait::Begun(_) | Wait::Healed(_)) => {}
+            Some(_) if to(Duration::ZERO).is_zero() => {}
+            Some(_) => self.when.insert(0, Wait::Time(to(Duration::ZERO))),
+        }
+        self
+    }
+}

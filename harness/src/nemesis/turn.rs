@@ -1,0 +1,127 @@
+//! Waits for the conditions of a fault.
+
+use super::{
+    Event, PlannedFault, Wait,
+    run::{NemesisContext, POLL_NS},
+    wait::Stage,
+};
+use crate::{
+    cluster::{Cluster, Tail},
+    disk::Hold,
+    history::trace::{TraceEvent, TraceEventKind},
+    pattern::occurs,
+};
+use futures_util::future::select_all;
+use std::{future::pending, time::Duration};
+
+/// How often to look for a new line, role or process. The moment of such an event is soon over.
+const EVENT_POLL: Duration = Duration::from_millis(3);
+const POLL: Duration = Duration::from_nanos(POLL_NS);
+
+impl NemesisContext<'_> {
+    /// Waits until the conditions of a fault are met, and then until its start. In the returned plan, times count from
+    /// the start of the run. A file operation is still held if the fault begins right at it.
+    ///
+    /// # Errors
+    /// Returns the reason why the fault did not begin.
+    pub(super) async fn await_turn(&self, planned: &PlannedFault) -> Result<(PlannedFault, Option<Hold>), String> {
+        let (mut planned, mut hold) = (planned.clone(), None);
+        for wait in &planned.when {
+            // The node goes on only when its next operation can be held, too.
+            let next = async { tokio::join!(biased; self.await_condition(&planned, wait), async { drop(hold) }).0 };
+            hold = tokio::select! {
+                biased;
+                () = self.stopped() => return Err(format!("the workload was over before this could be said: {wait}")),
+                held = next => held.filter(|_| planned.start_ns == 0),
+            };
+        }
+        if !planned.when.is_empty() {
+            let now = self.now();
+            planned.start_ns += now;
+            planned.end_ns += now;
+        }
+        let has_come = self.wait_until(planned.start_ns).await;
+        has_come.then_some((planned, hold)).ok_or_else(|| "the workload ended before the fault began".to_owned())
+    }
+
+    async fn await_condition(&self, planned: &PlannedFault, wait: &Wait) -> Option<Hold> {
+        let cluster = self.cluster;
+        match wait {
+            Wait::Begun(fault) => self.await_stage(*fault, Stage::Begun).await,
+            Wait::Healed(fault) => self.await_stage(*fault, Stage::Over).await,
+            Wait::Time(time) => cluster.sleep(*time).await,
+            Wait::Leader => {
+                while cluster.leader().await.is_none() {
+                    cluster.sleep(POLL).await;
+                }
+            }
+            Wait::Snapshot(node) => {
+                let mut trace = Tail::from_start(cluster.spec(&self.resolve(planned, node).await).trace.clone());
+                let is_install = |line: &str| {
+                    serde_json::from_str(line)
+                        .is_ok_and(|it: TraceEvent| matches!(it.kind, TraceEventKind::Install { .. }))
+                };
+                while !trace.lines().lines().any(is_install) {
+                    cluster.sleep(POLL).await;
+                }
+            }
+            Wait::Event { node: Some(node), event, times } => {
+                return await_event(cluster, &self.resolve(planned, node).await, event, *times).await;
+            }
+            Wait::Event { node: None, event, times } => {
+                let nodes = cluster.test().first_nodes();
+                let each = nodes.iter().map(|node| Box::pin(await_event(cluster, node, event, *times)));
+                let (hold, position, _) = select_all(each).await;
+                self.begin_episode_at(planned, position).await;
+                return hold;
+            }
+        }
+        None
+    }
+}
+
+/// Waits until an event has happened so many times from now on.
+async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -> Option<Hold> {
+    let mut seen = 0;
+    match event {
+        Event::File(event) => {
+            let Some(disk) = cluster.disk(node) else { return pending().await };
+            let mut held = disk.hold_at(event.clone(), times).await;
+            while held.is_err() {
+                held = disk.hold_at(event.clone(), 1).await;
+            }
+            return held.ok();
+        }
+        Event::Line(pattern) => {
+            let mut output = Tail::from_end(cluster.outputs(node));
+            while seen < times {
+                cluster.sleep(EVENT_POLL).await;
+                seen += output.lines().lines().filter(|line| occurs(pattern, line)).count() as u64;
+            }
+        }
+        Event::Role(wanted) => {
+            let mut has_role = cluster.role(node).await.is_some_and(|role| role == *wanted);
+            while seen < times {
+                let asked = cluster.now();
+                if let Some(role) = cluster.role(node).await {
+                    seen += u64::from(!has_role && role == *wanted);
+                    has_role = role == *wanted;
+                }
+                if seen < times {
+                    // A command that prints the leader may need much of the processors.
+                    cluster.sleep((cluster.now() - asked).max(3 * EVENT_POLL)).await;
+                }
+            }
+        }
+        Event::Start => {
+            let mut last = cluster.pid(node);
+            while seen < times {
+                cluster.sleep(EVENT_POLL).await;
+                let pid = cluster.pid(node);
+                seen += u64::from(pid.is_some() && pid != last);
+                last = pid;
+            }
+        }
+    }
+    None
+}
