@@ -416,6 +416,12 @@ pub struct PlanOptions {
     /// The number of slices, each for one machine
     #[arg(long, value_name = "N", conflicts_with = "slice", value_parser = clap::value_parser!(u16).range(1..))]
     pub slices: u16,
+    /// Plan a `search` of this length on each machine, in place of the tests of `test-all`
+    #[arg(long, value_name = "DURATION", conflicts_with_all = ["times", "jobs"])]
+    pub search: Option<Span>,
+    /// With --search: the file of accepted findings
+    #[arg(long, value_name = "FILE", requires = "search")]
+    pub accept: Option<PathBuf>,
 }
 
 impl PlanOptions {
@@ -429,12 +435,15 @@ impl PlanOptions {
 /// Options of `merge`.
 #[derive(Debug, Args)]
 pub struct MergeOptions {
-    /// The folders that `test-all` has made, such as runs/test-all, one for each machine
+    /// The folders that `test-all` or `search` has made, such as runs/test-all, one for each machine
     #[arg(required = true, value_name = "DIR")]
     pub folders: Vec<PathBuf>,
     /// Where to write the JUnit file
     #[arg(long, value_name = "FILE", default_value = "junit.xml")]
     pub junit: PathBuf,
+    /// For searches: where to make the folder `merged` with all findings
+    #[arg(long, value_name = "DIR", default_value = "runs")]
+    pub out: PathBuf,
     /// How to print the table
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
@@ -632,9 +641,6 @@ pub struct ShrinkOptions {
     /// How to print the result
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
-    /// Whether the progress is not printed.
-    #[arg(skip)]
-    pub is_quiet: bool,
 }
 
 /// Options of `bugs`.

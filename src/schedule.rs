@@ -1,20 +1,36 @@
 //! Reads schedules. A file that begins with `{` is JSON, any other is TOML.
 
-use crate::{cli::TestOptions, config, plan, toml_text};
+use crate::{
+    cli::TestOptions,
+    config::{self, Span},
+    plan, toml_text,
+};
 use harness::{
     nearest,
-    nemesis::{PlannedFault, Schedule, ScheduledFault, Targets},
+    nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets},
     store::read_text,
     test::Test,
 };
 use reports::text::from_here;
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, num::NonZeroU32, path::Path, time::Duration};
 use toml::Table;
 
 /// The table of a schedule that has settings for its test.
 const SETTINGS: &str = "test";
+/// The table of a schedule that repeats its faults.
+const REPEAT: &str = "repeat";
+/// The greatest number of faults in all rounds together.
+const FAULTS_MAX: usize = 100_000;
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Repeat {
+    rounds: NonZeroU32,
+    /// The time from the start of one round to the next.
+    every: Span,
+}
 
 /// Reads the faults for a test from a schedule file.
 ///
@@ -51,16 +67,20 @@ pub fn settings(path: &Path) -> Result<Table, String> {
 ///
 /// # Errors
 /// If a setting cannot be written as TOML.
-pub fn with_settings(comment: &str, test: &Test, faults: &[PlannedFault]) -> Result<String, String> {
+pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32)) -> Result<String, String> {
     let command = plan::reproduce(test, "--schedule -");
     let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
     options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
     let settings = Table::try_from(&options).map(|settings| Table::from_iter([(SETTINGS.to_owned(), settings.into())]));
-    let schedule = Schedule { epoch: None, ..Schedule::of(0, faults, &BTreeMap::new()) };
+    let schedule = Schedule { epoch: None, ..Schedule::of(0, &round.faults, &BTreeMap::new()) };
     let printable = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));
-    let parts = [toml::to_string(&schedule), settings.and_then(|settings| toml::to_string(&settings))];
-    let parts = parts.into_iter().collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+    let repeat =
+        NonZeroU32::new(rounds).filter(|_| rounds > 1).map(|rounds| Repeat { rounds, every: Span(round.length) });
+    let repeat = repeat.map(|repeat| toml::to_string(&BTreeMap::from([(REPEAT, repeat)])));
+    let settings = settings.and_then(|settings| toml::to_string(&settings));
+    let parts = [Some(toml::to_string(&schedule)), repeat, Some(settings)];
+    let parts = parts.into_iter().flatten().collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
     Ok(comment.lines().map(printable).collect::<String>() + &parts.join("\n"))
 }
 
@@ -69,7 +89,26 @@ pub fn with_settings(comment: &str, test: &Test, faults: &[PlannedFault]) -> Res
 /// # Errors
 /// As for [`read`], but without the name of the file.
 pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
-    schedule(value)?.plan(test, targets)
+    let repeat = value.get(REPEAT).map(|repeat| fields(repeat.clone(), &["rounds", "every"]).and_then(typed));
+    let repeat: Option<Repeat> = repeat.transpose().map_err(|error| format!("`{REPEAT}`: {error}"))?;
+    let faults = schedule(value)?.plan(test, targets)?;
+    let Some(Repeat { rounds, every: Span(length) }) = repeat else { return Ok(faults) };
+    let limit = Duration::from_millis(test.time_limit_ms);
+    if length.is_zero() || length > limit {
+        return Err(format!(
+            "`{REPEAT}`: `every` {} is not between 1ns and the time limit of {}",
+            Span(length),
+            Span(limit)
+        ));
+    }
+    // A shorter time limit leaves the last rounds out.
+    let rounds = rounds.get().min(limit.div_duration_f64(length) as u32);
+    if faults.len().max(1).saturating_mul(rounds as usize) > FAULTS_MAX {
+        return Err(format!("`{REPEAT}`: {rounds} rounds would have more than {FAULTS_MAX} faults"));
+    }
+    let mut plan = Round { faults, length }.repeated(rounds);
+    plan.retain(|fault| u128::from(fault.start_ns) < limit.as_nanos());
+    Ok(PlannedFault::number(plan))
 }
 
 fn json(text: &str) -> Result<Value, String> {
@@ -77,8 +116,8 @@ fn json(text: &str) -> Result<Value, String> {
 }
 
 fn schedule(value: Value) -> Result<Schedule, String> {
-    let mut top: Map<String, Value> = fields(value, &[&Schedule::FIELDS[..], &[SETTINGS]].concat())?;
-    top.remove(SETTINGS);
+    let mut top: Map<String, Value> = fields(value, &[&Schedule::FIELDS[..], &[SETTINGS, REPEAT]].concat())?;
+    top.retain(|name, _| ![SETTINGS, REPEAT].contains(&name.as_str()));
     let faults = match top.remove("faults") {
         Some(Value::Array(faults)) => faults,
         Some(_) => {

@@ -1,6 +1,7 @@
 # Tests with several machines of GitHub Actions. Copy this file to .github/workflows. Replace OWNER/whitewater@VERSION with
 # the repository of Whitewater and a tag or a commit. For another number of machines, change the matrix and the last
 # argument. For a system of your own, add --system to the arguments, and a step that installs the system to the job `test`.
+# For a search, replace `test-all` and its options by `search --budget 30m`, keep --slice, and merge slice-*/search.
 name: whitewater
 on: [push]
 permissions:

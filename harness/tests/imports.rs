@@ -35,7 +35,7 @@ const HARNESS: &[(&str, &str)] = &[
         "runner",
         "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
-    ("search", "checker history nemesis shrink system test"),
+    ("search", "checker disk history nemesis shrink system test"),
     ("series", "checker exit history nemesis shrink store test"),
 ];
 

@@ -1,11 +1,17 @@
-//! `whitewater merge`: combines the results that `test-all` has left on several machines.
+//! `whitewater merge`: combines the results that `test-all` or `search` has left on several machines.
 
-use super::test_all::{SliceRecord, conclude};
+use super::{
+    search,
+    test_all::{SliceRecord, conclude},
+};
 use crate::{Failure, cli::MergeOptions, exit::Exit};
 use std::collections::BTreeMap;
 
 /// Prints one table of all tests, writes one JUnit file, and returns the worst outcome.
 pub fn run(options: &MergeOptions) -> Result<Exit, Failure> {
+    if options.folders.iter().any(|folder| search::is_search(folder)) {
+        return search::merge(options);
+    }
     let records = options.folders.iter().map(|folder| SliceRecord::read(folder));
     let records: Vec<SliceRecord> = records.collect::<Result<_, _>>().map_err(Failure::bad_input)?;
     let planned = planned(&records);

@@ -1,6 +1,6 @@
-//! `whitewater plan`: divides the tests of `test-all` into slices for several machines.
+//! `whitewater plan`: divides the tests of `test-all`, or a search, into slices for several machines.
 
-use super::{print, test_all::matrix};
+use super::{print, search, test_all::matrix};
 use crate::{
     Failure,
     cli::{Format, PlanOptions, TestAllOptions, TestOptions},
@@ -13,15 +13,26 @@ use std::fmt::Write as _;
 
 /// Prints the command of each slice, one a line.
 pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
-    let cells = matrix(&options.tests).map_err(Failure::bad_input)?;
+    let (seed, cells) = match options.search {
+        Some(budget) => (search::check(budget, &options.tests.test)?, None),
+        None => {
+            let cells = matrix(&options.tests).map_err(Failure::bad_input)?;
+            (cells[0].test.seed, Some(cells))
+        }
+    };
     // All slices must have the same seed, even if it was random here.
-    let test = TestOptions { seed: Some(cells[0].test.seed), ..options.tests.test.clone() };
-    let common = command(&TestAllOptions { test, ..options.tests.clone() }).map_err(Failure::trouble)?;
+    let test = TestOptions { seed: Some(seed), ..options.tests.test.clone() };
+    let mut name = options
+        .search
+        .map_or("test-all".to_owned(), |budget| format!("search{}", option("budget", &budget.to_string())));
+    name.extend(options.accept.iter().map(|file| option("accept", &file.display().to_string())));
+    let common = command(&name, &TestAllOptions { test, ..options.tests.clone() }).map_err(Failure::trouble)?;
     let (mut lines, mut slices) = (String::new(), Vec::new());
     for slice in options.slices() {
         let command = format!("{common} --slice {slice}");
         let _ = writeln!(lines, "{command}");
-        let tests = slice.select(cells.iter().collect()).map_err(Failure::bad_input)?;
+        let tests = cells.as_ref().map(|cells| slice.select(cells.iter().collect())).transpose();
+        let tests = tests.map_err(Failure::bad_input)?.unwrap_or_default();
         let tests = tests.into_iter().map(|cell| {
             json!({"workload": cell.test.workload, "nemesis": cell.nemesis, "seed": cell.test.seed, "command": cell.test.reproduce})
         });
@@ -34,8 +45,8 @@ pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
     Ok(Exit::Valid)
 }
 
-/// Returns the command that runs all these tests.
-fn command(options: &TestAllOptions) -> Result<String, toml::ser::Error> {
+/// Returns the command with this name and these options.
+fn command(name: &str, options: &TestAllOptions) -> Result<String, toml::ser::Error> {
     let TestAllOptions { test, times, jobs, .. } = options;
     let mut settings: Vec<(String, String)> = Vec::new();
     settings.extend(toml::Table::try_from(test)?.into_iter().map(|(name, value)| (name, written(value))));
@@ -46,7 +57,7 @@ fn command(options: &TestAllOptions) -> Result<String, toml::ser::Error> {
     add("jobs", (*jobs > 1).then(|| jobs.to_string()));
     add("seed", test.seed.map(|seed| seed.to_string()));
     let options: String = settings.iter().map(|(name, value)| option(name, value)).collect();
-    Ok(format!("{} test-all{options}", start_command()))
+    Ok(format!("{} {name}{options}", start_command()))
 }
 
 #[cfg(test)]
@@ -63,7 +74,7 @@ mod tests {
                 Ok(Cli { command: Command::TestAll(options) }) => options,
                 other => panic!("{options} are options of test-all, not {other:?}"),
             };
-        let command = command(&parse(given)).expect("a command");
+        let command = command("test-all", &parse(given)).expect("a command");
         let (_, again) = command.split_once(" test-all ").expect("a command of test-all");
         assert_eq!(format!("{:?}", parse(again)), format!("{:?}", parse(given)));
     }

@@ -17,6 +17,7 @@ mod described_system;
 mod descriptions;
 mod disks;
 mod endings;
+mod events;
 mod examples;
 mod explain;
 mod fail_overs;

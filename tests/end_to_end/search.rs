@@ -22,21 +22,27 @@ fn single(server: &str) -> SmallSystem {
 }
 
 #[test]
-fn a_finding_is_saved_as_a_test_that_shows_it_again() {
+fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_again() {
     let folder = crate::folder();
-    let run = |words: &str| {
+    let run = |words: &str, code: i32| {
         let output =
             whitewater().current_dir(folder.path()).args(words.split(' ')).output().expect("the program starts");
-        assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
-        stdout(&output)
+        assert_eq!(output.status.code(), Some(code), "{}\n{}", stdout(&output), stderr(&output));
+        stdout(&output) + &stderr(&output)
     };
-    let found: Value =
-        serde_json::from_str(&run("search --bug ack-before-quorum --fail-fast --format json")).expect("JSON");
-    assert_eq!(found["findings"][0]["signature"]["kind"], "broken rules of Raft", "{found}");
-    let file = |name: &str| fs::read_to_string(folder.path().join("runs/search").join(name)).expect(name);
+    let plan = run("plan --search 5m --slices 3 --bug ack-before-quorum --fail-fast", 0);
+    for line in plan.lines().take(2) {
+        run(&line[line.find("search --budget").expect(line)..], 1);
+    }
+    assert_eq!(state(folder.path())["findings"][0]["signature"]["kind"], "broken rules of Raft");
+    let merged = run("merge runs/search runs/search-2", 1);
+    assert!(merged.contains("the slice 3/3 is missing") && merged.contains("1 finding in"), "{merged}");
+    fs::remove_dir_all(folder.path().join("runs/search")).expect("the folder exists");
+
+    let file = |name: &str| fs::read_to_string(folder.path().join("runs/merged").join(name)).expect(name);
     assert!(file("junit.xml").contains("<failure") && file("report.html").contains("findings/1/run/report.html"));
-    assert!(file("findings/1/run/report.html").contains("findings/1/test.toml"));
-    assert!(run("test --schedule runs/search/findings/1/test.toml --fail-fast").contains("raft-safety"));
+    assert!(file("findings/1/run/report.html").contains("merged/findings/1/test.toml"));
+    assert!(run("test --schedule runs/merged/findings/1/test.toml", 1).contains("raft-safety"));
 }
 
 #[test]
@@ -82,4 +88,26 @@ fn a_killed_search_keeps_its_finding_and_an_accepted_one_hides_no_other() {
 
     let said = system.file("fragile", "").run(&format!("{options} kill,pause {go_on} --fail-fast"), 1);
     assert!(said.contains("crash (signal: 6") && said.contains("besides 1 accepted"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn a_loss_between_two_file_operations_is_found_and_its_saved_test_waits_for_them() {
+    // Now and then, the store replaces its log by a copy. It deletes the old one first.
+    let system = single(
+        "import itertools, shutil
+log, answer, count = DATA + '/log', on_disk(), itertools.count(1)
+def compacting(request):
+    global answer
+    if next(count) % 20 == 0:
+        shutil.copy(log, DATA + '/copy'); os.unlink(log); os.rename(DATA + '/copy', log)
+        answer = on_disk()
+    return answer(request)
+serve(compacting)",
+    );
+    system
+        .run("search --system system.toml --workload set --nemesis kill --seed 1 --budget 3m --jobs 3 --fail-fast", 1);
+    let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
+    assert!(saved.contains("has deleted `log`") || saved.contains("is about to rename `log`"), "{saved}");
+    system.run("test --schedule runs/search/findings/1/test.toml", 1);
 }

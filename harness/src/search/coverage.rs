@@ -1,5 +1,6 @@
 //! Counts the faults and workloads that a search has tried, and the situations that its trials have reached.
 
+use super::Moments;
 use crate::{
     checker::Results,
     history::{Effect, Fault},
@@ -19,6 +20,8 @@ pub struct Coverage {
     pub situations: BTreeMap<String, Option<f64>>,
     /// The same for each pair of kinds whose second fault began while the first one was in force.
     pub overlaps: BTreeMap<String, f64>,
+    #[serde(default)]
+    pub moments: Moments,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,9 +60,28 @@ impl Coverage {
         }
     }
 
-    /// Returns the times at which situations and overlaps were first seen, in order.
+    /// Adds the coverage of a search that ran at the same time.
+    pub fn merge(&mut self, other: Coverage) {
+        for (tallies, others) in [(&mut self.faults, other.faults), (&mut self.workloads, other.workloads)] {
+            for (name, Tally { tried, worked }) in others {
+                let tally = tallies.entry(name).or_default();
+                (tally.tried, tally.worked) = (tally.tried + tried, tally.worked + worked);
+            }
+        }
+        for (name, time) in other.situations {
+            let first = self.situations.entry(name).or_default();
+            *first = first.iter().copied().chain(time).reduce(f64::min);
+        }
+        for (name, time) in other.overlaps {
+            self.overlaps.entry(name).and_modify(|first| *first = first.min(time)).or_insert(time);
+        }
+        self.moments.merge(other.moments);
+    }
+
+    /// Returns the times at which situations, overlaps and events were first seen, in order.
     pub fn discoveries(&self) -> Vec<f64> {
         let mut times: Vec<f64> = self.situations.values().flatten().chain(self.overlaps.values()).copied().collect();
+        times.extend(self.moments.0.values().map(|row| row.first_s));
         times.sort_by(f64::total_cmp);
         times
     }

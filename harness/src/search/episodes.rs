@@ -3,175 +3,192 @@
 //! Independent faults seldom meet on the right nodes. The faults of an episode name their nodes from the leader on, so one
 //! can slow down the followers, and the next one kill the leader meanwhile.
 
-use super::{Rng, multiple};
-use crate::{
-    history::Link,
-    nemesis::{Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Schedule, ScheduledFault, Targets},
-    span::Span,
-    test::Test,
+use super::{
+    Episodes, Moments, Rng, multiple,
+    story::{LONG, Purpose, QUIET, SLOW, STORIES, Start, Step},
+    timeline::Timeline,
 };
+use crate::nemesis::PlannedFault;
 use rand::{RngExt, seq::IndexedRandom};
-use serde_json::json;
 use std::time::Duration;
 
-/// The numbers of faults in an episode, each as often as it is to be drawn.
-const SIZES: [usize; 6] = [1, 2, 2, 3, 3, 4];
-/// The share of the faults that outlast the time that a fail-over may take, so that availability is judged during them.
-const LONG: f64 = 0.05;
-/// The share of the faults of links that do not hit all links around a group of nodes.
-const PARTIAL: f64 = 0.45;
-/// How often a fault is drawn again if the test cannot have it.
-const ATTEMPTS: usize = 100;
+/// The numbers of faults that slow down a story, each as often as it is to be drawn.
+const SLOWING: [usize; 7] = [0, 0, 1, 1, 1, 2, 2];
+/// The share of the trials whose faults begin late, when the nodes have data and do their regular work.
+const WARMED: f64 = 0.15;
+/// The share of the episodes with one fault that outlasts the time that a fail-over may take, in trials that test
+/// availability.
+const LONG_SHARE: f64 = 0.3;
 
-/// Returns how often a kind of fault is drawn, relative to the others. Published studies of failures find most bugs with
-/// partitions and crashes. Slow disks and links make the moments longer in which those do harm.
-pub fn weight(kind: &FaultKind) -> f64 {
-    match kind.name {
-        "partition" | "kill" => 8.0,
-        "slow-sync" => 5.0,
-        "pause" | "delay" | "crash" | "action" | "before-sync" | "before-rename" => 3.0,
-        "loss" | "transfer" | "shrink" | "whole" => 2.0,
-        _ => 1.0,
-    }
+/// The share of the episodes that strike at an event, and those of the trials that end with a restart of all nodes, and
+/// with a turn for each.
+struct Shares {
+    at_events: f64,
+    restart: f64,
+    turns: f64,
 }
 
-/// The inputs from which the episodes of a trial are drawn.
-pub struct Episodes<'a> {
-    /// The test, whose time limit is that after which no episode begins.
-    pub test: &'a Test,
-    pub kinds: &'a [&'static FaultKind],
-    /// The time that the system really needs to replace its leader. All times are multiples of it.
-    pub fail_over: Duration,
-    pub names_leader: bool,
-}
+const UNTRACED: Shares = Shares { at_events: 0.35, restart: 0.5, turns: 0.3 };
+/// Nodes with traces have crash points of their own, and their traces show most damage at once.
+const TRACED: Shares = Shares { at_events: 0.15, restart: 0.25, turns: 0.1 };
 
 impl Episodes<'_> {
     /// Returns the faults, and the time at which the cluster should have recovered from the last one.
-    pub fn draw(&self, rng: &mut Rng) -> (Vec<PlannedFault>, Duration) {
-        let (mut faults, mut now) = (Vec::new(), multiple(rng, self.fail_over, 0.5, 2.0));
+    pub fn draw(&self, rng: &mut Rng, moments: &mut Moments) -> (Vec<PlannedFault>, Duration) {
+        let mut timeline = Timeline::new(self, rng);
+        let mut now = timeline.time(0.3, 1.0);
+        if timeline.rng.random_bool(WARMED) {
+            now += Duration::from_millis(self.test.time_limit_ms) / 4;
+        }
+        // Each episode can cause an election, and the trial has to be able to exceed their limit.
+        let least = self.test.elections_max.map_or(1, |most| 2 * most + 2);
+        let is_quiet = self.test.elections_max.is_some();
+        let Shares { at_events, restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
         for episode in 1.. {
-            let mut nodes = self.test.first_nodes();
-            if !self.names_leader {
-                let first = rng.random_range(0..nodes.len());
-                nodes.rotate_left(first);
-            }
-            let (mut start, mut end) = (now, now);
-            for _ in 0..*SIZES.choose(rng).expect("there are sizes") {
-                let mut drawn = (0..ATTEMPTS).map(|_| self.fault(rng, episode, &nodes, start));
-                let Some(fault) = drawn.find_map(|fault| self.planned(fault?)) else { continue };
-                end = end.max(Duration::from_nanos(fault.end_ns));
-                faults.push(PlannedFault { id: faults.len() as u64, ..fault });
-                start += multiple(rng, self.fail_over, 0.1, 3.0);
-            }
-            now = end + multiple(rng, self.fail_over, 1.0, 2.5);
-            if now >= Duration::from_millis(self.test.time_limit_ms) {
+            timeline.begin_episode();
+            let may_strike = !is_quiet && timeline.rng.random_bool(at_events);
+            let struck = may_strike.then(|| timeline.strike(moments, now)).flatten();
+            now = struck.unwrap_or_else(|| timeline.story(now)) + timeline.time(0.3, 0.8);
+            if now >= Duration::from_millis(self.test.time_limit_ms) && episode >= least {
                 break;
             }
         }
-        faults.sort_by_key(|fault| fault.start_ns);
-        (PlannedFault::number(faults), now)
+        if !is_quiet && timeline.rng.random_bool(restart) {
+            now = timeline.restart_all(now);
+        }
+        if !is_quiet && timeline.rng.random_bool(turns) {
+            now = timeline.take_turns(now);
+        }
+        (PlannedFault::sorted(timeline.faults), now)
     }
+}
 
-    /// Returns the plan of a fault, unless it is beyond what the system promises.
-    fn planned(&self, fault: ScheduledFault) -> Option<PlannedFault> {
-        let endless = Test { time_limit_ms: u64::MAX, ..self.test.clone() };
-        Schedule { version: 1, epoch: None, faults: vec![fault] }.plan(&endless, Targets::Written).ok()?.pop()
-    }
-
-    fn fault(&self, rng: &mut Rng, episode: u32, nodes: &[String], start: Duration) -> Option<ScheduledFault> {
-        let kind = *self.kinds.choose_weighted(rng, |kind| weight(kind)).ok()?;
-        let duration = match rng.random_bool(LONG) {
-            true => self.test.fail_over().mul_f64(1.5),
-            false => multiple(rng, self.fail_over, 0.7, 7.0),
+impl Timeline<'_> {
+    /// Adds the faults of a story that begins at this time, and returns its end.
+    fn story(&mut self, begin: Duration) -> Duration {
+        let is_quiet = self.inputs.test.elections_max.is_some();
+        let steps = STORIES.choose_weighted(self.rng, |(_, weight)| *weight).map_or(QUIET, |(steps, _)| steps);
+        let is_long = !is_quiet && self.inputs.tests_availability && self.rng.random_bool(LONG_SHARE);
+        let long = std::slice::from_ref(LONG.choose(self.rng).expect("there are long faults"));
+        let steps = if is_quiet {
+            QUIET
+        } else if is_long {
+            long
+        } else {
+            steps
         };
-        let mut fault = json!({
-            "nemesis": kind.family().name,
-            "kind": kind.name,
-            "start": Span(start),
-            "duration": Span(duration),
-            "random": rng.random::<u64>().to_string(),
-        });
-        if self.names_leader {
-            fault[EPISODE.name] = episode.to_string().into();
-        }
-        for parameter in kind.parameters {
-            if let ("delay", Domain::Time(_, most)) = (parameter.name, parameter.allowed) {
-                fault[parameter.name] = json!(Span(multiple(rng, self.fail_over, 0.05, 1.5).min(most)));
-            }
-        }
-        let group = self.group(rng, nodes, kind);
-        match kind.aims {
-            Aims::Links(_) if group.len() == self.test.nodes || rng.random_bool(PARTIAL) => {
-                fault["links"] = json!(self.links(rng, &group, nodes));
-            }
-            // An action has a target of its own.
-            Aims::Nodes(_) if kind.needs == Need::Actions => {}
-            _ => fault["nodes"] = json!(group),
-        }
-        serde_json::from_value(fault).ok()
-    }
+        let slowing = if is_quiet || is_long { 0 } else { *SLOWING.choose(self.rng).expect("there are numbers") };
+        let mut slow: Vec<_> = (0..slowing).filter_map(|_| self.draw(Purpose::Slowing, SLOW)).collect();
+        slow.dedup_by_key(|fault| fault.kind.name);
 
-    /// Draws the nodes of a fault. The first of `nodes` stands for the leader.
-    fn group(&self, rng: &mut Rng, nodes: &[String], kind: &FaultKind) -> Vec<String> {
-        let others: Vec<String> = self.test.node_names().into_iter().filter(|node| !nodes.contains(node)).collect();
-        let (count, minority) = (nodes.len(), (nodes.len() - 1) / 2);
-        let is_of_members = matches!(kind.needs, Need::Members | Need::Transfer);
-        let part = |from: usize, to: usize| nodes.get(from..to).unwrap_or_default().to_vec();
-        let mut groups = vec![(part(1, 2), 3)];
-        // With a limit on elections, the leader and its majority have to stay healthy.
-        if self.test.elections_max.is_none() {
-            groups.extend([(part(0, 1), 6), (part(2, 3), 1)]);
-            if !is_of_members {
-                groups.extend([(part(0, minority.max(2)), 2), (part(1, count), 3), (part(0, count), 2)]);
-                groups.extend(others.choose(rng).map(|other| (vec![other.clone()], 6)));
-            }
+        // An election has a few rounds of messages and syncs.
+        let delay: Duration = slow.iter().filter_map(delay).sum();
+        let election = self.inputs.fail_over + 3 * delay;
+        let first = begin + if slow.is_empty() { Duration::ZERO } else { self.time(0.1, 0.5) + delay };
+        let length = match is_long {
+            true => self.inputs.test.fail_over().mul_f64(1.3),
+            false if self.rng.random_bool(0.15) && !is_quiet => self.time(0.1, 1.0),
+            false => multiple(self.rng, election, 1.4, 3.0),
+        };
+        let mut end = first;
+        for (position, Step(purpose, groups, starts)) in steps.iter().enumerate() {
+            let Some(fault) = self.draw(*purpose, groups) else { continue };
+            let start = first
+                + match starts.choose(self.rng).filter(|_| position > 0) {
+                    None => Duration::ZERO,
+                    Some(Start::AtOnce) => self.time(0.01, 0.15),
+                    Some(Start::InElection) => multiple(self.rng, election, 0.3, 1.3),
+                    Some(Start::AtHeal) => length.mul_f64(0.9),
+                    Some(Start::InRecovery) => length + multiple(self.rng, election, 0.05, 1.0),
+                };
+            let length = match self.rng.random_range(0..10) {
+                _ if position == 0 => length,
+                0..2 => self.time(0.1, 1.0),
+                2..6 => multiple(self.rng, election, 1.2, 2.5),
+                _ => (first + length).saturating_sub(start) + multiple(self.rng, election, 0.5, 1.5),
+            };
+            end = end.max(start + length + self.comeback(&fault));
+            self.add(fault, start, length);
         }
-        groups
-            .choose_weighted(rng, |(group, weight)| if group.is_empty() { 0 } else { *weight })
-            .map(|it| it.0.clone())
-            .unwrap_or_default()
+        end += multiple(self.rng, election, 0.4, 1.2);
+        for fault in slow {
+            self.add(fault, begin, end - begin);
+        }
+        end
     }
+}
 
-    /// Draws some of the links around a group: those in one direction, or those to one other node. All nodes have all links.
-    fn links(&self, rng: &mut Rng, group: &[String], nodes: &[String]) -> Vec<Link> {
-        let all = self.test.node_names();
-        let mut outside: Vec<&String> = all.iter().filter(|node| !group.contains(node)).collect();
-        let (out, back) = *[(true, true), (true, false), (false, true)].choose(rng).expect("there are ways");
-        if outside.is_empty() {
-            outside = all.iter().collect();
-        } else if out && back || rng.random_bool(0.3) {
-            outside = nodes.iter().filter(|node| !group.contains(node)).take(1).collect();
-        }
-        let pairs = group.iter().flat_map(|inside| outside.iter().map(move |other| (inside, *other)));
-        let directed =
-            pairs.flat_map(|(inside, other)| [out.then_some((inside, other)), back.then_some((other, inside))]);
-        directed
-            .flatten()
-            .filter(|(from, to)| from != to)
-            .map(|(from, to)| Link { from: from.clone(), to: to.clone() })
-            .collect()
-    }
+/// Returns the time that a fault adds to each message or sync.
+fn delay(fault: &PlannedFault) -> Option<Duration> {
+    fault.kind.parameters.iter().any(|it| it.name == "delay").then(|| fault.parameters.time("delay"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{nemesis::usual_families, seed};
+    use crate::{
+        history::Fault,
+        nemesis::{Event, Schedule, Sighting, Targets, Wait, earliest, usual_families},
+        search::Seen,
+        seed,
+        test::Test,
+    };
     use std::collections::{BTreeMap, BTreeSet};
 
-    fn drawn(test: &Test, seed: u64) -> (Vec<PlannedFault>, Duration) {
+    fn drawn(test: &Test, seed: u64, moments: &mut Moments) -> (Vec<PlannedFault>, Duration) {
         let kinds: Vec<_> = usual_families().flat_map(|family| family.kinds).copied().collect();
-        let episodes = Episodes { test, kinds: &kinds, fail_over: Duration::from_millis(300), names_leader: true };
-        episodes.draw(&mut seed::rng(seed, "episodes"))
+        let (fail_over, start) = (Duration::from_millis(300), Duration::from_millis(100));
+        let episodes = Episodes {
+            test,
+            kinds: &kinds,
+            fail_over,
+            start,
+            tests_availability: true,
+            slice: 0,
+            names_leader: true,
+            has_trace: false,
+        };
+        episodes.draw(&mut seed::rng(seed, "episodes"), moments)
     }
+
+    fn test() -> Test {
+        Test { time_limit_ms: 5000, nodes: 3, ..Test::example() }
+    }
+
+    /// Returns the table after a trial in which n3 was killed from 1 s to 2 s, with these events and their times in ms.
+    fn table(events: &[(&str, u64)]) -> Moments {
+        let kill = serde_json::json!({"version": 1, "faults": [{"nemesis": "kill", "nodes": ["n3"], "start": 1, "duration": 1}]});
+        let plan = serde_json::from_value::<Schedule>(kill).expect("a schedule").plan(&test(), Targets::Written);
+        let nodes = vec!["n3".to_owned()];
+        let (started, healed) = (Some(1_000_000_000), Some(2_100_000_000));
+        let faults =
+            [Fault { nemesis: "kill".into(), nodes_down: nodes.clone(), nodes, started, healed, ..Fault::default() }];
+        let sighting = |(text, ms): &(&str, u64)| {
+            let Ok(Wait::Event { node: Some(node), event, .. }) = text.parse() else { panic!("{text}") };
+            Sighting { time: ms * 1_000_000, leads: node == "n1", node, event }
+        };
+        let trial =
+            Seen { plan: &plan.expect("a plan"), faults: &faults, nodes: 3, recovery: Duration::from_millis(500) };
+        let mut moments = Moments::default();
+        moments.add(&Vec::from_iter(events.iter().map(sighting)), &trial, 0.0);
+        moments
+    }
+
+    const EVENTS: [(&str, u64); 5] = [
+        ("n1 has synced `log`", 500),
+        ("n2 has synced `log`", 1500),
+        ("n3 has synced `log`", 2050),
+        ("n3 is about to rename `snapshot`", 2200),
+        ("n2 has logged `lost a peer`", 1100),
+    ];
 
     #[test]
     fn every_kind_comes_up_in_a_schedule_that_keeps_the_contract() {
-        let (test, mut kinds) = (Test { time_limit_ms: 5000, ..Test::example() }, BTreeSet::new());
-        for seed in 0..200 {
-            let (faults, end) = drawn(&test, seed);
-            assert_eq!((faults.clone(), end), drawn(&test, seed));
-            assert!(faults.iter().all(|fault| u128::from(fault.end_ns) < end.as_nanos()));
+        let (test, mut kinds) = (test(), BTreeSet::new());
+        for seed in 0..300 {
+            let (faults, end) = drawn(&test, seed, &mut table(&EVENTS));
+            assert_eq!((faults.clone(), end), drawn(&test, seed, &mut table(&EVENTS)));
+            assert!(earliest(&faults).into_iter().all(|start| u128::from(start) < end.as_nanos()));
             let whole = Test { time_limit_ms: end.as_millis() as u64, ..test.clone() };
             assert_eq!(Schedule::of(0, &faults, &BTreeMap::new()).plan(&whole, Targets::Written), Ok(faults.clone()));
             kinds.extend(faults.iter().map(|fault| fault.kind.name));
@@ -180,11 +197,64 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_on_elections_spares_the_leader() {
-        let test = Test { time_limit_ms: 5000, elections_max: Some(3), ..Test::example() };
-        for fault in (0..50).flat_map(|seed| drawn(&test, seed).0) {
-            let is_of = |node: &str| fault.links.iter().all(|link| link.from == node || link.to == node);
-            assert!(fault.nodes.iter().all(|node| node == "n2") && is_of("n2"), "{fault:?}");
+    fn each_moment_is_tried_with_each_fault_after_the_fault_that_brought_it_about() {
+        let mut moments = table(&EVENTS);
+        let contexts = moments.0.values().map(|row| Vec::from_iter(row.contexts.keys().cloned()).join(", "));
+        let expected = ["at its start after kill, at the leader", "at its start after kill", "during kill elsewhere"];
+        assert_eq!(Vec::from_iter(contexts), expected);
+        let mut tried = BTreeSet::new();
+        for seed in 0..100 {
+            let faults = drawn(&test(), seed, &mut moments).0;
+            for fault in &faults {
+                let [first, Wait::Event { node, event, .. }, ..] = &fault.when[..] else { continue };
+                let cause = first
+                    .fault()
+                    .map(|cause| (faults[cause as usize].kind.name, faults[cause as usize].nodes.join(" ")));
+                let expected = if matches!(event, Event::Line(_)) {
+                    None
+                } else {
+                    Some(if cause.is_some() { "n3" } else { "n1" })
+                };
+                assert!(node.as_deref() == expected && cause.is_none_or(|cause| cause == ("kill", "n3".into())));
+                tried.insert((event.clone(), fault.kind.name));
+            }
+        }
+        assert_eq!(tried.len(), 3 * 6, "{tried:?}");
+    }
+
+    #[test]
+    fn each_node_leads_a_smallest_majority_in_its_turn() {
+        let (test, kinds) =
+            (Test { nodes: 5, ..test() }, Vec::from_iter(usual_families().flat_map(|it| it.kinds).copied()));
+        let (fail_over, start) = (Duration::from_secs(1), Duration::ZERO);
+        let episodes = Episodes {
+            test: &test,
+            kinds: &kinds,
+            fail_over,
+            start,
+            tests_availability: false,
+            slice: 0,
+            names_leader: true,
+            has_trace: false,
+        };
+        let mut rng = seed::rng(1, "turns");
+        let mut timeline = Timeline::new(&episodes, &mut rng);
+        timeline.take_turns(Duration::ZERO);
+        let turns =
+            timeline.faults.chunks(2).map(|turn| format!("{} without {}", turn[0].nodes[0], turn[1].nodes.join(" ")));
+        let expected = "n2 without n1 n5, n3 without n1 n2, n4 without n2 n3, n5 without n3 n4, n1 without n4 n5";
+        assert_eq!(Vec::from_iter(turns).join(", "), expected);
+    }
+
+    #[test]
+    fn a_limit_on_elections_spares_the_leader_and_its_majority() {
+        let test = Test { elections_max: Some(3), ..test() };
+        for faults in (0..50).map(|seed| drawn(&test, seed, &mut table(&EVENTS)).0) {
+            let is_of_last = |fault: &PlannedFault| {
+                fault.nodes.iter().all(|node| node == "n3")
+                    && fault.links.iter().all(|it| it.from == "n3" || it.to == "n3")
+            };
+            assert!(faults.len() > 3 && faults.iter().all(is_of_last), "{faults:?}");
         }
     }
 }

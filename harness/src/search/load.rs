@@ -1,11 +1,14 @@
 //! The load of a trial.
 
 use super::{Rng, multiple};
-use rand::{RngExt, seq::IndexedRandom};
+use rand::seq::IndexedRandom;
 use std::time::Duration;
 
-/// The share of the greatest rate that an ordinary trial uses at most. Several trials share the processors.
-const ORDINARY_SHARE: f64 = 0.25;
+/// The share of the greatest rate that a trial with a limited rate uses at most. Several trials share the processors.
+const BUSY_SHARE: f64 = 0.25;
+
+/// A rate that needs little of the processors. A system that bears no more spends its time waiting.
+const CHEAP_RATE: f64 = 100.0;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Load {
@@ -21,15 +24,28 @@ impl Load {
     /// `fail_over` the time that it needs to replace its leader. A client that is a program costs too much to have many, or
     /// to be replaced often.
     pub fn draw(rng: &mut Rng, usual: Load, greatest_rate: f64, fail_over: Duration, has_programs: bool) -> Load {
-        let ordinary = usual.rate.min(greatest_rate * ORDINARY_SHARE).max(1.0);
-        let factors: &[usize] = if has_programs { &[1] } else { &[1, 1, 3, 3, 6] };
-        let rates = [(ordinary / 4.0).ceil(), ordinary.round(), ordinary.round(), ordinary.round(), 0.0];
-        let least_patience = if has_programs { 0.5 } else { 0.05 };
-        Load {
-            clients: usual.clients * factors.choose(rng).expect("there are factors"),
-            rate: *rates.choose(rng).expect("there are rates"),
-            patience: rng.random_bool(0.4).then(|| multiple(rng, fail_over, least_patience, 10.0)),
-        }
+        let busy = (greatest_rate * BUSY_SHARE).max(greatest_rate.min(CHEAP_RATE)).min(usual.rate).max(1.0).round();
+        let (calm, quiet) =
+            ((busy / 4.0).max(busy.min(CHEAP_RATE / 2.0)).ceil(), (busy / 40.0).max(busy.min(10.0)).ceil());
+        let least = if has_programs { 0.5 } else { 0.06 };
+        let (short, long) = (multiple(rng, fail_over, least, 4.0 * least), multiple(rng, fail_over, 3.0, 15.0));
+        let medium = multiple(rng, fail_over, least.max(0.4), 1.2);
+        // Each has its weight, its rate, the factor for the number of clients, and their patience.
+        let loads = [
+            (3, quiet, 1, None),
+            (2, calm, 3, None),
+            (2, busy, 2, None),
+            // Clients leave a node that does not answer, and find the next leader while the last one still has clients.
+            (4, calm, 3, Some(medium)),
+            (2, busy, 3, Some(medium)),
+            // Clients wait until a leader that was cut off is back, and others still send meanwhile.
+            (2, calm, 6, Some(long)),
+            // A leader that is cut off collects many requests.
+            (3, busy, 4, Some(short)),
+            (1, 0.0, 3, None),
+        ];
+        let (_, rate, factor, patience) = *loads.choose_weighted(rng, |load| load.0).expect("there are loads");
+        Load { clients: usual.clients * if has_programs { 1 } else { factor }, rate, patience }
     }
 
     /// Returns whether a correct system has to be available under this load.

@@ -6,12 +6,21 @@
 mod coverage;
 mod episodes;
 mod load;
+mod moments;
+mod reduction;
+mod reveal;
 mod signature;
+mod story;
+mod strike;
+mod timeline;
 
 pub use coverage::{Coverage, Tally};
-pub use episodes::{Episodes, weight};
 pub use load::Load;
-pub use signature::{Signature, Suspect};
+pub use moments::{Moments, Seen};
+pub use reduction::{Attempt, Reduction, episode_at};
+pub use signature::{Signature, Suspect, cause};
+pub use story::Purpose;
+pub use timeline::Episodes;
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use std::time::Duration;

@@ -3,6 +3,7 @@
 use crate::{
     checker::{Results, raft_safety},
     history::Fault,
+    pattern,
     shrink::Symptom,
     system::LogRules,
 };
@@ -12,7 +13,17 @@ use std::{collections::BTreeSet, fmt};
 /// The length of the part of a message that tells crashes apart, in characters.
 const MESSAGE_MAX: usize = 120;
 
-/// What went wrong, and under which nemeses.
+/// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
+pub fn cause(nemesis: &str) -> &str {
+    match nemesis {
+        "restart" | "crash" | "file-crash" => "kill",
+        "flap" => "partition",
+        "starve" => "pause",
+        other => other,
+    }
+}
+
+/// The kind of a violation, and the nemeses that it needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signature {
     /// One cause shows under many names, one for each workload and each property. So all wrong answers are one kind, and
@@ -45,6 +56,8 @@ pub struct Suspect {
     pub signature: Signature,
     pub symptom: Symptom,
     pub summary: String,
+    /// In ns since the start of the workload, if it is known.
+    pub time: Option<u64>,
 }
 
 impl Suspect {
@@ -61,8 +74,9 @@ impl Suspect {
             let lines = violation.map(|violation| violation.explanation.as_slice()).unwrap_or_default();
             let is_before =
                 |fault: &&Fault| fault.started.is_some_and(|started| time.is_none_or(|time| started <= time));
-            let nemeses = results.faults.iter().filter(is_before).map(|fault| fault.nemesis.clone()).collect();
-            Suspect { signature: Signature { kind: kind(&symptom, &summary, lines), nemeses }, symptom, summary }
+            let nemeses =
+                results.faults.iter().filter(is_before).map(|fault| cause(&fault.nemesis).to_owned()).collect();
+            Suspect { signature: Signature { kind: kind(&symptom, &summary, lines), nemeses }, symptom, summary, time }
         };
         symptoms.into_iter().map(suspect).collect()
     }
@@ -84,15 +98,8 @@ fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
     }
 }
 
-/// Replaces each word that has a digit by `#`. Such words are numbers, times, addresses and IDs, which differ between runs.
 fn masked(line: &str) -> String {
-    let mut text = String::new();
-    for piece in line.trim().split_inclusive(|letter: char| !letter.is_alphanumeric()) {
-        let word = piece.trim_end_matches(|letter: char| !letter.is_alphanumeric());
-        text += if word.contains(|letter: char| letter.is_ascii_digit()) { "#" } else { word };
-        text += &piece[word.len()..];
-    }
-    text.chars().take(MESSAGE_MAX).collect()
+    pattern::masked(line.trim(), "#").chars().take(MESSAGE_MAX).collect()
 }
 
 #[cfg(test)]

@@ -46,11 +46,12 @@ pub fn run(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             ..TestOptions::default()
         };
         let (budget, black_box, jobs) = (options.budget, options.black_box, options.jobs);
-        let (state, _) = search(&SearchOptions { budget, accept: None, resume: None, black_box, jobs, test })?;
+        let (state, _) =
+            search(&SearchOptions { budget, accept: None, resume: None, black_box, jobs, slice: None, test })?;
         if is_interrupted() {
             break;
         }
-        let first = state.findings.first();
+        let first = state.findings.first().filter(|finding| finding.first_s <= budget.0.as_secs_f64());
         let (finding, time_s) =
             (first.map(|it| it.signature.to_string()), first.map_or(state.spent_s, |it| it.first_s));
         rows.push(Row { bug: bug.clone(), finding, time_s, trials: state.trials });

@@ -2,7 +2,10 @@
 
 use super::state::Finding;
 use crate::{registry, toml_text};
-use harness::{search::Signature, store::read_text};
+use harness::{
+    search::{Signature, cause},
+    store::read_text,
+};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, path::Path};
 
@@ -48,7 +51,8 @@ impl Accepted {
     /// because a search may lack the time to remove them.
     pub fn covers(&self, finding: &Finding) -> bool {
         let explains = |entry: &&Entry| {
-            Signature { kind: entry.kind.clone(), nemeses: entry.nemeses.clone() }.explains(&finding.signature)
+            let nemeses = entry.nemeses.iter().map(|name| cause(name).to_owned()).collect();
+            Signature { kind: entry.kind.clone(), nemeses }.explains(&finding.signature)
         };
         let lists = |symptom| {
             self.accepted.iter().filter(explains).any(|it| it.symptoms.as_ref().is_none_or(|all| all.contains(symptom)))

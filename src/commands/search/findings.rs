@@ -1,261 +1,184 @@
-//! How a violation becomes a finding: it is compared with the known ones, saved, replayed and shrunk.
+//! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
 
-use super::{Search, state::Finding};
-use crate::{
-    Failure,
-    cli::ShrinkOptions,
-    commands::{carry_out::render, shrink},
-    config::Span,
-    interrupt::is_interrupted,
-    plan,
-    recorded::Recorded,
-    schedule,
-};
+use super::{Search, space::Trial, state::Finding};
+use crate::{Failure, commands::carry_out::render, plan, recorded::Recorded, schedule};
 use harness::{
-    nemesis::{PlannedFault, Targets},
-    search::Suspect,
-    series::{Keep, Proposal},
-    shell::quote,
-    shrink::Symptom,
-    statistics::Rate,
-    store::{RunDir, replace_json},
+    nemesis::{Round, Targets},
+    search::{Attempt, Reduction, Suspect},
+    store::RunDir,
     test::Test,
 };
-use reports::text::from_here;
-use serde_json::Value;
-use std::{
-    fs,
-    path::Path,
-    time::{Duration, Instant},
-};
+use std::{fs, path::Path, time::Duration};
 
-/// The share of the budget for replays and for shrinking.
-const SHARE: f64 = 0.35;
-/// The number of replays in which a missed limit has to come back, each with no other trial beside it.
-const ALONE: u32 = 2;
-/// The factor by which these replays wait longer for the cluster to recover.
-const MORE_RECOVERY: u64 = 3;
-/// The least and the greatest time for shrinking a finding, in lengths of its trial.
-const SHRINK_TRIALS: (u32, u32) = (3, 10);
-const SHRINK_MIN: Duration = Duration::from_secs(5);
+/// The share of the machine's time for shrinking, and for replays of missed limits.
+pub(super) const SHARE: f64 = 0.35;
+/// A finding gets no more candidates when only so many of its trials fit into the rest of the budget, one after the other.
+const LAST_TRIALS: f64 = 2.5;
+
+/// A finding while it is shrunk and replayed.
+pub(super) struct Shrinking {
+    test: Test,
+    reduction: Reduction,
+}
 
 impl Search<'_> {
     /// Counts the violations of a run. If one is new, the run is moved to the folder of its finding.
     pub(super) fn note(&mut self, suspects: Vec<Suspect>, run: &Path) -> Result<(), Failure> {
         let mut counted = Vec::new();
-        for Suspect { signature, symptom, summary } in suspects {
+        for suspect in suspects {
+            let Suspect { signature, symptom, summary, .. } = &suspect;
             let findings = &mut self.state.findings;
-            let known = findings.iter().position(|it| it.signature.explains(&signature));
             // Until a finding is shrunk, any of its nemeses may be the cause.
             let is_open = |it: &Finding| {
                 !it.is_shrunk
+                    && !it.is_accepted
                     && it.signature.kind == signature.kind
                     && !it.signature.nemeses.is_disjoint(&signature.nemeses)
             };
-            let position = known.or_else(|| findings.iter().position(|it| is_open(it) && !it.is_accepted));
-            if let Some(finding) = position.map(|position| &mut findings[position]) {
+            let known = findings.iter().position(|it| it.signature.explains(signature));
+            if let Some(position) = known.or_else(|| findings.iter().position(is_open)) {
+                let finding = &mut findings[position];
                 finding.trials += u64::from(!counted.contains(&finding.number));
                 finding.symptoms.insert(symptom.to_string());
                 counted.push(finding.number);
-                let is_simpler = signature.nemeses.len() < finding.signature.nemeses.len();
-                if known.is_some() || !is_simpler || !run.exists() {
-                    continue;
-                }
-                (finding.signature, finding.symptom, finding.summary, finding.replays) =
-                    (signature, symptom, summary, None);
-                let number = finding.number;
-                self.keep(number, run)?;
             } else if run.exists() {
                 self.state.last_number += 1;
-                let (number, first_s, symptoms) = (self.state.last_number, self.now_s(), [symptom.to_string()].into());
+                let number = self.state.last_number;
                 self.say(&format!("finding {number}: {signature}: {summary}"));
-                let (replays, reproduce, is_shrunk, is_accepted) = (None, String::new(), false, false);
-                self.state.findings.push(Finding {
-                    number,
-                    signature,
-                    symptom,
-                    symptoms,
-                    summary,
-                    trials: 1,
-                    first_s,
-                    replays,
-                    is_shrunk,
-                    is_accepted,
-                    faults: 0,
-                    reproduce,
-                });
+                self.state.findings.push(Finding::new(number, &suspect, self.now_s()));
                 counted.push(number);
                 self.keep(number, run)?;
+                self.begin_shrinking(number, suspect.time)?;
+                self.merge(number)?;
             }
         }
         self.save()
     }
 
-    fn finding(&mut self, number: u32) -> &mut Finding {
+    pub(super) fn finding(&mut self, number: u32) -> &mut Finding {
         self.state.findings.iter_mut().find(|finding| finding.number == number).expect("the finding is known")
     }
 
-    /// Makes a run that of a finding, and saves its test.
+    fn folder_of(&mut self, number: u32) -> std::path::PathBuf {
+        let search = self.folder.clone();
+        self.finding(number).folder(&search)
+    }
+
+    /// Makes a run that of a finding.
     fn keep(&mut self, number: u32, run: &Path) -> Result<(), Failure> {
-        let folder = self.folder.clone();
-        let folder = self.finding(number).folder(&folder);
-        let (kept, file) = (folder.join("run"), folder.join("test.toml"));
-        let _absent = fs::remove_dir_all(&kept);
-        fs::create_dir_all(&folder).and_then(|()| fs::rename(run, &kept)).map_err(Failure::trouble)?;
-        let (test, faults) = recorded(&kept, &kept)?;
-        let finding = self.finding(number);
-        let head = format!("{}\n{}", finding.signature, finding.summary);
-        fs::write(&file, schedule::with_settings(&head, &test, &faults).map_err(Failure::trouble)?)
-            .map_err(Failure::trouble)?;
-        finding.faults = faults.len();
-        finding.reproduce =
-            format!("{} test --schedule {} --seed {}", plan::start_command(), quote(from_here(&file)), test.seed);
-        // The report of the run shows this command, too.
-        let (kept, reproduce) = (RunDir::new(kept), finding.reproduce.clone());
-        for path in [kept.test(), kept.results()] {
-            let mut file: Value = crate::recorded::read(&path).map_err(Failure::trouble)?;
-            file["reproduce"] = reproduce.as_str().into();
-            replace_json(&path, &file).map_err(Failure::trouble)?;
+        let folder = self.folder_of(number);
+        let _absent = fs::remove_dir_all(folder.join("run"));
+        fs::create_dir_all(&folder).and_then(|()| fs::rename(run, folder.join("run"))).map_err(Failure::trouble)?;
+        self.finding(number).name_command(&folder).map_err(Failure::trouble)
+    }
+
+    /// Saves the test of a finding, and lets it be shrunk if it is a violation. The machine's load could cause a missed limit.
+    pub(super) fn begin_shrinking(&mut self, number: u32, seen_ns: Option<u64>) -> Result<(), Failure> {
+        let (test, round) = recorded(&self.folder_of(number).join("run"), &self.trials_folder())?;
+        if !self.finding(number).symptom.is_safety() {
+            return self.save_test(number, &test, (&round, 1));
         }
+        let reduction = Reduction::new(&round, seen_ns);
+        self.save_test(number, &test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        self.shrinking.insert(number, Shrinking { test, reduction });
         Ok(())
     }
 
-    /// Returns the time that is left for replays and for shrinking.
-    fn allowance(&self) -> Duration {
-        self.budget.mul_f64(SHARE).saturating_sub(self.refining).min(self.left())
+    fn save_test(&mut self, number: u32, test: &Test, (round, rounds): (&Round, u32)) -> Result<(), Failure> {
+        let (file, finding) = (self.folder_of(number).join("test.toml"), self.finding(number));
+        (finding.faults, finding.rounds) = (round.faults.len(), rounds);
+        let (head, test) = (format!("{}\n{}", finding.signature, finding.summary), trial(test, round, rounds).test);
+        let text = schedule::with_settings(&head, &test, (round, rounds)).map_err(Failure::trouble)?;
+        fs::write(file, text).map_err(Failure::trouble)
     }
 
-    /// Returns a finding that can be shrunk in the time that is left, with the time that it gets.
-    pub(super) fn next_to_shrink(&self) -> Option<(u32, Duration)> {
-        let is_due =
-            |finding: &&Finding| !finding.is_shrunk && !finding.is_accepted && !self.refined.contains(&finding.number);
-        let with_time = |finding: &Finding| {
-            let (test, _) = recorded(&finding.folder(&self.folder).join("run"), &self.folder).ok()?;
-            let (least, most) = SHRINK_TRIALS;
-            // Later findings need time, too.
-            let time =
-                (self.cost(&test) * most).min(self.allowance() / 2).max(self.cost(&test) * least).max(SHRINK_MIN);
-            (time <= self.allowance()).then_some((finding.number, time))
-        };
-        self.state.findings.iter().filter(is_due).find_map(with_time)
+    /// Returns whether shrinking and replays have used up their share of the budget.
+    pub(super) fn is_share_spent(&self) -> bool {
+        self.refining >= self.budget.mul_f64(SHARE)
     }
 
-    pub(super) fn shrink(&mut self, number: u32, time: Duration) -> Result<(), Failure> {
-        let (start, search, jobs) = (Instant::now(), self.folder.clone(), self.series.jobs.unwrap_or(1));
-        self.refined.push(number);
-        self.say(&format!("finding {number}: shrinking it for up to {} s", time.as_secs()));
-        let finding = self.finding(number).clone();
-        let options = ShrinkOptions {
-            run: finding.folder(&search).join("run"),
-            property: Some(finding.symptom.property.clone()),
-            budget: Some(Span(time)),
-            jobs: Some(if finding.symptom.is_safety() { jobs as u16 } else { 1 }),
-            out: Some(self.trials_folder()),
-            is_quiet: true,
-            ..ShrinkOptions::default()
-        };
-        match shrink::search(&options)? {
-            Ok((shrunk, Some(run))) => {
-                let results =
-                    Recorded::read(run.path(), None).and_then(|it| it.results().cloned()).map_err(Failure::trouble)?;
-                let suspect = Suspect::all(&results).into_iter().find(|suspect| suspect.symptom == shrunk.symptom);
-                // Another crash has the same symptom.
-                if let Some(suspect) = suspect.filter(|suspect| suspect.signature.kind == finding.signature.kind) {
-                    let found = self.finding(number);
-                    (found.signature, found.symptom, found.summary) =
-                        (suspect.signature, suspect.symptom, suspect.summary);
-                    (found.replays, found.is_shrunk) = (Some(shrunk.rate()), true);
-                    self.keep(number, run.path())?;
-                    self.merge(number)?;
-                }
-            }
-            _ if is_interrupted() => {}
-            _ => self.say(&format!("finding {number}: it did not come back in that time")),
+    /// Returns the next trial of a finding, if one fits into the rest of the budget.
+    pub(super) fn next_attempt(&mut self) -> Option<(u32, Attempt, Trial)> {
+        let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
+        let attempts = open.filter_map(|finding| {
+            let Shrinking { test, reduction } = self.shrinking.get(&finding.number)?;
+            let longest = self.cost(test).mul_f64(LAST_TRIALS);
+            let attempt = reduction.next(self.is_share_spent() || self.left() < longest)?;
+            let trial = trial(test, &attempt.round, attempt.rounds);
+            (self.cost(&trial.test) <= self.left()).then_some((finding.number, attempt, trial))
+        });
+        let (number, attempt, trial) = attempts.min_by_key(|(number, ..)| self.shrinking[number].reduction.begun())?;
+        self.shrinking.get_mut(&number)?.reduction.begin(&attempt);
+        Some((number, attempt, trial))
+    }
+
+    /// Notes the violations in a trial of a finding.
+    pub(super) fn end_attempt(
+        &mut self,
+        (number, attempt): (u32, Attempt),
+        mut suspects: Vec<Suspect>,
+        run: &Path,
+    ) -> Result<(), Failure> {
+        // The finding may have turned out to be another one meanwhile.
+        let Some(mut shrinking) = self.shrinking.remove(&number) else { return self.note(suspects, run) };
+        let (reduction, kind) = (&mut shrinking.reduction, self.finding(number).signature.kind.clone());
+        let shown = suspects.iter().position(|suspect| suspect.signature.kind == kind);
+        let is_replay = attempt.is_replay;
+        if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
+            let (Suspect { signature, symptom, summary, .. }, finding) = (suspects.remove(shown), self.finding(number));
+            finding.symptoms.insert(symptom.to_string());
+            (finding.signature, finding.symptom, finding.summary) = (signature, symptom, summary);
+            self.keep(number, run)?;
         }
-        self.refining += start.elapsed();
-        self.save()
+        let finding = self.finding(number);
+        let is_news = !std::mem::replace(&mut finding.is_shrunk, reduction.is_shrunk()) && finding.is_shrunk;
+        finding.replays = is_replay.then_some(reduction.replays);
+        // A candidate can also show that other nemeses are a cause of their own.
+        suspects.retain(
+            |Suspect { signature, .. }| {
+                if is_replay { signature.kind != kind } else { !finding.signature.explains(signature) }
+            },
+        );
+        if is_news {
+            let line = format!("finding {number} is shrunk: {}", finding.signature);
+            self.say(&line);
+        }
+        self.save_test(number, &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        self.shrinking.insert(number, shrinking);
+        self.merge(number)?;
+        self.note(suspects, run)
     }
 
-    /// Joins the findings that a shrunk one explains, or that explain it.
+    /// Joins the findings that this one explains, or that explain it.
     fn merge(&mut self, number: u32) -> Result<(), Failure> {
-        let signature = self.finding(number).signature.clone();
-        let simplest = self.state.findings.iter().find(|it| it.is_shrunk && it.signature.explains(&signature));
-        let Finding { number: kept, signature, .. } = simplest.expect("a signature explains itself").clone();
-        let is_same = |other: &mut Finding| other.number != kept && signature.explains(&other.signature);
-        for same in self.state.findings.extract_if(.., is_same).collect::<Vec<_>>() {
-            self.say(&format!("finding {}: it is the same as finding {kept}", same.number));
-            let finding = self.finding(kept);
-            (finding.trials, finding.first_s) = (finding.trials + same.trials, finding.first_s.min(same.first_s));
-            finding.symptoms.extend(same.symptoms.clone());
+        for (same, kept) in self.state.join(number) {
+            self.say(&format!("finding {} is the same as finding {kept}", same.number));
+            self.shrinking.remove(&same.number);
             self.save()?;
             fs::remove_dir_all(same.folder(&self.folder)).map_err(Failure::trouble)?;
         }
-        self.say(&format!("finding {kept}: {signature}"));
         Ok(())
     }
 
-    /// Replays the run of a missed limit alone. If the limit is missed each time, that is a finding.
-    pub(super) fn confirm(&mut self, suspect: Suspect, run: &Path) -> Result<(), Failure> {
-        let (mut test, faults) = recorded(run, &self.trials_folder())?;
-        test.recovery_ms *= MORE_RECOVERY;
-        let has_time = self.cost(&test) * ALONE <= self.allowance();
-        let mut shown = 0;
-        while has_time && shown < ALONE && self.replay((test.clone(), faults.clone()), &suspect.symptom, 1)?.shown == 1
-        {
-            shown += 1;
-        }
-        if shown < ALONE {
-            self.state.unconfirmed += 1;
-            return Ok(());
-        }
-        let known = self.state.last_number;
-        self.note(vec![suspect], run)?;
-        self.state
-            .findings
-            .iter_mut()
-            .filter(|it| it.number > known)
-            .for_each(|it| it.replays = Some(Rate { shown, trials: ALONE }));
-        Ok(())
-    }
-
-    /// Returns the time that replays of all findings without any would take.
-    pub(super) fn time_for_replays(&self) -> Duration {
-        let unreplayed = self.state.findings.iter().filter(|it| it.replays.is_none() && !it.is_accepted);
-        let tests =
-            unreplayed.filter_map(|finding| recorded(&finding.folder(&self.folder).join("run"), &self.folder).ok());
-        tests.map(|(test, _)| self.cost(&test)).sum()
-    }
-
-    /// Replays each finding that was not shrunk, as far as the budget allows, and writes the reports.
+    /// Writes the reports of the findings.
     pub(super) fn conclude(&mut self) -> Result<(), Failure> {
-        for finding in self.state.findings.clone() {
-            let run = finding.folder(&self.folder).join("run");
-            let (test, faults) = recorded(&run, &self.trials_folder())?;
-            if finding.replays.is_none() && !finding.is_accepted && !self.is_over() {
-                let rate = self.replay((test, faults), &finding.symptom, self.series.jobs.unwrap_or(1))?;
-                self.finding(finding.number).replays = (rate.trials > 0).then_some(rate);
-            }
-            if !RunDir::new(&run).report().exists() {
-                render(&RunDir::new(run));
-            }
-        }
+        let runs = self.state.findings.iter().map(|finding| RunDir::new(finding.folder(&self.folder).join("run")));
+        runs.filter(|run| !run.report().exists()).for_each(|run| render(&run));
         self.save()
-    }
-
-    fn replay(&mut self, plan: (Test, Vec<PlannedFault>), symptom: &Symptom, times: usize) -> Result<Rate, Failure> {
-        let (start, wanted) = (Instant::now(), symptom.clone());
-        (self.series.keep, self.series.wanted) = (Keep::Nothing, Box::new(move |symptom: &Symptom| *symptom == wanted));
-        let outcomes =
-            self.series.run_all(vec![Proposal::new("replay", plan); times], &mut |_| Ok::<(), Failure>(()))?;
-        self.refining += start.elapsed();
-        let shown = outcomes.iter().filter(|outcome| outcome.symptom.is_some()).count() as u32;
-        Ok(if is_interrupted() { Rate::default() } else { Rate { shown, trials: outcomes.len() as u32 } })
     }
 }
 
+/// Returns the trial that has so many rounds, with the settings of this test.
+pub(super) fn trial(test: &Test, round: &Round, rounds: u32) -> Trial {
+    let (nemesis, time_limit_ms) = (plan::families(&round.faults), (round.length * rounds).as_millis() as u64);
+    let test = Test { nemesis, time_limit_ms, fail_fast: true, ..test.clone() };
+    Trial { test, faults: round.repeated(rounds), is_bearable: false }
+}
+
 /// Returns the test of a run, and its faults.
-fn recorded(run: &Path, out: &Path) -> Result<(Test, Vec<PlannedFault>), Failure> {
+pub(super) fn recorded(run: &Path, out: &Path) -> Result<(Test, Round), Failure> {
     let recorded = Recorded::read(run, Some(out)).map_err(Failure::trouble)?;
     let faults = recorded.plan(Targets::Anew).map_err(Failure::trouble)?;
-    Ok((recorded.test, faults))
+    let length = Duration::from_millis(recorded.test.time_limit_ms);
+    Ok((recorded.test, Round { faults, length }))
 }

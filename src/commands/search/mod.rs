@@ -2,13 +2,18 @@
 
 mod accepted;
 mod findings;
+mod merge;
+mod outages;
 mod page;
 mod space;
 mod state;
 mod summary;
 mod trials;
 
-use super::carry_out::{enter_network, folder, series, writable};
+use super::{
+    carry_out::{enter_network, folder, series, writable},
+    test_all::Slice,
+};
 use crate::{
     Failure,
     cli::TestOptions,
@@ -18,15 +23,18 @@ use crate::{
     registry,
 };
 use accepted::Accepted;
+use findings::Shrinking;
 use harness::{
-    search::Suspect,
     series::{Keep, Series},
     system::missing,
     test::Test,
 };
+pub use merge::{is_search, merge};
+use outages::{Doubt, Outage};
 use space::Space;
 use state::State;
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     path::PathBuf,
     time::{Duration, Instant},
@@ -37,8 +45,10 @@ const BUDGET_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// How long the processes of a search that was just killed may take to release its folder.
 const LOCK_WAIT: Duration = Duration::from_secs(5);
-/// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors.
-const PROCESSOR_SHARE: f64 = 1.2;
+/// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors. Most
+/// need less of them than the first one, by whose cost this share counts.
+const PROCESSOR_SHARE: f64 = 2.4;
+const JOBS_MAX: usize = 32;
 
 /// Options of `search`: those of `test`, which narrow the search, and its own.
 #[derive(Clone, Debug, clap::Args)]
@@ -59,6 +69,9 @@ pub struct SearchOptions {
     /// The number of trials that run at the same time [default: as many as fit on this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,
+    /// The part of a search on several machines: `2/5` is for the second of five. Each part draws other trials
+    #[arg(long, value_name = "K/N")]
+    pub slice: Option<Slice>,
     #[command(flatten)]
     pub test: TestOptions,
 }
@@ -69,12 +82,20 @@ pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
     Ok(exit_of(state.verdict().0))
 }
 
+fn within_limits(option: &str, budget: Span) -> Result<Duration, Failure> {
+    let refusal = || Failure::bad_input(format!("--{option} {budget} is not between 5s and 7days"));
+    Some(budget.0).filter(|budget| (BUDGET_MIN..=BUDGET_MAX).contains(budget)).ok_or_else(refusal)
+}
+
+/// Checks the options of a search that `plan` divides, and returns its seed.
+pub fn check(budget: Span, test: &TestOptions) -> Result<u64, Failure> {
+    within_limits("search", budget)?;
+    Ok(Space::new(test.clone()).map_err(Failure::bad_input)?.usual.seed)
+}
+
 /// Searches, and returns the result with its folder.
 pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
-    let Span(budget) = options.budget;
-    if !(BUDGET_MIN..=BUDGET_MAX).contains(&budget) {
-        return Err(Failure::bad_input(format!("--budget {} is not between 5s and 7days", options.budget)));
-    }
+    let budget = within_limits("budget", options.budget)?;
     let system = options.black_box.then(|| registry::BLACK_BOX.to_owned()).or(options.test.system.clone());
     let space = Space::new(TestOptions { system, ..options.test.clone() }).map_err(Failure::bad_input)?;
     let usual = &space.usual;
@@ -87,7 +108,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     }
     let resumed = options.resume.as_ref().map(|folder| {
         let refuse = |error| Failure::bad_input(format!("--resume {}: {error}", folder.display()));
-        State::read(folder, &usual.system).map(|state| (state, folder.clone())).map_err(refuse)
+        State::read(folder, Some(&usual.system)).map(|state| (state, folder.clone())).map_err(refuse)
     });
     let resumed = resumed.transpose()?;
     if resumed.is_none() {
@@ -106,12 +127,13 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         }
         std::thread::sleep(LOCK_WAIT / 100);
     }
+    (state.slice, state.is_finished) = (options.slice.or(state.slice), false);
     space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
     space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
     eprintln!("seed {} · {} · {} · {}", state.seed, state.system, options.budget, folder.display());
 
     let mut series = series(Keep::All, 1)?;
-    (series.is_verbose, series.processor_share) = (false, PROCESSOR_SHARE);
+    (series.is_verbose, series.processor_share, series.jobs_max) = (false, PROCESSOR_SHARE, JOBS_MAX);
     let mut search = Search {
         options,
         space: &space,
@@ -123,7 +145,9 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         start: Instant::now(),
         budget,
         refining: Duration::ZERO,
-        refined: Vec::new(),
+        width: if options.jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST },
+        shrinking: BTreeMap::new(),
+        doubts: Vec::new(),
         outages: Vec::new(),
     };
     let searched = search.go();
@@ -145,29 +169,33 @@ struct Search<'a> {
     budget: Duration,
     /// The time of the searches that this one continues, in seconds.
     earlier_s: f64,
-    /// The time that replays and shrinking have taken.
+    /// The time that replays and shrinking have taken of the whole machine.
     refining: Duration,
-    /// The findings that this search has tried to shrink.
-    refined: Vec<u32>,
-    /// The missed limits that have still to be confirmed, with their runs.
-    outages: Vec<(Suspect, PathBuf)>,
+    /// The share of the jobs that run trials at present. It falls while the machine is too busy.
+    width: f64,
+    /// The findings by their numbers.
+    shrinking: BTreeMap<u32, Shrinking>,
+    doubts: Vec<Doubt>,
+    outages: Vec<Outage>,
 }
 
 impl Search<'_> {
     fn go(&mut self) -> Result<(), Failure> {
         self.save()?;
+        let unfinished = self.state.findings.iter().filter(|finding| finding.replays.is_none());
+        for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
+            self.begin_shrinking(number, None)?;
+        }
         self.learn()?;
         while !self.is_over() {
-            if let Some((suspect, run)) = self.outages.pop() {
-                self.confirm(suspect, &run)?;
-                let _moved = fs::remove_dir_all(run);
-            } else if let Some((number, time)) = self.next_to_shrink() {
-                self.shrink(number, time)?;
+            if let Some(outage) = self.outages.pop() {
+                self.confirm(outage)?;
             } else if self.explore()? == 0 {
                 break;
             }
         }
-        self.state.unconfirmed += self.outages.len() as u64;
+        self.state.unconfirmed += (self.doubts.len() + self.outages.len()) as u64;
+        self.state.is_finished = !is_interrupted();
         self.conclude()
     }
 

@@ -14,7 +14,8 @@ pub const FILE: &str = "report.html";
 const MORE_STYLE: &str = "h2 { margin-top: 28px; } h3 { font-size: 15px; margin: 0; } svg { margin: 0; max-width: 100%; }
 pre { overflow-x: auto; } section { background: var(--panel); padding: 12px 16px; margin: 12px 0; }
 section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; flex-wrap: wrap; gap: 0 48px; align-items: start; }
-.columns table { width: auto; } .columns td { min-width: 0; font-weight: normal; }";
+.columns table { width: auto; } .columns td { min-width: 0; font-weight: normal; }
+.events td { font-weight: normal; white-space: normal; overflow-wrap: anywhere; }";
 /// The size of the chart, in pixels.
 const CHART: (f64, f64) = (600.0, 120.0);
 
@@ -56,6 +57,7 @@ pub fn page(state: &State, folder: &Path) -> String {
                     (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
                     (tallies(["workload", "trials", "with successes"], &state.coverage.workloads))
                 }
+                (moments(state))
             }
         }
     };
@@ -98,6 +100,27 @@ fn chart(state: &State) -> Markup {
             polyline points=(points.join(" ")) {}
             text x="0" y=(height + 16.0) fill="currentColor" font-size="12" { "0 s" }
             text x=(width) y=(height + 16.0) fill="currentColor" font-size="12" text-anchor="end" { (format!("{:.0} s", state.spent_s)) }
+        }
+    }
+}
+
+/// Lists the events, those at which faults have begun first.
+fn moments(state: &State) -> Markup {
+    let mut rows = Vec::from_iter(&state.coverage.moments.0);
+    rows.sort_by_key(|(_, row)| (row.hit == 0, row.tried == 0));
+    html! {
+        h2 { "Events" }
+        details {
+            summary { "Faults began at " (rows.iter().filter(|(_, row)| row.hit > 0).count()) " of " (rows.len()) " events." }
+            table.events {
+                tr { th { "a node" } th { "seen" } th.number { "faults planned" } th.number { "begun" } }
+                @for (event, row) in rows {
+                    tr {
+                        td { (event) } td { (Vec::from_iter(row.contexts.keys().cloned()).join("; ")) }
+                        td.number { (row.tried) } td.number { (row.hit) }
+                    }
+                }
+            }
         }
     }
 }

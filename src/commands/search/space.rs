@@ -13,7 +13,7 @@ use harness::{
     disk,
     nemesis::{self, Family, FaultKind, Need, PlannedFault, Targets, suitable},
     runner::offered,
-    search::{Episodes, Load, Rng, multiple, weight},
+    search::{Episodes, Load, Moments, Purpose, Rng, cause, multiple},
     seed,
     system::System,
     test::Test,
@@ -25,10 +25,12 @@ use std::{fs::File, sync::Arc, time::Duration};
 use toml::Table;
 
 /// The share of the trials whose nemeses inject their faults independently, as in `test`. The others have episodes.
-const INDEPENDENT: f64 = 0.3;
+const INDEPENDENT: f64 = 0.12;
+/// The share of the trials whose file operations are seen even if no fault needs that. It makes writes slower.
+const WATCHED: f64 = 0.2;
 /// A trial lasts at least this many times as long as the start and the end of its cluster.
 const LENGTH_PER_OVERHEAD: u32 = 6;
-const LENGTH_MIN: Duration = Duration::from_secs(3);
+const LENGTH_MIN: Duration = Duration::from_secs(5);
 /// How long the two trials last that learn the system, besides the time that a fail-over may take.
 const LEARNING: Duration = Duration::from_secs(1);
 /// A trial of this length is checked while it runs, so that it ends soon after a violation.
@@ -44,6 +46,8 @@ pub struct Space {
     pub usual: Test,
     pub system: Arc<dyn System>,
     pub workloads: Vec<String>,
+    /// The workloads that do not read at the leader only.
+    reading_anywhere: Vec<String>,
     pub kinds: Vec<&'static FaultKind>,
 }
 
@@ -98,7 +102,9 @@ impl Space {
             return Err(format!("{} lacks operations for each workload", usual.system));
         }
         let kinds = kinds(&usual, &*system, fixed.contains(&"nemesis".to_owned()))?;
-        Ok(Space { given, fixed, usual, system, workloads, kinds })
+        let reads_anywhere = |name: &&String| workload(name).is_ok_and(|reads| reads != ReadConsistency::Leader);
+        let reading_anywhere = workloads.iter().filter(reads_anywhere).cloned().collect();
+        Ok(Space { given, fixed, usual, system, workloads, reading_anywhere, kinds })
     }
 
     fn is_free(&self, setting: &str) -> bool {
@@ -145,10 +151,16 @@ impl Space {
     }
 
     /// Draws a trial without the nemeses in `avoided`, unless no others are left.
-    pub fn draw(&self, seed: u64, profile: &Profile, avoided: &[String]) -> Result<Trial, String> {
+    pub fn draw(
+        &self,
+        (seed, slice): (u64, usize),
+        profile: &Profile,
+        avoided: &[String],
+        moments: &mut Moments,
+    ) -> Result<Trial, String> {
         let rng = &mut seed::rng(seed, "search");
         let mut kinds = self.kinds.clone();
-        kinds.retain(|kind| !avoided.iter().any(|name| name == kind.family().name));
+        kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
         let kinds = if kinds.is_empty() { &self.kinds } else { &kinds };
 
         let mut drawn = self.draw_settings(rng);
@@ -158,7 +170,7 @@ impl Space {
             drawn.variant.clone_from(&self.usual.variant);
             plan::test(&self.options(drawn.clone(), seed)?)
         })?;
-        let fail_over = profile.fail_over.0.mul_f64(so_far.fail_over().div_duration_f64(self.usual.fail_over()));
+        let fail_over = profile.fail_over.0.mul_f64(first_timeout(&so_far) / first_timeout(&self.usual));
         let usual = Load { clients: so_far.concurrency, rate: so_far.rate.unwrap_or(f64::MAX), patience: None };
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, self.usual.system_file.is_some());
         let length = LENGTH_MIN.max(profile.overhead.0 * LENGTH_PER_OVERHEAD);
@@ -173,7 +185,9 @@ impl Space {
             && (is_independent || !has_own_rules.iter().all(|it| self.is_free(it)))
         {
             let mut families: Vec<String> = (0..rng.random_range(1..=3))
-                .filter_map(|_| Some(kinds.choose_weighted(rng, |kind| weight(kind)).ok()?.family().name.to_owned()))
+                .filter_map(|_| {
+                    Some(kinds.choose_weighted(rng, |kind| Purpose::Any.weight(kind)).ok()?.family().name.to_owned())
+                })
                 .collect();
             families.extend(self.usual.process.as_ref().map(|_| "kill".to_owned()));
             let interval = multiple(rng, fail_over, 2.0, 8.0);
@@ -182,24 +196,33 @@ impl Space {
             plan::plan(&self.options(drawn, seed)?)?
         } else {
             let test = plan::test(&self.options(drawn, seed)?)?;
-            let (faults, end) =
-                Episodes { test: &test, kinds, fail_over, names_leader: self.system.names_leader() }.draw(rng);
+            let (names_leader, has_trace) = (self.system.names_leader(), self.system.has_trace());
+            // With longer election timeouts, such faults would take too much of the budget.
+            let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
+            // Beside other trials, a node starts more slowly.
+            let start = profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0);
+            let episodes =
+                Episodes { test: &test, kinds, fail_over, start, tests_availability, slice, names_leader, has_trace };
+            let (faults, end) = episodes.draw(rng, moments);
             (Test { nemesis: plan::families(&faults), time_limit_ms: end.as_millis() as u64, ..test }, faults)
         };
+        test.awaits_files = can_serve_disks() && rng.random_bool(WATCHED);
         test.fail_fast = Duration::from_millis(test.time_limit_ms) > LONG;
         Ok(Trial { test, faults, is_bearable })
     }
 
     /// Draws the workload, and the settings of the cluster.
     fn draw_settings(&self, rng: &mut Rng) -> TestOptions {
-        // Registers have the shortest proofs, and most systems offer them.
-        let workload = self
-            .workloads
-            .choose_weighted(rng, |name| if *name == self.workloads[0] { self.workloads.len() / 2 + 1 } else { 1 });
+        // Registers have the shortest proofs, and most systems offer them. Reads at any node take another way through a system.
+        let workload = self.workloads.choose_weighted(rng, |name| match name {
+            _ if *name == self.workloads[0] => self.workloads.len() * 2 / 3 + 1,
+            _ if self.reading_anywhere.contains(name) => 3,
+            _ => 1,
+        });
         let mut drawn = TestOptions {
             workload: workload.ok().cloned(),
             nemesis: Some(vec![registry::NONE.to_owned()]),
-            nodes: [3, 3, 3, 3, 4, 5].choose(rng).copied(),
+            nodes: [3, 3, 3, 3, 3, 4, 5, 5].choose(rng).copied(),
             ..TestOptions::default()
         };
         let usual = &self.usual;
@@ -212,9 +235,12 @@ impl Space {
                 (least, most),
                 (least, most),
                 (least, most),
+                (least, most),
                 (least, least * 1.05),
-                (least, 3.0 * most),
-                (3.0 * least, 3.0 * most),
+                (least, 4.0 * most),
+                (least, 4.0 * most),
+                (3.0 * least, 2.5 * most),
+                (3.0 * least, 2.5 * most),
             ];
             let time = |ms: f64| Duration::from_millis(ms as u64);
             drawn.election_timeout = ranges.choose(rng).map(|(least, most)| SpanRange(time(*least), time(*most)));
@@ -225,9 +251,18 @@ impl Space {
     }
 }
 
+/// Returns the mean time until the first of two followers notices that its leader is gone, in ms.
+fn first_timeout(test: &Test) -> f64 {
+    (2 * test.election_timeout_ms_min + test.election_timeout_ms_max) as f64 / 3.0
+}
+
 /// Returns whether the election timeouts are so close together that votes may be split for long.
 fn has_equal_timeouts(test: &Test) -> bool {
     2 * test.election_timeout_ms_max < 3 * test.election_timeout_ms_min
+}
+
+fn can_serve_disks() -> bool {
+    File::options().read(true).write(true).open(disk::DEVICE).is_ok()
 }
 
 fn is_own_server(test: &Test) -> bool {
@@ -242,10 +277,10 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     }
     let mut families =
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
-    let can_serve_disks = plan::is_own(usual) || File::options().read(true).write(true).open(disk::DEVICE).is_ok();
+    let has_disk_faults = plan::is_own(usual) || can_serve_disks();
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
-        let is_excluded = !can_serve_disks && disk::NEMESES.contains(&family.name)
+        let is_excluded = !has_disk_faults && disk::NEMESES.contains(&family.name)
             // A lease is safe only while clocks keep their speed.
             || family.name == "clock" && usual.reads.as_deref() == Some("lease")
             || usual.elections_max.is_some() && !QUIET.contains(&family.name);
@@ -269,8 +304,11 @@ mod tests {
     fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {
         let space = Space::new(TestOptions::parse(options).expect("options")).expect("a space");
         let time = |ms| Span(Duration::from_millis(ms));
-        let profile = Profile { overhead: time(500), fail_over: time(300), greatest_rate: 5000.0, jobs: 1 };
-        (0..100).map(|seed| space.draw(seed, &profile, avoided).expect("a trial")).collect()
+        let profile =
+            Profile { overhead: time(500), fail_over: time(300), restart: None, greatest_rate: 5000.0, jobs: 1 };
+        (0..100)
+            .map(|seed| space.draw((seed, 0), &profile, avoided, &mut Moments::default()).expect("a trial"))
+            .collect()
     }
 
     fn different<T: Ord>(trials: &[Trial], of: impl Fn(&Test) -> T) -> BTreeSet<T> {

@@ -30,9 +30,9 @@ impl Json<'_> {
     }
 }
 
-pub fn learned(Profile { overhead, fail_over, greatest_rate, jobs }: &Profile) -> String {
+pub fn learned(Profile { overhead, fail_over, greatest_rate, jobs, .. }: &Profile) -> String {
     format!(
-        "a cluster starts and ends in {}, fails over in about {}, and bears {} operations a second; {jobs} can run at a time",
+        "a cluster starts and ends in {}, fails over in about {}, and bears {} operations a second; up to {jobs} run at a time",
         duration_of(overhead.0),
         duration_of(fail_over.0),
         count(*greatest_rate as u64)
@@ -47,14 +47,19 @@ pub fn evidence(finding: &Finding) -> String {
     let replays = finding.replays.map_or("not replayed".to_owned(), |rate| {
         format!("came back in {} of {}", rate.shown, plural(rate.trials.into(), "replay", "replays"))
     });
-    format!("seen in {trials}, first after {:.0} s; {shrunk} {faults}; {replays}", finding.first_s)
+    let rounds =
+        if finding.rounds > 1 { format!("; the saved test has {} rounds", finding.rounds) } else { String::new() };
+    format!("seen in {trials}, first after {:.0} s; {shrunk} {faults}; {replays}{rounds}", finding.first_s)
 }
 
 /// Returns a sentence that says whether a longer search would still reach something new.
 pub fn trend(state: &State) -> String {
     let times = state.coverage.discoveries();
     let late = times.iter().filter(|time| **time > state.spent_s * 0.75).count();
-    format!("{} situations and overlaps of faults, {late} of them new in the last quarter of the time", times.len())
+    format!(
+        "{} situations, events and overlaps of faults, {late} of them new in the last quarter of the time",
+        times.len()
+    )
 }
 
 /// Returns the lines about trials that proved nothing.
@@ -76,6 +81,9 @@ pub fn text(state: &State, folder: &Path) -> String {
     let (trials, spent) = (count(state.trials), duration_of(Duration::from_secs(state.spent_s as u64)));
     let mut text = beside("tried      ", &format!("{trials} trials with {} faults in {spent}", count(worked)));
     text += &beside("seen       ", &trend(state));
+    let moments = state.coverage.moments.0.values();
+    let hit = moments.clone().filter(|row| row.hit > 0).count();
+    text += &beside("struck at  ", &format!("{hit} of {}", plural(moments.len() as u64, "event", "events")));
     let [faults, workloads, _] = state.coverage.unreached();
     if !faults.is_empty() || !workloads.is_empty() {
         text += &beside("not tested ", &[faults, workloads].concat().join(", "));
@@ -95,6 +103,7 @@ pub fn text(state: &State, folder: &Path) -> String {
         Exit::Valid => "✓ VALID  ",
         Exit::Violation => "✗ INVALID  ",
         Exit::Gate => "✗ LIMIT MISSED  ",
+        Exit::Interrupted => "? INTERRUPTED  ",
         _ => "? PROVED NOTHING  ",
     };
     format!("{text}\nreport  {}\n\n{}", from_here(&folder.join(page::FILE)).display(), beside(word, &reason))
@@ -106,6 +115,10 @@ pub fn write(state: &State, folder: &Path) -> Result<(), String> {
         |name: &str, text: String| fs::write(folder.join(name), text).map_err(|error| format!("{name}: {error}"));
     save(page::FILE, page::page(state, folder))?;
     save("findings.toml", Accepted::text(&state.findings))?;
+    write_junit(state, &folder.join("junit.xml"))
+}
+
+pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
     let case = |suite: String, exit: Exit, reason: String, details: String| Ended {
         suite,
         seed: state.seed,
@@ -128,5 +141,5 @@ pub fn write(state: &State, folder: &Path) -> Result<(), String> {
         )
     });
     let cases: Vec<Ended> = [whole].into_iter().chain(findings).collect();
-    reports::write_junit(&cases, &folder.join("junit.xml")).map_err(|error| error.to_string())
+    reports::write_junit(&cases, path).map_err(|error| error.to_string())
 }

@@ -1,15 +1,17 @@
 //! Runs the trials of a search: the two that learn the system, and those that explore it.
 
-use super::{Search, space::Trial, state::Profile};
+use super::{Search, outages::Doubt, space::Trial, state::Profile};
 use crate::{
     Failure,
     commands::carry_out::{results, series},
     config::Span,
     exit::Exit,
+    recorded,
 };
 use harness::{
     history,
-    search::Suspect,
+    nemesis::{ANSWERING_AFTER, Sighting},
+    search::{Attempt, Seen, Suspect},
     seed,
     series::{Keep, Outcome, Proposal, Strategy},
     store::{RunDir, read_history},
@@ -24,8 +26,18 @@ use std::{
 
 /// The time between two lines of progress.
 const PROGRESS: Duration = Duration::from_secs(10);
+/// The time after which the statistics are saved again.
+const SAVING: Duration = Duration::from_secs(2);
 /// How many trials are drawn to find one that fits into the rest of the budget.
 const DRAWS_MAX: u64 = 10;
+/// The factor by which other trials may prolong the start and the end of one.
+const SLOWER_MAX: u32 = 3;
+/// The first and the least share of the jobs that run trials, and the number of jobs by which a slow trial lowers it.
+pub(super) const WIDTH_FIRST: f64 = 0.6;
+const WIDTH_MIN: f64 = 0.3;
+const JOBS_STEP: f64 = 0.4;
+/// The greatest share of the running trials that shrink and replay.
+const REFINING_MAX: f64 = 0.6;
 /// The greatest share of the trials that leave out a nemesis of a finding.
 const AVOIDED_MAX: f64 = 0.85;
 
@@ -33,6 +45,15 @@ const AVOIDED_MAX: f64 = 0.85;
 struct Running {
     start: Instant,
     is_bearable: bool,
+    task: Task,
+}
+
+/// The purpose of a trial.
+enum Task {
+    Explore,
+    /// To shrink or to replay the finding with this number.
+    Attempt(u32, Attempt),
+    Doubt(Box<Doubt>),
 }
 
 /// What a trial shows about the system.
@@ -40,6 +61,7 @@ struct Measured {
     overhead: Duration,
     /// The longest time without a success.
     longest_gap: Duration,
+    restart: Option<Duration>,
     /// Successes per second.
     rate: f64,
 }
@@ -55,7 +77,10 @@ impl Measured {
         ends.push(outcome.duration);
         ends.sort_unstable();
         let longest_gap = Duration::from_nanos(ends.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0));
-        Measured { overhead: took.saturating_sub(Duration::from_nanos(outcome.duration)), longest_gap, rate }
+        let numbers = outcome.results.iter().flat_map(|it| &it.faults).flat_map(|fault| &fault.evidence.numbers);
+        let restarts = numbers.filter(|(name, _)| name.ends_with(ANSWERING_AFTER));
+        let restart = restarts.map(|(_, ms)| Duration::from_millis(*ms)).max();
+        Measured { overhead: took.saturating_sub(Duration::from_nanos(outcome.duration)), longest_gap, restart, rate }
     }
 }
 
@@ -87,6 +112,7 @@ impl Search<'_> {
             self.state.profile = Some(Profile {
                 overhead: in_ms(first.overhead),
                 fail_over: in_ms(fail_over.clamp(limit / 10, limit)),
+                restart: first.restart.map(Span),
                 greatest_rate: second.rate,
                 jobs: self.series.jobs.unwrap_or(1),
             });
@@ -114,8 +140,41 @@ impl Search<'_> {
         Ok((outcomes?.len(), last))
     }
 
+    /// Adds a trial to the statistics, and its events to the table of moments.
+    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, took: Duration) {
+        let (now_s, state) = (self.now_s(), &mut self.state);
+        state.trials_s += took.as_secs_f64();
+        state.workloads_s += outcome.duration as f64 / 1e9;
+        // A trial has many nemeses, and has still tested something if one of them had no effect.
+        let has_tested = outcome.exit == Exit::Nothing && outcome.operations > 0 && outcome.faults > 0;
+        if outcome.exit > Exit::Gate && outcome.exit != Exit::Violation && !has_tested {
+            let (count, last) = state.undecided.entry(outcome.exit.code()).or_default();
+            (*count, *last) = (*count + 1, outcome.reason.clone());
+        }
+        let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
+        state.coverage.add((&outcome.workload, outcome.operations > 0), &proposal.faults, results, now_s);
+        // A cluster that never served has noted no events.
+        let sightings: Vec<Sighting> = recorded::read(&RunDir::new(run).events()).unwrap_or_default();
+        let recovery = 2 * state.profile.as_ref().map_or(self.space.usual.fail_over(), |profile| profile.fail_over.0);
+        let trial = Seen { plan: &proposal.faults, faults: &results.faults, nodes: proposal.test.nodes, recovery };
+        state.coverage.moments.add(&sightings, &trial, now_s);
+    }
+
+    fn jobs(&self) -> f64 {
+        self.series.jobs.unwrap_or(1) as f64 * self.width
+    }
+
+    /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
+    fn adapt_width(&mut self, outcome: &Outcome, took: Duration) {
+        let Some(profile) = self.state.profile.as_ref().filter(|_| self.options.jobs.is_none()) else { return };
+        let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
+        let step = if is_slow { -JOBS_STEP } else { JOBS_STEP / 2.0 } / profile.jobs as f64;
+        self.width = (self.width + step).clamp(WIDTH_MIN, 1.0);
+    }
+
     fn next_seed(&self) -> u64 {
-        self.state.seed.wrapping_add(self.state.trials)
+        let slice = self.state.slice.map_or(0, |slice| slice.number as u64 - 1);
+        self.state.seed.wrapping_add(self.state.trials).wrapping_add(slice << 40)
     }
 
     /// Returns nemeses to leave out, so that known findings do not hide others. The more often a finding was seen, the
@@ -131,15 +190,17 @@ impl Search<'_> {
         avoided.collect()
     }
 
-    /// Draws a trial that fits into the rest of the budget. Returns `None` if there is none, or something else to do first.
-    fn draw(&self) -> Result<Option<Trial>, Failure> {
-        let is_busy = self.is_over() || !self.outages.is_empty() || self.next_to_shrink().is_some();
-        let Some(profile) = self.state.profile.as_ref().filter(|_| !is_busy) else { return Ok(None) };
-        let left = self.left().saturating_sub(self.time_for_replays());
+    /// Draws a trial that fits into the rest of the budget. Returns `None` if there is none.
+    fn draw(&mut self) -> Result<Option<Trial>, Failure> {
+        let Some(profile) = &self.state.profile else { return Ok(None) };
+        let slice = self.state.slice.map_or(0, |slice| slice.number - 1);
         for attempt in 0..DRAWS_MAX {
             let seed = self.next_seed().wrapping_add(attempt << 32);
-            let trial = self.space.draw(seed, profile, &self.avoided(seed)).map_err(Failure::bad_input)?;
-            if self.cost(&trial.test) <= left {
+            let mut moments = self.state.coverage.moments.clone();
+            let trial = self.space.draw((seed, slice), profile, &self.avoided(seed), &mut moments);
+            let trial = trial.map_err(Failure::bad_input)?;
+            if self.cost(&trial.test) <= self.left() {
+                self.state.coverage.moments = moments;
                 return Ok(Some(trial));
             }
         }
@@ -147,18 +208,37 @@ impl Search<'_> {
     }
 }
 
+impl Exploration<'_, '_> {
+    fn next(&mut self) -> Result<Option<(Trial, Task)>, Failure> {
+        let search = &mut *self.search;
+        if let Some(planned) = &mut self.planned {
+            return Ok(planned.pop().map(|trial| (trial, Task::Explore)));
+        }
+        let jobs = search.jobs();
+        if search.is_over() || !search.outages.is_empty() || self.running.len() as f64 >= jobs {
+            return Ok(None);
+        }
+        let refining = self.running.values().filter(|running| !matches!(running.task, Task::Explore)).count();
+        if (refining as f64) < jobs * REFINING_MAX {
+            let attempt = search.next_attempt().map(|(number, attempt, trial)| (trial, Task::Attempt(number, attempt)));
+            let next = attempt.or_else(|| search.next_doubt().map(|(doubt, trial)| (trial, Task::Doubt(doubt.into()))));
+            if let Some((mut trial, task)) = next {
+                trial.test.seed = search.next_seed();
+                return Ok(Some((trial, task)));
+            }
+        }
+        Ok(search.draw()?.map(|trial| (trial, Task::Explore)))
+    }
+}
+
 impl Strategy for Exploration<'_, '_> {
     type Error = Failure;
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
-        let trial = match &mut self.planned {
-            Some(planned) => planned.pop(),
-            None => self.search.draw()?,
-        };
-        let Some(Trial { mut test, faults, is_bearable }) = trial else { return Ok(None) };
-        test.out = self.search.trials_folder();
+        let Some((Trial { mut test, faults, is_bearable }, task)) = self.next()? else { return Ok(None) };
+        (test.out, test.notes_events) = (self.search.trials_folder(), true);
         self.search.state.trials += 1;
-        self.running.insert(test.seed, Running { start: Instant::now(), is_bearable });
+        self.running.insert(test.seed, Running { start: Instant::now(), is_bearable, task });
         Ok(Some(Proposal::new("trial", (test, faults))))
     }
 
@@ -167,6 +247,7 @@ impl Strategy for Exploration<'_, '_> {
         if outcome.exit == Exit::Interrupted {
             return Ok(());
         }
+        let took = running.start.elapsed();
         if self.planned.is_some() {
             results(outcome)?;
             if outcome.operations == 0 {
@@ -175,32 +256,27 @@ impl Strategy for Exploration<'_, '_> {
                     text: format!("the first trial failed: {}", outcome.reason),
                 });
             }
-            self.last = Some(Measured::of(outcome, running.start.elapsed()));
+            self.last = Some(Measured::of(outcome, took));
         }
-        let now_s = search.now_s();
-        search.state.trials_s += running.start.elapsed().as_secs_f64();
-        search.state.workloads_s += outcome.duration as f64 / 1e9;
-        if outcome.exit > Exit::Gate && outcome.exit != Exit::Violation {
-            let (count, last) = search.state.undecided.entry(outcome.exit.code()).or_default();
-            (*count, *last) = (*count + 1, outcome.reason.clone());
+        search.count(proposal, outcome, took);
+        search.adapt_width(outcome, took);
+        if !matches!(running.task, Task::Explore) {
+            search.refining += took.div_f64(search.jobs().max(1.0));
         }
-        if let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) {
-            search.state.coverage.add((&outcome.workload, outcome.operations > 0), &proposal.faults, results, now_s);
-            let mut suspects = Suspect::all(results);
-            let is_known =
-                |suspect: &Suspect| search.state.findings.iter().any(|it| it.signature.explains(&suspect.signature));
-            match outcome.exit {
-                Exit::Violation => search.note(suspects, run)?,
-                Exit::Gate if !running.is_bearable => {}
-                Exit::Gate if suspects.iter().all(is_known) => search.note(suspects, run)?,
-                Exit::Gate => {
-                    search.outages.push((suspects.swap_remove(0), run.clone()));
-                    return search.save();
-                }
-                _ => {}
+        let (suspects, run) =
+            (outcome.results.as_deref().map(Suspect::all), outcome.folder.clone().unwrap_or_default());
+        let suspects = suspects.filter(|_| [Exit::Violation, Exit::Gate].contains(&outcome.exit)).unwrap_or_default();
+        match (running.task, outcome.exit) {
+            (Task::Attempt(number, attempt), Exit::Violation) => {
+                search.end_attempt((number, attempt), suspects, &run)?
             }
-            let _moved = fs::remove_dir_all(run);
+            (Task::Attempt(number, attempt), _) => search.end_attempt((number, attempt), Vec::new(), &run)?,
+            (_, Exit::Violation) => search.note(suspects, &run)?,
+            (Task::Doubt(doubt), _) => search.end_doubt(*doubt, suspects, &run)?,
+            (Task::Explore, Exit::Gate) if running.is_bearable => search.doubt(suspects, &run)?,
+            (Task::Explore, _) => {}
         }
+        let _moved = fs::remove_dir_all(run);
         if self.last_line.elapsed() >= PROGRESS {
             self.last_line = Instant::now();
             let (state, left) = (&search.state, duration_of(Duration::from_secs(search.left().as_secs())));
@@ -211,6 +287,7 @@ impl Strategy for Exploration<'_, '_> {
                 "{trials} trials · {faults} faults · {situations} situations · {findings} · {left} left"
             ));
         }
-        search.save()
+        // New findings are saved already. The table of moments can be large.
+        if search.now_s() - search.state.spent_s >= SAVING.as_secs_f64() { search.save() } else { Ok(()) }
     }
 }

@@ -86,13 +86,10 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     }
 
     let whole = &starts[starts.len() - 1];
-    if !options.is_quiet {
-        announce(&recorded.test, whole, &wanted);
-    }
+    announce(&recorded.test, whole, &wanted);
     let jobs = jobs(options, &recorded.test);
     let settings = Settings { budget, side_by_side: jobs.unwrap_or(JOBS_MAX), seen_ns };
     let mut trials = Trials::new(recorded.test.clone(), wanted.clone(), jobs, budget)?;
-    trials.is_quiet = options.is_quiet;
     let Some(mut shrunk) = shrink::shrink(&starts, &wanted, settings, &mut trials)? else {
         let failures = trials.failures();
         fs::remove_dir_all(&folder).map_err(Failure::trouble)?;

@@ -94,11 +94,6 @@ impl ShrinkResult {
         }
     }
 
-    /// Returns how often the smallest schedule causes the symptom.
-    pub fn rate(&self) -> Rate {
-        self.rate.rate
-    }
-
     /// Writes `schedule.toml` and `shrunk.json`.
     pub fn save(&self) -> io::Result<()> {
         fs::write(&self.schedule_file, self.toml())?;

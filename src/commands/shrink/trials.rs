@@ -24,7 +24,6 @@ use std::{
 /// The runner of trials.
 pub struct Trials {
     series: Series,
-    pub is_quiet: bool,
     /// The settings that all trials share.
     test: Test,
     /// For each scenario that may be the result, the last run that showed a symptom.
@@ -39,7 +38,7 @@ impl Trials {
         let mut series = series(Keep::FirstFinding, 1)?;
         (series.jobs, series.budget, series.is_verbose) = (jobs, budget, false);
         series.wanted = Box::new(move |symptom| wanted.contains(symptom));
-        Ok(Trials { series, is_quiet: false, test, shown: Vec::new(), failures: BTreeMap::new() })
+        Ok(Trials { series, test, shown: Vec::new(), failures: BTreeMap::new() })
     }
 
     /// Returns a line for each way in which trials have ended without a wanted symptom.
@@ -52,7 +51,7 @@ impl Trials {
     /// Notes why a trial has not shown a wanted symptom. The first one that could not show it is reported at once.
     fn note_failure(&mut self, Outcome { exit, reason, .. }: Outcome) {
         let (count, last) = self.failures.entry(exit.code()).or_default();
-        if *count == 0 && !self.is_quiet && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
+        if *count == 0 && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
             eprint!("{}", beside("a trial failed: ", &reason));
         }
         (*count, *last) = (*count + 1, reason);
@@ -106,9 +105,6 @@ impl TrialRunner for Trials {
     fn tell(&mut self, step: &Step) {
         if !step.is_accepted {
             self.forget(&step.scenario);
-        }
-        if self.is_quiet {
-            return;
         }
         let sign = if step.is_accepted { '✓' } else { '·' };
         let Rate { shown, trials } = step.rate;

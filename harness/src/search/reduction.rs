@@ -1,0 +1,247 @@
+//! Reduces the faults of a finding, and then measures how often the rest shows it.
+//!
+//! [`crate::shrink`] tries one candidate at a time, and many times. A search has too few trials for that, but runs several
+//! at once. So it tries each candidate once, beside its other trials, and takes any that shows the finding: a violation is a
+//! proof. Rounds make up for a candidate that shows it only sometimes.
+
+use super::signature::cause;
+use crate::{
+    nemesis::{PlannedFault, Round, Wait, earliest},
+    statistics::Rate,
+};
+use std::{collections::BTreeSet, time::Duration};
+
+/// The greatest number of candidates for a finding, and of those that run at a time.
+const CANDIDATES_MAX: usize = 24;
+const RUNNING_MAX: u32 = 5;
+const REPLAYS: u32 = 5;
+/// The greatest number of rounds in a candidate.
+const ROUNDS_MAX: u32 = 4;
+/// The chance at which a saved test may miss its finding, unless it would take longer than [`SAVED_MAX`].
+const MISS: f64 = 0.02;
+const SAVED_MAX: Duration = Duration::from_secs(300);
+
+/// A trial of a reduction.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Attempt {
+    pub round: Round,
+    pub rounds: u32,
+    pub is_replay: bool,
+}
+
+pub struct Reduction {
+    /// The smallest attempt that has shown the finding.
+    pub best: Attempt,
+    /// How often the best one has shown it again.
+    pub replays: Rate,
+    /// The length of the first trial, which the rounds of a candidate fill.
+    length: Duration,
+    /// The candidates so far, each as the random numbers of its faults.
+    tried: BTreeSet<Vec<u64>>,
+    running: u32,
+    replays_begun: u32,
+}
+
+impl Reduction {
+    /// Begins with the faults of a trial that has shown a violation, at this time if it is known.
+    pub fn new(trial: &Round, seen_ns: Option<u64>) -> Reduction {
+        let starts = earliest(&trial.faults);
+        let round = keeping(trial, |position| seen_ns.is_none_or(|seen| starts[position] <= seen));
+        let (tried, replays) = Default::default();
+        let best = Attempt { round, rounds: 1, is_replay: false };
+        Reduction { best, replays, length: trial.length, tried, running: 0, replays_begun: 0 }
+    }
+
+    /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more candidates are tried.
+    pub fn next(&self, is_late: bool) -> Option<Attempt> {
+        match self.candidate().filter(|_| !is_late && self.replays_begun == 0 && self.tried.len() < CANDIDATES_MAX) {
+            Some(round) if self.running < RUNNING_MAX => {
+                let rounds = (self.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX);
+                Some(Attempt { round, rounds, is_replay: false })
+            }
+            None if self.replays_begun < REPLAYS && self.running == self.replays_begun - self.replays.trials => {
+                Some(Attempt { is_replay: true, ..self.best.clone() })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the number of attempts so far.
+    pub fn begun(&self) -> usize {
+        self.tried.len() + self.replays_begun as usize
+    }
+
+    pub fn begin(&mut self, attempt: &Attempt) {
+        self.running += 1;
+        self.replays_begun += u32::from(attempt.is_replay);
+        self.tried.insert(key(&attempt.round));
+    }
+
+    /// Notes the end of an attempt. Returns whether it is the best one now.
+    pub fn end(&mut self, attempt: Attempt, has_shown: bool) -> bool {
+        self.running -= 1;
+        if attempt.is_replay {
+            self.replays = Rate { shown: self.replays.shown + u32::from(has_shown), trials: self.replays.trials + 1 };
+            return false;
+        }
+        let size = |round: &Round| (causes(round).len(), round.faults.len());
+        let is_better = has_shown && size(&attempt.round) < size(&self.best.round);
+        if is_better {
+            self.best = attempt;
+        }
+        is_better
+    }
+
+    /// Returns whether each nemesis of the best attempt was left out once.
+    pub fn is_shrunk(&self) -> bool {
+        let (best, causes) = (&self.best.round, causes(&self.best.round));
+        let was_left_out = |name: &&str| self.tried.contains(&key(&keeping(best, |it| cause_at(best, it) != *name)));
+        causes.len() <= 1 || self.running == self.replays_begun - self.replays.trials && causes.iter().all(was_left_out)
+    }
+
+    /// Returns the number of rounds that the saved test needs, by the replays so far.
+    pub fn rounds_to_save(&self) -> u32 {
+        let chance = (f64::from(self.replays.shown) + 0.5) / f64::from(self.replays.trials + 1);
+        let rounds = self.best.rounds * (MISS.ln() / (1.0 - chance).ln()).ceil() as u32;
+        rounds.min(SAVED_MAX.div_duration_f64(self.best.round.length) as u32).max(self.best.rounds)
+    }
+
+    /// Returns the first untried candidate. Those that would remove the most come first.
+    fn candidate(&self) -> Option<Round> {
+        let best = &self.best.round;
+        let (causes, episodes) = (causes(best), episodes(best));
+        let count = episodes.last().map_or(0, |last| last + 1);
+        let of_causes =
+            |is_kept| causes.iter().map(move |name| keeping(best, |it| (cause_at(best, it) == *name) == is_kept));
+        let episodes = &episodes;
+        let of_episodes =
+            |is_kept| (0..count).rev().map(move |one| keeping(best, |it| (episodes[it] == one) == is_kept));
+        let bold = of_causes(true).take(causes.len() * usize::from(causes.len() <= 3)).chain(of_episodes(true));
+        let careful = of_causes(true).chain(of_causes(false)).chain(of_episodes(false));
+        let single = (0..best.faults.len()).map(|one| keeping(best, |it| it != one));
+        let is_new = |round: &Round| round.faults.len() < best.faults.len() && !self.tried.contains(&key(round));
+        bold.chain(careful).chain(single).find(is_new)
+    }
+}
+
+/// Returns a round with only the episode in which this time lies.
+pub fn episode_at(round: &Round, time_ns: u64) -> Round {
+    let episodes = episodes(round);
+    let last = earliest(&round.faults).into_iter().rposition(|start| start <= time_ns);
+    keeping(round, |position| last.is_some_and(|last| episodes[last] == episodes[position]))
+}
+
+fn key(round: &Round) -> Vec<u64> {
+    round.faults.iter().map(|fault| fault.random).collect()
+}
+
+fn cause_at(round: &Round, position: usize) -> &'static str {
+    cause(round.faults[position].kind.family().name)
+}
+
+fn causes(round: &Round) -> BTreeSet<&'static str> {
+    (0..round.faults.len()).map(|position| cause_at(round, position)).collect()
+}
+
+/// Returns the number of the episode of each fault. An episode lasts while one of its faults does.
+fn episodes(round: &Round) -> Vec<usize> {
+    let (mut episode, mut busy_until) = (0, None);
+    let number = |(fault, start): (&PlannedFault, u64)| {
+        episode += usize::from(busy_until.is_some_and(|end| end < start));
+        busy_until = busy_until.max(Some(start + fault.end_ns - fault.start_ns));
+        episode
+    };
+    round.faults.iter().zip(earliest(&round.faults)).map(number).collect()
+}
+
+/// Returns a round with some of the faults, and without the time of the episodes that have none left.
+fn keeping(round: &Round, is_kept: impl Fn(usize) -> bool) -> Round {
+    let (episodes, starts) = (episodes(round), earliest(&round.faults));
+    let start_of = |episode| {
+        let first = episodes.iter().position(|it| *it == episode);
+        first.map_or(round.length, |first| Duration::from_nanos(starts[first]).min(round.length))
+    };
+    let is_left = |episode| (0..episodes.len()).any(|position| episodes[position] == episode && is_kept(position));
+    let saved_before = |episode| -> Duration {
+        (0..episode).filter(|it| !is_left(*it)).map(|it| start_of(it + 1) - start_of(it)).sum()
+    };
+    let kept = |(position, fault): (usize, &PlannedFault)| {
+        let mut fault = fault.clone();
+        if fault.when.first().and_then(Wait::fault).is_some_and(|other| !is_kept(other as usize)) {
+            fault.when[0] = Wait::Time(Duration::from_nanos(starts[position] - fault.start_ns));
+        }
+        fault.moved(|time| time.saturating_sub(saved_before(episodes[position])))
+    };
+    let faults: Vec<_> = round.faults.iter().enumerate().filter(|(position, _)| is_kept(*position)).map(kept).collect();
+    let saved =
+        if faults.is_empty() { Duration::ZERO } else { saved_before(episodes.last().map_or(0, |last| last + 1)) };
+    Round { faults: PlannedFault::number(faults), length: round.length - saved }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        nemesis::{Schedule, Targets},
+        test::Test,
+    };
+    use serde_json::json;
+
+    /// Returns ten seconds with three episodes.
+    fn trial() -> Round {
+        let fault = |nemesis: &str, start: &str, when: &[&str]| json!({"nemesis": nemesis, "nodes": ["n2"], "start": start, "duration": "1s", "when": when});
+        let faults = [
+            fault("pause", "1s", &[]),
+            fault("partition", "4s", &[]),
+            fault("kill", "0s", &["fault 2 has begun", "n2 has started"]),
+            fault("kill", "7s", &[]),
+        ];
+        let schedule: Schedule = serde_json::from_value(json!({"version": 1, "faults": faults})).expect("a schedule");
+        let test = Test { time_limit_ms: 10_000, ..Test::example() };
+        Round { faults: schedule.plan(&test, Targets::Written).expect("a plan"), length: Duration::from_secs(10) }
+    }
+
+    fn described(faults: &[PlannedFault]) -> Vec<String> {
+        let starts = earliest(faults).into_iter().map(|ns| ns / 1_000_000_000);
+        faults.iter().zip(starts).map(|(fault, start)| format!("{} {start}", fault.kind.name)).collect()
+    }
+
+    fn reduced(seen_s: u64, shows: impl Fn(&Attempt) -> bool) -> Reduction {
+        let mut reduction = Reduction::new(&trial(), Some(seen_s * 1_000_000_000));
+        while let Some(attempt) = reduction.next(false) {
+            reduction.begin(&attempt);
+            let has_shown = shows(&attempt);
+            reduction.end(attempt, has_shown);
+        }
+        reduction
+    }
+
+    #[test]
+    fn only_the_needed_faults_and_their_time_are_left() {
+        let needs_both =
+            |attempt: &Attempt| attempt.round.faults.iter().any(|fault| fault.when.first() == Some(&Wait::Begun(0)));
+        let reduction = reduced(9, needs_both);
+        let Attempt { round, rounds, .. } = &reduction.best;
+        assert_eq!(
+            (described(&round.faults), round.length.as_secs()),
+            (vec!["partition 1".into(), "kill 1".into()], 4)
+        );
+        assert_eq!(described(&round.repeated(*rounds))[2..], ["partition 5", "kill 5"]);
+        assert_eq!(round.repeated(2)[3].when[0], Wait::Begun(2));
+        assert!(reduction.is_shrunk());
+        assert_eq!((reduction.replays, reduction.rounds_to_save()), (Rate { shown: 5, trials: 5 }, 4));
+    }
+
+    #[test]
+    fn a_finding_that_does_not_come_back_keeps_its_faults_and_gets_many_rounds() {
+        let reduction = reduced(5, |_| false);
+        assert_eq!(described(&reduction.best.round.faults), ["pause 1", "partition 4", "kill 4"]);
+        assert_eq!(reduction.rounds_to_save(), 42, "more would take too long");
+    }
+
+    #[test]
+    fn a_fault_keeps_its_time_without_the_one_that_it_waited_for() {
+        assert_eq!(described(&keeping(&trial(), |position| position != 1).faults), ["pause 1", "kill 4", "kill 7"]);
+        assert_eq!(described(&episode_at(&trial(), 8_000_000_000).faults), ["kill 1"]);
+    }
+}

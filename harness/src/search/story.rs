@@ -1,0 +1,134 @@
+//! The outlines of episodes. They follow published studies of failures: most need a change of the leader, and at most two
+//! more faults close to it.
+
+use crate::nemesis::FaultKind;
+use {Group::*, Purpose::*, Start::*};
+
+/// The purpose of a fault in an episode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// The nodes stay in the cluster, but each step takes longer, and other faults can hit in the middle of it.
+    Slowing,
+    /// The others have to go on without the nodes.
+    Removal,
+    /// A removal by a cut of all links, by a cut of some, or by a pause.
+    Cut,
+    PartialCut,
+    Pause,
+    /// The nodes start again from their files.
+    Restart,
+    /// The action of an operator.
+    Operation,
+    Any,
+}
+
+impl Purpose {
+    /// Returns how often a kind of fault is drawn for this purpose, relative to the others.
+    pub fn weight(self, kind: &FaultKind) -> f64 {
+        match (self, kind.name) {
+            (Slowing, "slow-sync") | (Removal | Any, "partition") | (Operation, "action") => 8.0,
+            (Cut | PartialCut, "partition") | (Pause, "pause") => 1.0,
+            (Slowing, "delay") => 6.0,
+            // Each part of the files is a fault of its own.
+            (Slowing, "loss") | (Removal | Restart | Any, "kill") | (Restart | Any, "bit-flip") => 4.0,
+            (Restart | Any, "crash") | (Operation, "transfer" | "shrink") | (Any, "pause" | "action") => 3.0,
+            (Slowing, "reorder" | "drift") | (Removal, "pause") | (Operation, "replace" | "remove-leader") => 2.0,
+            (Restart, "whole" | "wipe") | (Any, "whole" | "fail-sync" | "full") => 2.0,
+            (Restart, "torn" | "subset" | "truncate" | "before-sync") | (Operation, "grow") | (Any, _) => 1.0,
+            (Slowing, "rate" | "starve" | "duplicate" | "reset") | (Removal, "whole") => 0.4,
+            _ => 0.0,
+        }
+    }
+
+    /// Returns the share of the faults of links that do not hit all links around their nodes.
+    pub(super) fn partial(self) -> f64 {
+        match self {
+            Cut => 0.0,
+            Slowing => 0.7,
+            PartialCut => 1.0,
+            _ => 0.3,
+        }
+    }
+}
+
+/// The nodes of a fault, named by their roles at the beginning of the episode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Group {
+    Leader,
+    /// The leader with as many followers as are still a minority.
+    LeaderSide,
+    /// A minority of followers, without the first follower.
+    Laggards,
+    FirstFollower,
+    Followers,
+    All,
+    /// A node of another role, such as a proxy.
+    Other,
+}
+
+/// The start of a fault, relative to the first fault of its story.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Start {
+    AtOnce,
+    /// While the others replace a leader, or soon afterwards.
+    InElection,
+    /// Just before the first fault ends.
+    AtHeal,
+    /// While the cluster recovers from the first fault.
+    InRecovery,
+}
+
+/// A fault of a story. One of the groups and one of the starts are drawn.
+#[derive(Clone, Copy, Debug)]
+pub struct Step(pub Purpose, pub &'static [Group], pub &'static [Start]);
+
+const LEADER: &[Group] = &[Leader, Leader, LeaderSide];
+const FOLLOWERS: &[Group] = &[FirstFollower, Followers];
+pub const ANY_GROUP: &[Group] =
+    &[Leader, Leader, Leader, LeaderSide, Laggards, FirstFollower, FirstFollower, Followers, All, Other, Other, Other];
+const ANY_START: &[Start] = &[AtOnce, InElection, InElection, AtHeal, InRecovery];
+const FIRST: &[Start] = &[AtOnce];
+
+const FAIL_OVER: Step = Step(Removal, LEADER, FIRST);
+/// The nodes that are slow during a whole story.
+pub const SLOW: &[Group] = &[Followers, Followers, Followers, All, All, FirstFollower, FirstFollower, Leader];
+
+/// The stories, each with how often it is drawn.
+pub const STORIES: &[(&[Step], u32)] = &[
+    (&[FAIL_OVER], 5),
+    (&[FAIL_OVER, Step(Any, ANY_GROUP, ANY_START)], 3),
+    // The leader has a second fault while the others replace it.
+    (&[FAIL_OVER, Step(Removal, &[Leader], &[AtOnce, InElection])], 2),
+    // The leader goes on after a pause, and cannot learn that it was replaced.
+    (&[Step(Pause, &[Leader], FIRST), Step(Cut, &[Leader], &[AtOnce, AtHeal])], 2),
+    // The nodes that elect the next leader restart.
+    (&[FAIL_OVER, Step(Restart, FOLLOWERS, &[AtOnce, InElection])], 2),
+    (&[FAIL_OVER, Step(Operation, &[Leader, FirstFollower], &[AtOnce, InElection])], 4),
+    (&[Step(Operation, &[FirstFollower], FIRST), Step(Removal, &[Leader, Leader, Laggards], &[AtOnce, InElection])], 3),
+    (&[Step(Operation, &[FirstFollower], FIRST)], 3),
+    // Nodes miss a compaction, or a change of the members.
+    (&[Step(Removal, &[Laggards], FIRST), Step(Operation, &[Leader, FirstFollower], &[AtOnce])], 2),
+    // Nodes fall behind, and are then needed for a majority.
+    (&[Step(Removal, &[Laggards], FIRST), Step(Removal, &[Leader], &[AtHeal, InElection])], 2),
+    (
+        &[
+            Step(Removal, &[Laggards], FIRST),
+            Step(Removal, &[Leader], &[AtHeal]),
+            Step(Restart, &[FirstFollower], &[AtHeal]),
+        ],
+        3,
+    ),
+    (&[Step(Restart, &[Leader, Leader, FirstFollower, All], FIRST)], 3),
+    (&[Step(Any, ANY_GROUP, FIRST), Step(Any, ANY_GROUP, ANY_START), Step(Any, ANY_GROUP, ANY_START)], 4),
+];
+
+/// The faults that last until availability is judged. A partial partition can leave a leader that cannot work.
+pub const LONG: &[Step] = &[
+    Step(PartialCut, &[Leader], FIRST),
+    Step(PartialCut, &[Leader], FIRST),
+    Step(PartialCut, &[Leader, FirstFollower], FIRST),
+    Step(Any, ANY_GROUP, FIRST),
+];
+
+/// The only story for a system that promises a stable leader while a majority is healthy.
+pub const QUIET: &[Step] = &[Step(Removal, &[Laggards], FIRST)];

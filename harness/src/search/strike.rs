@@ -1,0 +1,98 @@
+//! Episodes that bring an event about, and strike at it.
+
+use super::{Moments, moments::Context, timeline::Timeline};
+use crate::{
+    disk::{DiskAction, FileEvent},
+    nemesis::{Aims, EPISODE, Event, PlannedFault, Wait},
+};
+use rand::{RngExt, seq::IndexedRandom};
+use serde_json::json;
+use std::time::Duration;
+
+/// The target of a fault at an event.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Whom {
+    /// The node of the event.
+    It,
+    Leader,
+    All,
+}
+
+/// The faults at an event, in the order in which they are tried. The first ones interrupt the node in the middle of a step.
+const STRIKES: [(&str, Whom); 10] = [
+    ("kill", Whom::It),
+    ("whole", Whom::It),
+    ("kill", Whom::It),
+    ("whole", Whom::All),
+    ("partition", Whom::It),
+    ("subset", Whom::It),
+    ("kill", Whom::Leader),
+    ("pause", Whom::It),
+    ("torn", Whom::It),
+    ("partition", Whom::Leader),
+];
+/// The occurrences of an event at which a fault strikes, each as often as it is to be drawn.
+const TIMES: [u64; 6] = [1, 1, 1, 1, 1, 2];
+/// The share of the faults after a file operation that wait for some more syncs. A rare operation often begins a series of
+/// usual ones.
+const LATER: f64 = 0.3;
+
+impl Timeline<'_> {
+    /// Adds an episode at the least tried moment, and returns its expected end. Returns `None` if there is no moment, or if
+    /// the test cannot have its faults.
+    pub fn strike(&mut self, moments: &mut Moments, begin: Duration) -> Option<Duration> {
+        let has_target = |whom: &Whom| *whom != Whom::Leader || self.inputs.names_leader;
+        let strikes: Vec<_> = STRIKES
+            .iter()
+            .filter(|it| has_target(&it.1))
+            .filter_map(|(name, whom)| Some((self.kind(name)?, *whom)))
+            .collect();
+        strikes.first()?;
+        let (event, Context { node, cause, .. }, tries) = moments.take(self.rng)?;
+        // A sync makes a difference only to a power failure.
+        let first = usize::from(matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. })));
+        let (kind, whom) = strikes[(first + tries as usize + self.inputs.slice) % strikes.len()];
+        let mut fields = match (whom, kind.aims) {
+            (Whom::It, _) => json!({"nodes": [node.as_deref().unwrap_or("n1")]}),
+            (Whom::Leader, Aims::Links(_)) => json!({"shape": "leader"}),
+            (Whom::Leader, Aims::Nodes(_)) => json!({"target": "leader"}),
+            (Whom::All, _) => json!({"target": "all"}),
+        };
+        if kind.family().name == "power" {
+            fields["sync"] = 0.into();
+        }
+        let mut fault = self.fault(kind, fields)?;
+        if node.is_none() {
+            // In an episode of its own, n1 stands for the node of the event.
+            fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len()));
+        }
+        let (mut first, mut expected) = (Wait::Time(begin), begin + self.inputs.fail_over / 2);
+        let mut end = expected;
+        if let Some(cause) = cause {
+            for (position, fault) in cause.faults.into_iter().enumerate() {
+                let (start, length) = (begin + fault.start.0, fault.duration.0);
+                match (self.repeated(fault).map(|fault| self.add(fault, start, length)), position) {
+                    (None, 0) => return None,
+                    (Some(number), 0) => {
+                        first = if cause.is_healed { Wait::Healed(number) } else { Wait::Begun(number) }
+                    }
+                    _ => {}
+                }
+                end = end.max(start + length);
+            }
+            expected = begin + cause.delay.0;
+        }
+        let times = if matches!(event, Event::Role(_) | Event::Start) { 1 } else { *TIMES.choose(self.rng)? };
+        let goes_on = matches!(event, Event::File(FileEvent { is_done: true, .. }))
+            && node.is_some()
+            && self.rng.random_bool(LATER);
+        let mut when = vec![first, Wait::Event { node: node.clone(), event, times }];
+        if goes_on {
+            let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
+            when.push(Wait::Event { node, event, times: self.rng.random_range(1..=3) });
+        }
+        let length = self.time(0.2, 2.5);
+        self.add(PlannedFault { when, ..fault }, Duration::ZERO, length);
+        Some(end.max(expected + length) + self.inputs.start + self.inputs.fail_over)
+    }
+}
