@@ -35,12 +35,25 @@ const TTL: Duration = Duration::from_secs(3600);
 const THREADS: usize = 2;
 
 pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundSession> {
+    map_buffers_lazily();
     let mut config = Config::default();
     config.mount_options = vec![MountOption::FSName("whitewater".to_owned()), MountOption::DefaultPermissions];
     // A node that root has started may become another user.
     config.acl = fuser::SessionACL::All;
     config.n_threads = Some(THREADS);
     fuser::spawn_mount(Server(Arc::clone(volume)), path, &config)
+}
+
+/// Each thread of a mount has a buffer of 16 MiB, and uses little of it. After the first one is freed, glibc would take the
+/// next ones from its heap and clear them. That costs gigabytes in a search, and slows down each `fork`.
+#[allow(unsafe_code)]
+fn map_buffers_lazily() {
+    // SAFETY: the calls only change limits of the allocator, under its lock.
+    #[cfg(target_env = "gnu")]
+    unsafe {
+        libc::mallopt(libc::M_MMAP_THRESHOLD, 8 << 20);
+        libc::mallopt(libc::M_TRIM_THRESHOLD, 16 << 20);
+    }
 }
 
 struct Server(Arc<Volume>);
