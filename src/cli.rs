@@ -108,9 +108,9 @@ pub enum Command {
     Up(UpOptions),
     /// Inject a fault into the cluster that `up` has started
     Inject(InjectOptions),
-    /// Divide the tests of `test-all` between several machines, and print the command for each
+    /// Divide the tests of `test-all`, or a search, between several machines, and print the command for each
     Plan(PlanOptions),
-    /// Combine the results of `test-all` from several machines into one table and one JUnit file
+    /// Combine the results of `test-all` or `search` from several machines
     Merge(MergeOptions),
     /// Measure the speed of Whitewater's own store, alone or compared with etcd
     Bench(crate::commands::bench::BenchOptions),

@@ -101,8 +101,8 @@ pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedF
             Span(limit)
         ));
     }
-    // A shorter time limit leaves the last rounds out.
-    let rounds = rounds.get().min(limit.div_duration_f64(length) as u32);
+    // A shorter time limit leaves the last rounds out. It is in whole milliseconds.
+    let rounds = rounds.get().min((limit + Duration::from_micros(999)).div_duration_f64(length) as u32);
     if faults.len().max(1).saturating_mul(rounds as usize) > FAULTS_MAX {
         return Err(format!("`{REPEAT}`: {rounds} rounds would have more than {FAULTS_MAX} faults"));
     }

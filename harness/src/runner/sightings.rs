@@ -33,7 +33,10 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
                 [false, true].map(|is_done| Event::File(FileEvent { action, is_done, file: file.clone() }))
             };
             let mut events: Vec<Event> = files.flat_map(moments).collect();
-            events.extend(output.lines().lines().take(LINES_MAX).filter_map(constant_part).map(Event::Line));
+            let lines = output.lines();
+            // An indented line continues a message, as those of a stack trace do.
+            let messages = lines.lines().filter(|line| !line.starts_with(char::is_whitespace));
+            events.extend(messages.take(LINES_MAX).filter_map(constant_part).map(Event::Line));
             let (pid, leads) = (cluster.pid(node), leader.as_ref() == Some(node));
             events.extend((std::mem::replace(last_pid, pid) != pid && pid.is_some()).then_some(Event::Start));
             match before.as_ref().map(|before| (before == *node, leads)) {

@@ -100,7 +100,7 @@ impl Moments {
         let chosen = *sorts.choose_weighted(rng, |weight| *weight).ok()?;
         let rows = self.0.iter_mut().filter(|(event, _)| sort(event) == chosen);
         // An event that was seen once, or did not come when a fault waited for it, is hard to bring about.
-        let rank = |row: &Row| ((2 * row.tried).saturating_sub(row.hit) + u64::from(row.seen() == 1), row.seen());
+        let rank = |row: &Row| ((3 * row.tried).saturating_sub(2 * row.hit) + u64::from(row.seen() == 1), row.seen());
         let (event, row) = rows.min_by_key(|(_, row)| rank(row))?;
         // The more often an event was seen in a context, the likelier it is to come again there.
         let share = |context: &Context| (context.tried + 1) as f64 / (context.seen as f64).sqrt();

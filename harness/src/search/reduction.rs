@@ -34,8 +34,8 @@ pub struct Reduction {
     pub best: Attempt,
     /// How often the best one has shown it again.
     pub replays: Rate,
-    /// The length of the first trial, which the rounds of a candidate fill.
-    length: Duration,
+    /// The first trial. The rounds of a candidate fill its length.
+    trial: Round,
     /// The candidates so far, each as the random numbers of its faults.
     tried: BTreeSet<Vec<u64>>,
     running: u32,
@@ -49,14 +49,14 @@ impl Reduction {
         let round = keeping(trial, |position| seen_ns.is_none_or(|seen| starts[position] <= seen));
         let (tried, replays) = Default::default();
         let best = Attempt { round, rounds: 1, is_replay: false };
-        Reduction { best, replays, length: trial.length, tried, running: 0, replays_begun: 0 }
+        Reduction { best, replays, trial: trial.clone(), tried, running: 0, replays_begun: 0 }
     }
 
     /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more candidates are tried.
     pub fn next(&self, is_late: bool) -> Option<Attempt> {
         match self.candidate().filter(|_| !is_late && self.replays_begun == 0 && self.tried.len() < CANDIDATES_MAX) {
             Some(round) if self.running < RUNNING_MAX => {
-                let rounds = (self.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX);
+                let rounds = (self.trial.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX);
                 Some(Attempt { round, rounds, is_replay: false })
             }
             None if self.replays_begun < REPLAYS && self.running == self.replays_begun - self.replays.trials => {
@@ -85,7 +85,8 @@ impl Reduction {
             return false;
         }
         let size = |round: &Round| (causes(round).len(), round.faults.len());
-        let is_better = has_shown && size(&attempt.round) < size(&self.best.round);
+        let is_part = causes(&attempt.round).is_subset(&causes(&self.best.round));
+        let is_better = has_shown && is_part && size(&attempt.round) < size(&self.best.round);
         if is_better {
             self.best = attempt;
         }
@@ -120,7 +121,11 @@ impl Reduction {
         let careful = of_causes(true).chain(of_causes(false)).chain(of_episodes(false));
         let single = (0..best.faults.len()).map(|one| keeping(best, |it| it != one));
         let is_new = |round: &Round| round.faults.len() < best.faults.len() && !self.tried.contains(&key(round));
-        bold.chain(careful).chain(single).find(is_new)
+        // The first trial may have shown the violation for another cause than the best attempt does.
+        let rest = keeping(&self.trial, |it| !causes.contains(cause_at(&self.trial, it)));
+        let rest =
+            Some(rest).filter(|rest| causes.len() == 1 && !rest.faults.is_empty() && !self.tried.contains(&key(rest)));
+        rest.or_else(|| bold.chain(careful).chain(single).find(is_new))
     }
 }
 
@@ -237,6 +242,17 @@ mod tests {
         let reduction = reduced(5, |_| false);
         assert_eq!(described(&reduction.best.round.faults), ["pause 1", "partition 4", "kill 4"]);
         assert_eq!(reduction.rounds_to_save(), 42, "more would take too long");
+    }
+
+    #[test]
+    fn the_other_nemeses_are_tried_as_a_cause_of_their_own() {
+        let tried = std::cell::RefCell::new(Vec::new());
+        let reduction = reduced(9, |attempt| {
+            tried.borrow_mut().push(Vec::from_iter(causes(&attempt.round)).join(" "));
+            !attempt.round.faults.is_empty()
+        });
+        assert_eq!(tried.borrow()[..2], ["kill", "partition pause"]);
+        assert_eq!(causes(&reduction.best.round), ["kill"].into());
     }
 
     #[test]

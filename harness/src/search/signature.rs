@@ -34,8 +34,11 @@ pub struct Signature {
 
 impl Signature {
     /// Returns whether a violation may have the same cause as this one: it is of the same kind, and had all its nemeses.
+    /// A message of a node names the cause by itself.
     pub fn explains(&self, other: &Signature) -> bool {
-        self.kind == other.kind && self.nemeses.is_subset(&other.nemeses)
+        let quoted = self.kind.split_once(" (").map(|(_, quoted)| quoted);
+        let has_message = quoted.is_some_and(|text| !text.starts_with("exit status") && !text.starts_with("signal"));
+        self.kind == other.kind && (has_message || self.nemeses.is_subset(&other.nemeses))
     }
 }
 
@@ -86,6 +89,9 @@ fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
     match symptom.checker.as_str() {
         "processes" => {
             let message = explanation.iter().find(|line| LogRules::default().judge(line).is_some());
+            // Java and Python name an exception.
+            let is_exception = |line: &&String| ["Exception: ", "Error: "].iter().any(|end| line.contains(end));
+            let message = message.or_else(|| explanation.iter().rfind(is_exception));
             let status = summary.split_once(": ").map_or(summary, |(_, status)| status);
             format!("crash ({})", message.map_or(status.to_owned(), |message| masked(message)))
         }
@@ -116,6 +122,7 @@ mod tests {
         assert_eq!(first, "crash (panic: tocommit(#) is out of range at #, member #)");
         assert_eq!(first, of("panic: tocommit(7) is out of range at 0x1, member 11ab"));
         assert_ne!(first, of("panic: no snapshot"));
+        assert_eq!(of("java.io.IOException: gap at 0x12"), "crash (java.io.IOException: gap at #)");
         assert_eq!(of("bye"), "crash (exit status: 2)");
     }
 
@@ -129,5 +136,10 @@ mod tests {
         assert_eq!(known.to_string(), "outage under kill and partition");
         assert!(known.explains(&of("outage", "delay kill partition")));
         assert!(!known.explains(&of("outage", "kill")) && !known.explains(&of("wrong answers", "kill partition")));
+        let is_same = |kind| of(kind, "kill").explains(&of(kind, "pause"));
+        assert_eq!(
+            ["crash (panic: no log)", "crash (exit status: 2)", "crash (signal: 6)"].map(is_same),
+            [true, false, false]
+        );
     }
 }

@@ -3,7 +3,7 @@
 use super::{Moments, moments::Context, timeline::Timeline};
 use crate::{
     disk::{DiskAction, FileEvent},
-    nemesis::{Aims, EPISODE, Event, PlannedFault, Wait},
+    nemesis::{Aims, EPISODE, Event, Need, PlannedFault, Wait},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use serde_json::json;
@@ -21,8 +21,8 @@ enum Whom {
 /// The faults at an event, in the order in which they are tried. The first ones interrupt the node in the middle of a step.
 const STRIKES: [(&str, Whom); 10] = [
     ("kill", Whom::It),
+    ("kill", Whom::All),
     ("whole", Whom::It),
-    ("kill", Whom::It),
     ("whole", Whom::All),
     ("partition", Whom::It),
     ("subset", Whom::It),
@@ -36,6 +36,8 @@ const TIMES: [u64; 6] = [1, 1, 1, 1, 1, 2];
 /// The share of the faults after a file operation that wait for some more syncs. A rare operation often begins a series of
 /// usual ones.
 const LATER: f64 = 0.3;
+/// The share of the faults after which the leader is away, too. It would otherwise repair what the node has lost.
+const NEEDED: f64 = 0.3;
 
 impl Timeline<'_> {
     /// Adds an episode at the least tried moment, and returns its expected end. Returns `None` if there is no moment, or if
@@ -49,8 +51,9 @@ impl Timeline<'_> {
             .collect();
         strikes.first()?;
         let (event, Context { node, cause, .. }, tries) = moments.take(self.rng)?;
-        // A sync makes a difference only to a power failure.
-        let first = usize::from(matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. })));
+        // A sync matters most to a power failure.
+        let is_sync = matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. }));
+        let first = strikes.iter().position(|(kind, _)| is_sync && kind.needs == Need::Power).unwrap_or(0);
         let (kind, whom) = strikes[(first + tries as usize + self.inputs.slice) % strikes.len()];
         let mut fields = match (whom, kind.aims) {
             (Whom::It, _) => json!({"nodes": [node.as_deref().unwrap_or("n1")]}),
@@ -91,8 +94,21 @@ impl Timeline<'_> {
             let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
             when.push(Wait::Event { node, event, times: self.rng.random_range(1..=3) });
         }
-        let length = self.time(0.2, 2.5);
-        self.add(PlannedFault { when, ..fault }, Duration::ZERO, length);
+        let mut length = self.time(0.2, 2.5);
+        let number = self.add(PlannedFault { when, ..fault }, Duration::ZERO, length);
+        if whom == Whom::It && self.rng.random_bool(NEEDED) {
+            length = self.remove_leader(number, length).unwrap_or(length);
+        }
         Some(end.max(expected + length) + self.inputs.start + self.inputs.fail_over)
+    }
+
+    /// Lets the leader be away from the start of a fault of this length until its node has been a part of an election.
+    /// Returns how long that takes.
+    fn remove_leader(&mut self, fault: u64, length: Duration) -> Option<Duration> {
+        let kind = self.kind("pause").or(self.kind("kill")).filter(|_| self.inputs.names_leader)?;
+        let removal = self.fault(kind, json!({"target": "leader"}))?;
+        let length = length + self.inputs.start + self.time(1.5, 2.5);
+        self.add(PlannedFault { when: vec![Wait::Begun(fault)], ..removal }, Duration::ZERO, length);
+        Some(length)
     }
 }
