@@ -16,9 +16,8 @@ fn a_rust_test_in_a_sandbox_passes_if_the_verdict_is_valid() {
 fn a_rust_test_fails_with_the_violation_and_the_path_of_the_report() {
     let out = crate::folder();
     let out = out.path().display();
-    let options = format!(
-        "--nemesis partition --bug stale-read --concurrency 30 --nemesis-interval 700ms --fail-fast --seed 3 --out {out}"
-    );
+    // The traces show this bug at the first commit, whatever the timing.
+    let options = format!("--bug ack-before-quorum --fail-fast --seed 3 --out {out}");
     let failure = catch_unwind(|| whitewater::test(&options)).expect_err("the system has a bug");
     let message = failure.downcast_ref::<String>().expect("a message");
     for part in ["✗ INVALID", &format!("{out}/"), "report.html"] {

@@ -62,7 +62,7 @@ impl Watch {
     /// operation fails.
     pub fn hold_at(&self, event: FileEvent, times: u64) -> oneshot::Receiver<Hold> {
         let (waiter, held) = oneshot::channel();
-        lock(&self.0).traps.push(Trap { event, times, waiter });
+        lock(&self.0).traps.push(Trap { event, times: times.max(1), waiter });
         held
     }
 
@@ -96,7 +96,7 @@ impl Watch {
 }
 
 impl Reached {
-    /// Tells those who wait for this moment, and waits for them. Returns false if the calling process was killed meanwhile.
+    /// Hands a hold to each trap of this moment, and waits until all are dropped. Returns false if the calling process was killed meanwhile.
     pub fn hold(&mut self, is_done: bool) -> bool {
         let (release, released) = mpsc::channel();
         for trap in self.traps.extract_if(.., |trap| trap.event.is_done == is_done) {
