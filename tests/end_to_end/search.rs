@@ -105,9 +105,14 @@ def compacting(request):
     return answer(request)
 serve(compacting)",
     );
-    system
-        .run("search --system system.toml --workload set --nemesis kill --seed 1 --budget 3m --jobs 3 --fail-fast", 1);
-    let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
-    assert!(saved.contains("has deleted `log`") || saved.contains("is about to rename `log`"), "{saved}");
-    system.run("test --schedule runs/search/findings/1/test.toml", 1);
+    // Seldom, a kill at a random time hits that moment first.
+    let waits = |seed: &u32| {
+        let options = format!("--workload set --nemesis kill --seed {seed}000 --out {seed} --budget 5m --jobs 3");
+        system.run(&format!("search --system system.toml {options} --fail-fast"), 1);
+        let saved = fs::read_to_string(system.folder().join(format!("{seed}/search/findings/1/test.toml")));
+        let saved = saved.expect("a file");
+        saved.contains("has deleted `log`") || saved.contains("is about to rename `log`")
+    };
+    let seed = (1..=3).find(waits).expect("a saved test waits for the moment");
+    system.run(&format!("test --schedule {seed}/search/findings/1/test.toml"), 1);
 }

@@ -23,7 +23,10 @@ fn etcd_is_valid_under_partitions_and_its_leaders_are_known() {
 #[ignore = "needs a sandbox and etcd"]
 fn etcd_is_valid_under_actions_and_sends_a_snapshot_to_a_new_member() {
     let out = crate::folder();
-    let output = run("test --system etcd --nemesis action,membership --nodes 3 --rate 100 --seed 1", out.path());
+    let test = |_| run("test --system etcd --nemesis action,membership --nodes 3 --rate 100 --seed 1", out.path());
+    // A removed member can panic at a request for its status: etcd's issue 21966.
+    let mut outputs = (0..4).map(test).filter(|output| !stdout(output).contains("IsLocalMemberLear"));
+    let output = outputs.next().expect("the panic is rare");
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out.path());
     let logs =
