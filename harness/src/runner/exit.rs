@@ -21,6 +21,9 @@ pub(super) const NETWORK: &str = "network";
 /// The name of the result of the system's own check.
 pub(super) const OWN_CHECK: &str = "own-check";
 
+/// The reason for exit code 4 if operations succeeded, but no checker could judge them.
+pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
+
 /// The findings that determine the exit code.
 #[derive(Clone, Copy, Debug)]
 pub struct Findings<'a> {
@@ -99,7 +102,7 @@ fn lack(findings: &Findings<'_>) -> Option<String> {
     let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
     let judges = if others.is_empty() { gates } else { others };
     if judges.iter().all(|(_, result)| !is_judged(result)) {
-        return Some("no checker had anything to judge".to_string());
+        return Some(NOTHING_TO_JUDGE.to_string());
     }
     let (untested, all) = (findings.untested, findings.nemeses);
     if findings.are_named {

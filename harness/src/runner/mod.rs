@@ -32,7 +32,7 @@ mod watch;
 pub use clients::{Clients, Counts};
 pub use clock::Clock;
 pub use event::{Observer, Phase, Progress, RunEvent};
-pub use exit::{Findings, exit_code};
+pub use exit::{Findings, NOTHING_TO_JUDGE, exit_code};
 pub use judging::PROCESS_LIVENESS;
 pub use messages::MessageLine;
 pub use offered::offered;

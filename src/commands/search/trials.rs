@@ -11,6 +11,7 @@ use crate::{
 use harness::{
     history,
     nemesis::{ANSWERING_AFTER, Sighting},
+    runner::NOTHING_TO_JUDGE,
     search::{Attempt, Seen, Suspect},
     seed,
     series::{Keep, Outcome, Proposal, Strategy},
@@ -146,7 +147,8 @@ impl Search<'_> {
         state.trials_s += took.as_secs_f64();
         state.workloads_s += outcome.duration as f64 / 1e9;
         // A trial has many nemeses, and has still tested something if one of them had no effect.
-        let has_tested = outcome.exit == Exit::Nothing && outcome.operations > 0 && outcome.faults > 0;
+        let was_judged = outcome.operations > 0 && !outcome.reason.contains(NOTHING_TO_JUDGE);
+        let has_tested = outcome.exit == Exit::Nothing && was_judged && outcome.faults > 0;
         if outcome.exit > Exit::Gate && outcome.exit != Exit::Violation && !has_tested {
             let (count, last) = state.undecided.entry(outcome.exit.code()).or_default();
             (*count, *last) = (*count + 1, outcome.reason.clone());
