@@ -254,8 +254,8 @@ pub struct TestOptions {
     /// A node takes a snapshot when its log exceeds the larger of two sizes: this value, and a quarter of the last snapshot
     #[arg(long, value_name = "BYTES")]
     pub snapshot_bytes: Option<ByteSize>,
-    /// How a leader of `raft` answers reads: `index` asks a majority, `lease` trusts its clock, `log` writes each read to the log. With `stale`,
-    /// each node of any system answers with its own state, which may be old
+    /// How a leader of `raft` answers reads: `index` asks a majority, `lease` trusts its clock, `log` writes each read to the log. With `any`,
+    /// its followers also answer, after they have caught up. With `stale`, each node of any system answers with its own state, which may be old
     #[arg(long, value_name = "MODE")]
     pub reads: Option<String>,
     /// The greatest number of leaders that may be elected. If there are more, the test ends with exit code 3 [default: no limit]

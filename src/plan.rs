@@ -13,7 +13,7 @@ use harness::{
     nemesis::{self, Family, PlannedFault, Targets, UPGRADE, suitable, swarm},
     shell::quote,
     system::System,
-    test::{NetworkKind, Pacing, STALE_READS, Test},
+    test::{ANY_READS, NetworkKind, Pacing, STALE_READS, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
@@ -107,8 +107,9 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     }
     let ByteSize(snapshot_bytes) = settings.snapshot_bytes.expect(BUILT_IN);
     let reads = settings.reads.clone().expect(BUILT_IN);
-    if reads != STALE_READS {
-        read_mode(&reads).map_err(|error| format!("--reads {error}"))?;
+    let is_of_clients = [ANY_READS, STALE_READS].contains(&reads.as_str());
+    if !is_of_clients {
+        read_mode(&reads).map_err(|error| format!("--reads {error}, {ANY_READS}, {STALE_READS}"))?;
     }
     let is_own = system.name() == registry::RAFT && system_file.is_none();
     // The time of a system may depend on the election timeout.
@@ -121,7 +122,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     {
         return Err(format!("--bug {bug}: only the system {} has bugs that can be switched on", registry::RAFT));
     }
-    if reads == STALE_READS && system_file.is_some() {
+    if is_of_clients && system_file.is_some() {
         return Err(format!("--reads {reads}: the client of {} decides how it reads", system.name()));
     }
     let rate = settings.rate.expect(BUILT_IN);

@@ -104,8 +104,8 @@ pub struct Test {
     /// The size of the log that a node applies before it takes a snapshot, in bytes; `None` for the node's default.
     #[serde(default)]
     pub snapshot_bytes: Option<u64>,
-    /// The method by which a node makes reads linearizable, as the node names it, or [`STALE_READS`]; `None` for the
-    /// node's default.
+    /// The method by which a node makes reads linearizable, as the node names it, or [`ANY_READS`] or [`STALE_READS`];
+    /// `None` for the node's default.
     #[serde(default)]
     pub reads: Option<String>,
     /// The maximum number of leaders that may be elected while clients work; `None` for no limit.
@@ -238,6 +238,8 @@ impl FromStr for KeepData {
 
 /// The value of [`Test::reads`] with which any node answers reads with its own state.
 pub const STALE_READS: &str = "stale";
+/// The value of [`Test::reads`] with which any node answers reads, and they stay linearizable.
+pub const ANY_READS: &str = "any";
 
 /// A file that describes a system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -279,6 +281,11 @@ impl Test {
     /// Returns whether clients accept reads that may be old, whatever the workload expects.
     pub fn has_stale_reads(&self) -> bool {
         self.reads.as_deref() == Some(STALE_READS)
+    }
+
+    /// Returns whether clients read at any node, even if the workload expects only the leader to answer.
+    pub fn reads_at_any_node(&self) -> bool {
+        self.reads.as_deref() == Some(ANY_READS)
     }
 
     /// Returns the test as it is for nodes that are upgraded.

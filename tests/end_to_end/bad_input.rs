@@ -58,7 +58,7 @@ fn wrong_options_and_values_are_refused() {
     refused(&["test", "--times", "3"], 254, &["--baseline"]);
     refused(&["test", "--baseline", "/no/file"], 254, &["--baseline /no/file", "there is no such file"]);
     refused(&["test", "--baseline", "./old", "--max-slowdown", "0.2"], 254, &["--max-slowdown", "`0.2`", "20%"]);
-    refused(&["test", "--reads", "leas"], 254, &["--reads", "`leas`", "index, lease, log"]);
+    refused(&["test", "--reads", "leas"], 254, &["--reads", "`leas`", "index, lease, log, any, stale"]);
 }
 
 #[test]

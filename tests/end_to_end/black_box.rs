@@ -10,6 +10,10 @@ const POWER: &str = r#"
 
 /// Demands that the correct node passes these faults, and that one of a few runs with the bug does not.
 fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
+    ends_only_with_the_bug(1, bug, faults, options);
+}
+
+fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str) {
     let out = crate::folder();
     let schedule = out.path().join("faults.toml");
     fs::write(&schedule, format!("version = 1\nfaults = [{faults}]")).unwrap();
@@ -18,7 +22,8 @@ fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
     let output = run(&format!("{test} --seed 1"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    let is_found = |seed| run(&format!("{test} --bug {bug} --seed {seed}"), out.path()).status.code() == Some(1);
+    let is_found =
+        |seed| run(&format!("{test} --bug {bug} --seed {seed}"), out.path()).status.code() == Some(exit_code);
     assert!((1..=8).any(is_found), "{bug}: {}", results(&latest(out.path()))["reason"]);
 }
 
@@ -45,4 +50,19 @@ fn a_fast_clock_shows_a_forgotten_promise() {
         { nemesis = "kill", nodes = ["n2"], when = "fault 2 has begun", start = 0, duration = "50ms" },
         { nemesis = "clock", kind = "drift", nodes = ["n3"], rate = 10.0, when = "fault 2 has begun", start = 0, duration = "2s" },"#;
     shows_only_the_bug("forget-promise", faults, "--rate 500 --reads lease --election-timeout 2s..3s --concurrency 30");
+}
+
+/// Only a follower can give this wrong answer, and `counter` alone would ask none.
+#[test]
+#[ignore = "needs a sandbox"]
+fn reads_at_any_node_show_a_follower_that_is_behind() {
+    let faults = r#"{ nemesis = "delay", links = [{ from = "n1", to = "n2" }], episode = "1", delay = "150ms", start = "500ms", duration = "4s" }"#;
+    shows_only_the_bug("read-answer-reused", faults, "--workload counter --reads any --election-timeout 1s..2s");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn elections_are_counted_without_a_trace() {
+    let faults = r#"{ nemesis = "partition", nodes = ["n3"], episode = "1", start = "200ms", duration = "2500ms" }"#;
+    ends_only_with_the_bug(3, "no-pre-vote", faults, "--max-elections 0 --election-timeout 1s..1500ms");
 }

@@ -148,7 +148,7 @@ impl Shortfalls {
 }
 
 fn must_all_answer(cluster: &Cluster, rounds: Rounds) -> bool {
-    cluster.system().reads_at_every_node() || rounds == Rounds::UntilNodesAgree
+    cluster.system().reads_at_every_node() || cluster.test().reads_at_any_node() || rounds == Rounds::UntilNodesAgree
 }
 
 fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Duration, rounds: Rounds) -> Vec<Reader> {

@@ -5,6 +5,7 @@ use super::{
     exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code},
     fail_over::{self, Leaders},
     logs::{self, LOGS},
+    roles::ReportedElections,
     shown::{Service, never_succeeded, untested, unused_disks},
     traces::Traces,
     warnings::{announced, forgetful, slow, stopped},
@@ -74,12 +75,16 @@ pub(super) struct Facts {
     pub(super) warnings: Vec<String>,
 }
 
-/// Returns all checkers for a run of this test with this workload.
-pub(super) fn checkers(workload: &dyn Workload, test: &Test) -> Vec<Box<dyn Checker>> {
+/// Returns all checkers for a run of this test with this workload. `untraced` is the run if its nodes write no traces.
+pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&RunDir>) -> Vec<Box<dyn Checker>> {
     let mut checkers = workload.checkers();
     checkers.push(Box::new(AvailabilityRule));
     if let Some(most) = test.elections_max {
-        checkers.push(Box::new(ElectionsRule { most }));
+        let rule = ElectionsRule { most };
+        checkers.push(match untraced {
+            Some(run) => Box::new(ReportedElections { rule, run: run.clone() }),
+            None => Box::new(rule),
+        });
     }
     checkers
 }

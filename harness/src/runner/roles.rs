@@ -1,7 +1,8 @@
-//! Records the roles of nodes that write no traces, as they report them when they are asked. Only reports use this
-//! record: between two requests, a role may have been lost and won again.
+//! Records the roles of nodes that write no traces, as they report them when they are asked. Between two requests, a
+//! role may have been won and lost again. So the record has only some of the elections.
 
 use crate::{
+    checker::{Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record},
     cluster::Cluster,
     history::trace::{Role, TraceEvent, TraceEventKind},
     store::RunDir,
@@ -14,7 +15,7 @@ use serde::{
 };
 use std::{
     collections::BTreeMap,
-    fs::OpenOptions,
+    fs::{self, OpenOptions},
     io::{self, Write},
 };
 
@@ -60,6 +61,42 @@ impl<'a> RoleRecord<'a> {
     }
 }
 
+/// Judges the number of elections by the terms in which the nodes have reported that they lead.
+pub(super) struct ReportedElections {
+    pub rule: ElectionsRule,
+    pub run: RunDir,
+}
+
+impl Checker for ReportedElections {
+    fn name(&self) -> &'static str {
+        self.rule.name()
+    }
+
+    fn check(&self, record: &Record, budget: Budget) -> CheckResult {
+        let read = |node: &String| {
+            let text = fs::read_to_string(self.run.node_roles(node)).unwrap_or_default();
+            let lines =
+                (1..).zip(text.lines()).filter_map(|(number, line)| Some((number, serde_json::from_str(line).ok()?)));
+            NodeTrace { node: node.clone(), lines: lines.collect(), broken: Vec::new() }
+        };
+        let mut traces: Vec<NodeTrace> = record.nodes.iter().chain(&record.spares).map(read).collect();
+        let term_led = |event: &TraceEvent| match event.kind {
+            TraceEventKind::Role { role: Role::Leader, term } if term > 0 => Some(term),
+            _ => None,
+        };
+        let Some(first) = traces.iter().flat_map(|trace| &trace.lines).filter_map(|(_, event)| term_led(event)).min()
+        else {
+            return CheckResult::not_judged("no node has reported a term in which it leads".to_owned());
+        };
+        // The first leader was elected before the clients started, and has only been asked later.
+        let events = traces.iter_mut().flat_map(|trace| &mut trace.lines).map(|(_, event)| event);
+        events.filter(|event| term_led(event) == Some(first)).for_each(|event| event.t = 0);
+        let Record { epoch, workload_end, election_timeout, .. } = *record;
+        let faults = record.faults.clone();
+        self.rule.check(&Record { traces, faults, epoch, workload_end, election_timeout, ..Record::default() }, budget)
+    }
+}
+
 fn role(status: &NodeStatus) -> Option<TraceEventKind> {
     let role = Role::deserialize(StrDeserializer::<Error>::new(&status.role)).ok()?;
     Some(TraceEventKind::Role { role, term: status.term })
@@ -68,7 +105,26 @@ fn role(status: &NodeStatus) -> Option<TraceEventKind> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::fs;
+
+    #[test]
+    fn each_term_after_the_first_one_is_an_election() {
+        let judged = |terms: &[u64]| {
+            let directory = tempfile::tempdir().expect("a directory");
+            let run = RunDir::new(directory.path());
+            fs::create_dir_all(run.node("n1")).expect("a directory");
+            let mut roles = RoleRecord::new(&run);
+            for (t, &term) in (101..).zip(terms) {
+                roles
+                    .write("n1", TraceEvent { t, kind: TraceEventKind::Role { role: Role::Leader, term } })
+                    .expect("a file");
+            }
+            let record = Record { nodes: vec!["n1".into()], epoch: 100, workload_end: 100, ..Record::default() };
+            let result = ReportedElections { rule: ElectionsRule { most: 1 }, run: run.clone() }
+                .check(&record, Budget::default());
+            (result.counts.get("elections").copied(), result.violations.len())
+        };
+        assert_eq!([judged(&[2, 5]), judged(&[2, 5, 6]), judged(&[0])], [(Some(1), 0), (Some(2), 1), (None, 0)]);
+    }
 
     #[test]
     fn a_role_is_written_when_it_changes() {

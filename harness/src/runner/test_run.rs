@@ -177,10 +177,10 @@ async fn begin(
 ) -> Result<Results, RunError> {
     let refusals = machine::refusals();
     watchers.phase(Phase::Setup);
-    // Measure the proxies before the nodes compete for the processors.
+    // Measure the proxies before the nodes compete for the processors. In a search, other trials always do.
     let proxies = match test.network {
-        NetworkKind::Proxies => measure_cost().await.map(Some),
-        NetworkKind::Sandbox => Ok(None),
+        NetworkKind::Proxies if !test.notes_events => measure_cost().await.map(Some),
+        _ => Ok(None),
     };
     let proxies = proxies.unwrap_or_else(|error| {
         watchers.warn(format!("what the proxies cost could not be measured: {error}"));
@@ -356,7 +356,7 @@ impl TestRun<'_> {
         let mut facts = Facts {
             sources,
             recorded: history.recorded(),
-            checkers: judging::checkers(&*self.workload, self.test),
+            checkers: judging::checkers(&*self.workload, self.test, (!self.system.has_trace()).then_some(&self.run)),
             has_trace: self.system.has_trace(),
             has_links: self.system.has_links(),
             faults: progress.faults,
@@ -448,7 +448,11 @@ impl TestRun<'_> {
     }
 
     fn reads(&self) -> ReadConsistency {
-        if self.test.has_stale_reads() { ReadConsistency::Stale } else { self.workload.reads() }
+        match self.workload.reads() {
+            _ if self.test.has_stale_reads() => ReadConsistency::Stale,
+            ReadConsistency::Leader if self.test.reads_at_any_node() => ReadConsistency::AnyNode,
+            reads => reads,
+        }
     }
 
     fn leaders(&self, clock: Clock) -> Leaders {

@@ -70,7 +70,7 @@ impl System for RaftSystem {
         if let Some(bytes) = test.snapshot_bytes {
             command.args(["--snapshot-bytes", &bytes.to_string()]);
         }
-        if let Some(reads) = test.reads.as_ref().filter(|_| !test.has_stale_reads()) {
+        if let Some(reads) = test.reads.as_ref().filter(|_| !test.has_stale_reads() && !test.reads_at_any_node()) {
             command.args(["--reads", reads]);
         }
         command.args(["--seed", &node.seed.to_string()]);
