@@ -6,13 +6,16 @@ mod keep;
 mod outcome;
 mod strategy;
 
-pub use cost::JOBS_MAX;
+pub use cost::{Headroom, JOBS_MAX};
 pub use keep::Keep;
 pub use outcome::Outcome;
 pub use strategy::{Proposal, Strategy};
 
 use crate::exit::Exit;
-use crate::{checker::Results, future::BoxFuture, nemesis::PlannedFault, shrink::Symptom, store::RunDir, test::Test};
+use crate::{
+    checker::Results, future::BoxFuture, nemesis::PlannedFault, parallel::threads, shrink::Symptom, store::RunDir,
+    test::Test,
+};
 use cost::Meter;
 use std::{
     io, panic,
@@ -20,7 +23,11 @@ use std::{
     time::{Duration, Instant},
 };
 use strategy::List;
-use tokio::{runtime::Runtime, sync::watch, task::JoinSet};
+use tokio::{
+    runtime::{Builder, Runtime},
+    sync::watch,
+    task::JoinSet,
+};
 
 /// The results of a test, or the exit code and the reason if it could not be run.
 pub type Ended = Result<(Results, RunDir), (Exit, String)>;
@@ -64,7 +71,7 @@ impl Series {
     /// # Errors
     /// If the operating system refuses more threads.
     pub fn new(host: Arc<dyn Host>, interrupt: watch::Receiver<bool>, keep: Keep) -> io::Result<Series> {
-        let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        let runtime = Builder::new_current_thread().build()?;
         let (wanted, start) = (Box::new(Symptom::is_safety), Instant::now());
         Ok(Series {
             jobs: Some(1),
@@ -93,6 +100,7 @@ impl Series {
     pub fn run<E>(&mut self, strategy: &mut dyn Strategy<Error = E>) -> Result<Vec<Outcome>, E> {
         let (mut running, mut outcomes, meter) = (JoinSet::new(), Vec::new(), Meter::start());
         let mut has_finding = false;
+        let (_while_observed, observed) = watch::channel(());
         loop {
             while running.len() < self.jobs.unwrap_or(1)
                 && !self.is_interrupted()
@@ -101,7 +109,9 @@ impl Series {
             {
                 let position = outcomes.len() + running.len();
                 let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), self.interrupt.clone());
-                running.spawn_on(async move { (position, proposal, run.await) }, self.runtime.handle());
+                let (workers, observed) = (threads().div_ceil(self.jobs.unwrap_or(1)), observed.clone());
+                let run = move || (position, proposal, run_apart(run, workers, observed));
+                running.spawn_blocking_on(run, self.runtime.handle());
             }
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
             let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
@@ -142,6 +152,21 @@ impl Series {
     ) -> Result<Vec<Outcome>, E> {
         self.run(&mut List { planned: proposals.len(), proposals: proposals.into_iter(), observe })
     }
+}
+
+/// Runs a test with threads of its own, until the sender of `observed` is dropped. A test blocks its thread while it starts a
+/// process or a sandbox, which would delay the clients and the faults of the others.
+fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, mut observed: watch::Receiver<()>) -> Ended {
+    let runtime = match workers {
+        1 => Builder::new_current_thread().enable_all().build(),
+        _ => Builder::new_multi_thread().worker_threads(workers).enable_all().build(),
+    };
+    runtime.map_err(|error| (Exit::Trouble, format!("the test gets no thread: {error}")))?.block_on(async {
+        tokio::select! {
+            ended = run => ended,
+            _ = observed.changed() => Err((Exit::Interrupted, "the series has ended".to_owned())),
+        }
+    })
 }
 
 #[cfg(test)]
