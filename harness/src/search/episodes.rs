@@ -8,19 +8,24 @@ use super::{
     story::{LONG, Purpose, QUIET, SLOW, STORIES, Start, Step},
     timeline::Timeline,
 };
-use crate::nemesis::PlannedFault;
+use crate::nemesis::{Need, PlannedFault};
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
 
 /// The numbers of faults that slow down a story, each as often as it is to be drawn.
-const SLOWING: [usize; 7] = [0, 0, 1, 1, 1, 2, 2];
+const SLOWING: [usize; 8] = [0, 0, 0, 1, 1, 1, 2, 2];
+/// The share of the stories with a power failure in which the disks of its nodes are slow. Only then is there much to lose.
+const UNSYNCED: f64 = 0.7;
 /// The share of the trials whose faults begin late, when the nodes have data and do their regular work.
 const WARMED: f64 = 0.15;
 /// The share of the episodes with one fault that outlasts the time that a fail-over may take, in trials that test
 /// availability.
 const LONG_SHARE: f64 = 0.3;
 
-/// The share of the episodes that strike at an event, and those of the trials that end with a restart of all nodes, and
+/// The age at which a search strikes at events most often. It begins with stories, while its table of events fills.
+const MATURE: Duration = Duration::from_secs(240);
+
+/// The greatest share of the episodes that strike at an event, and those of the trials that end with a restart of all nodes, and
 /// with a turn for each.
 struct Shares {
     at_events: f64,
@@ -28,9 +33,9 @@ struct Shares {
     turns: f64,
 }
 
-const UNTRACED: Shares = Shares { at_events: 0.35, restart: 0.5, turns: 0.3 };
+const UNTRACED: Shares = Shares { at_events: 0.5, restart: 0.5, turns: 0.3 };
 /// Nodes with traces have crash points of their own, and their traces show most damage at once.
-const TRACED: Shares = Shares { at_events: 0.15, restart: 0.25, turns: 0.1 };
+const TRACED: Shares = Shares { at_events: 0.3, restart: 0.25, turns: 0.1 };
 
 impl Episodes<'_> {
     /// Returns the faults, and the time at which the cluster should have recovered from the last one.
@@ -44,6 +49,7 @@ impl Episodes<'_> {
         let least = self.test.elections_max.map_or(1, |most| 2 * most + 2);
         let is_quiet = self.test.elections_max.is_some();
         let Shares { at_events, restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
+        let at_events = at_events * self.age.div_duration_f64(MATURE).clamp(0.2, 1.0);
         for episode in 1.. {
             timeline.begin_episode();
             let may_strike = !is_quiet && timeline.rng.random_bool(at_events);
@@ -56,7 +62,8 @@ impl Episodes<'_> {
         if !is_quiet && timeline.rng.random_bool(restart) {
             now = timeline.restart_all(now);
         }
-        if !is_quiet && timeline.rng.random_bool(turns) {
+        // Turns show nothing new if each node answers reads with its own data.
+        if !is_quiet && !self.test.reads_at_any_node() && timeline.rng.random_bool(turns) {
             now = timeline.take_turns(now);
         }
         (PlannedFault::sorted(timeline.faults), now)
@@ -77,40 +84,50 @@ impl Timeline<'_> {
         } else {
             steps
         };
-        let slowing = if is_quiet || is_long { 0 } else { *SLOWING.choose(self.rng).expect("there are numbers") };
-        let mut slow: Vec<_> = (0..slowing).filter_map(|_| self.draw(Purpose::Slowing, SLOW)).collect();
+        let is_plain = is_quiet || is_long || steps[0].0 == Purpose::Lag;
+        let slowing = if is_plain { 0 } else { *SLOWING.choose(self.rng).expect("there are numbers") };
+        let faults: Vec<_> = steps.iter().map(|Step(purpose, groups, _)| self.draw(*purpose, groups)).collect();
+        let power = faults.iter().flatten().find(|fault| fault.kind.needs == Need::Power);
+        let power = power.filter(|_| !is_long && self.rng.random_bool(UNSYNCED));
+        let mut slow = Vec::from_iter(power.and_then(|power| self.slow_disks(&power.nodes)));
+        for _ in slow.len()..slowing {
+            slow.extend(self.draw(Purpose::Slowing, SLOW));
+        }
         slow.dedup_by_key(|fault| fault.kind.name);
 
-        // An election has a few rounds of messages and syncs.
+        // An election has a few rounds of messages and syncs. With longer delays, it hardly ever ends.
         let delay: Duration = slow.iter().filter_map(delay).sum();
-        let election = self.inputs.fail_over + 3 * delay;
+        let election = self.inputs.fail_over + 2 * delay.min(self.inputs.fail_over);
         let first = begin + if slow.is_empty() { Duration::ZERO } else { self.time(0.1, 0.5) + delay };
         let length = match is_long {
             true => self.inputs.test.fail_over().mul_f64(1.3),
-            false if self.rng.random_bool(0.15) && !is_quiet => self.time(0.1, 1.0),
-            false => multiple(self.rng, election, 1.4, 3.0),
+            false if self.rng.random_bool(steps[0].0.brief()) && !is_quiet => self.time(0.1, 1.0),
+            false => multiple(self.rng, election, 1.1, 3.0),
         };
         let mut end = first;
-        for (position, Step(purpose, groups, starts)) in steps.iter().enumerate() {
-            let Some(fault) = self.draw(*purpose, groups) else { continue };
+        for (position, (Step(purpose, _, starts), fault)) in steps.iter().zip(faults).enumerate() {
+            let Some(fault) = fault else { continue };
+            let when = starts.choose(self.rng).filter(|_| position > 0);
             let start = first
-                + match starts.choose(self.rng).filter(|_| position > 0) {
+                + match when {
                     None => Duration::ZERO,
-                    Some(Start::AtOnce) => self.time(0.01, 0.15),
+                    Some(Start::AtOnce | Start::Throughout) => self.time(0.01, 0.15),
                     Some(Start::InElection) => multiple(self.rng, election, 0.3, 1.3),
+                    Some(Start::AfterElection) => multiple(self.rng, election, 0.9, 1.8),
                     Some(Start::AtHeal) => length.mul_f64(0.9),
                     Some(Start::InRecovery) => length + multiple(self.rng, election, 0.05, 1.0),
                 };
-            let length = match self.rng.random_range(0..10) {
-                _ if position == 0 => length,
-                0..2 => self.time(0.1, 1.0),
-                2..6 => multiple(self.rng, election, 1.2, 2.5),
+            let is_free = when != Some(&Start::Throughout);
+            let length = match when {
+                None => length,
+                _ if is_free && self.rng.random_bool(purpose.brief()) => self.time(0.1, 1.0),
+                _ if is_free && self.rng.random_bool(0.5) => multiple(self.rng, election, 1.2, 2.5),
                 _ => (first + length).saturating_sub(start) + multiple(self.rng, election, 0.5, 1.5),
             };
             end = end.max(start + length + self.comeback(&fault));
             self.add(fault, start, length);
         }
-        end += multiple(self.rng, election, 0.4, 1.2);
+        end += multiple(self.rng, election, 0.2, 0.9);
         for fault in slow {
             self.add(fault, begin, end - begin);
         }
@@ -145,6 +162,7 @@ mod tests {
             start,
             tests_availability: true,
             slice: 0,
+            age: MATURE,
             names_leader: true,
             has_trace: false,
         };
@@ -234,6 +252,7 @@ mod tests {
             start,
             tests_availability: false,
             slice: 0,
+            age: MATURE,
             names_leader: true,
             has_trace: false,
         };

@@ -30,18 +30,21 @@ impl Load {
         let least = if has_programs { 0.5 } else { 0.06 };
         let (short, long) = (multiple(rng, fail_over, least, 4.0 * least), multiple(rng, fail_over, 3.0, 15.0));
         let medium = multiple(rng, fail_over, least.max(0.4), 1.2);
-        // Each has its weight, its rate, the factor for the number of clients, and their patience.
+        // Each has its weight, its rate, the factor for the number of clients, and their patience. Operations take most
+        // of the processors' time, and slow faults leave room for them anyway, so high rates are rare.
         let loads = [
-            (3, quiet, 1, None),
-            (2, calm, 3, None),
+            (6, quiet, 1, None),
+            (6, calm, 3, None),
             (2, busy, 2, None),
             // Clients leave a node that does not answer, and find the next leader while the last one still has clients.
-            (4, calm, 3, Some(medium)),
-            (2, busy, 3, Some(medium)),
+            (5, calm, 1, Some(medium)),
+            (6, calm, 3, Some(medium)),
+            (3, busy, 2, Some(medium)),
             // Clients wait until a leader that was cut off is back, and others still send meanwhile.
-            (2, calm, 6, Some(long)),
+            (6, calm, 6, Some(long)),
             // A leader that is cut off collects many requests.
-            (3, busy, 4, Some(short)),
+            (6, calm, 4, Some(short)),
+            (2, busy, 4, Some(short)),
             (1, 0.0, 3, None),
         ];
         let (_, rate, factor, patience) = *loads.choose_weighted(rng, |load| load.0).expect("there are loads");

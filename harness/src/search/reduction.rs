@@ -2,7 +2,8 @@
 //!
 //! [`crate::shrink`] tries one candidate at a time, and many times. A search has too few trials for that, but runs several
 //! at once. So it tries each candidate once, beside its other trials, and takes any that shows the finding: a violation is a
-//! proof. Rounds make up for a candidate that shows it only sometimes.
+//! proof. Rounds make up for a candidate that shows it only sometimes. The nemeses make the signature, so the candidates
+//! that leave some of them out get a second and longer try.
 
 use super::signature::cause;
 use crate::{
@@ -17,8 +18,10 @@ const RUNNING_MAX: u32 = 5;
 const REPLAYS: u32 = 5;
 /// The greatest number of rounds in a candidate.
 const ROUNDS_MAX: u32 = 4;
+/// The length of the second try of a candidate. A longer one would leave a search no time for its replays.
+const RETRY: Duration = Duration::from_secs(40);
 /// The chance at which a saved test may miss its finding, unless it would take longer than [`SAVED_MAX`].
-const MISS: f64 = 0.02;
+const MISS: f64 = 0.05;
 const SAVED_MAX: Duration = Duration::from_secs(300);
 
 /// A trial of a reduction.
@@ -36,8 +39,11 @@ pub struct Reduction {
     pub replays: Rate,
     /// The first trial. The rounds of a candidate fill its length.
     trial: Round,
-    /// The candidates so far, each as the random numbers of its faults.
+    /// The candidates so far, each as the random numbers of its faults: all, those that have ended, and those with a
+    /// second try.
     tried: BTreeSet<Vec<u64>>,
+    ended: BTreeSet<Vec<u64>>,
+    retried: BTreeSet<Vec<u64>>,
     running: u32,
     replays_begun: u32,
 }
@@ -47,18 +53,17 @@ impl Reduction {
     pub fn new(trial: &Round, seen_ns: Option<u64>) -> Reduction {
         let starts = earliest(&trial.faults);
         let round = keeping(trial, |position| seen_ns.is_none_or(|seen| starts[position] <= seen));
-        let (tried, replays) = Default::default();
+        let (tried, ended, retried, replays) = Default::default();
         let best = Attempt { round, rounds: 1, is_replay: false };
-        Reduction { best, replays, trial: trial.clone(), tried, running: 0, replays_begun: 0 }
+        Reduction { best, replays, trial: trial.clone(), tried, ended, retried, running: 0, replays_begun: 0 }
     }
 
     /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more candidates are tried.
     pub fn next(&self, is_late: bool) -> Option<Attempt> {
-        match self.candidate().filter(|_| !is_late && self.replays_begun == 0 && self.tried.len() < CANDIDATES_MAX) {
-            Some(round) if self.running < RUNNING_MAX => {
-                let rounds = (self.trial.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX);
-                Some(Attempt { round, rounds, is_replay: false })
-            }
+        let first = self.candidate().filter(|_| self.tried.len() < CANDIDATES_MAX);
+        let first = first.map(|round| Attempt { rounds: self.first_rounds(&round), round, is_replay: false });
+        match first.or_else(|| self.retry()).filter(|_| !is_late && self.replays_begun == 0) {
+            Some(attempt) if self.running < RUNNING_MAX => Some(attempt),
             None if self.replays_begun < REPLAYS && self.running == self.replays_begun - self.replays.trials => {
                 Some(Attempt { is_replay: true, ..self.best.clone() })
             }
@@ -68,13 +73,15 @@ impl Reduction {
 
     /// Returns the number of attempts so far.
     pub fn begun(&self) -> usize {
-        self.tried.len() + self.replays_begun as usize
+        self.tried.len() + self.retried.len() + self.replays_begun as usize
     }
 
     pub fn begin(&mut self, attempt: &Attempt) {
         self.running += 1;
         self.replays_begun += u32::from(attempt.is_replay);
-        self.tried.insert(key(&attempt.round));
+        if !attempt.is_replay && !self.tried.insert(key(&attempt.round)) {
+            self.retried.insert(key(&attempt.round));
+        }
     }
 
     /// Notes the end of an attempt. Returns whether it is the best one now.
@@ -84,6 +91,7 @@ impl Reduction {
             self.replays = Rate { shown: self.replays.shown + u32::from(has_shown), trials: self.replays.trials + 1 };
             return false;
         }
+        self.ended.insert(key(&attempt.round));
         let size = |round: &Round| (causes(round).len(), round.faults.len());
         let is_part = causes(&attempt.round).is_subset(&causes(&self.best.round));
         let is_better = has_shown && is_part && size(&attempt.round) < size(&self.best.round);
@@ -96,15 +104,33 @@ impl Reduction {
     /// Returns whether each nemesis of the best attempt was left out once.
     pub fn is_shrunk(&self) -> bool {
         let (best, causes) = (&self.best.round, causes(&self.best.round));
-        let was_left_out = |name: &&str| self.tried.contains(&key(&keeping(best, |it| cause_at(best, it) != *name)));
-        causes.len() <= 1 || self.running == self.replays_begun - self.replays.trials && causes.iter().all(was_left_out)
+        let was_left_out = |name: &&str| self.ended.contains(&key(&keeping(best, |it| cause_at(best, it) != *name)));
+        causes.len() <= 1 || causes.iter().all(was_left_out)
     }
 
-    /// Returns the number of rounds that the saved test needs, by the replays so far.
+    /// Returns the number of rounds that the saved test needs, at the lowest rate that fits the replays so far.
     pub fn rounds_to_save(&self) -> u32 {
-        let chance = (f64::from(self.replays.shown) + 0.5) / f64::from(self.replays.trials + 1);
+        let chance = self.replays.interval().0.max(1e-3);
         let rounds = self.best.rounds * (MISS.ln() / (1.0 - chance).ln()).ceil() as u32;
         rounds.min(SAVED_MAX.div_duration_f64(self.best.round.length) as u32).max(self.best.rounds)
+    }
+
+    /// Returns the second try of a candidate with fewer nemeses, once all first tries have ended.
+    fn retry(&self) -> Option<Attempt> {
+        let (best, causes) = (&self.best.round, causes(&self.best.round));
+        let of_causes =
+            |is_kept| causes.iter().map(move |name| keeping(best, |it| (cause_at(best, it) == *name) == is_kept));
+        let attempt =
+            |round: Round| Attempt { rounds: RETRY.div_duration_f64(round.length) as u32, round, is_replay: false };
+        let is_due = |Attempt { round, rounds, .. }: &Attempt| {
+            *rounds > self.first_rounds(round) && !self.retried.contains(&key(round))
+        };
+        let may_retry = causes.len() > 1 && self.ended == self.tried;
+        of_causes(true).chain(of_causes(false)).map(attempt).find(is_due).filter(|_| may_retry)
+    }
+
+    fn first_rounds(&self, round: &Round) -> u32 {
+        (self.trial.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX)
     }
 
     /// Returns the first untried candidate. Those that would remove the most come first.
@@ -234,7 +260,7 @@ mod tests {
         assert_eq!(described(&round.repeated(*rounds))[2..], ["partition 5", "kill 5"]);
         assert_eq!(round.repeated(2)[3].when[0], Wait::Begun(2));
         assert!(reduction.is_shrunk());
-        assert_eq!((reduction.replays, reduction.rounds_to_save()), (Rate { shown: 5, trials: 5 }, 4));
+        assert_eq!((reduction.replays, reduction.rounds_to_save()), (Rate { shown: 5, trials: 5 }, 8));
     }
 
     #[test]
@@ -242,6 +268,13 @@ mod tests {
         let reduction = reduced(5, |_| false);
         assert_eq!(described(&reduction.best.round.faults), ["pause 1", "partition 4", "kill 4"]);
         assert_eq!(reduction.rounds_to_save(), 42, "more would take too long");
+    }
+
+    #[test]
+    fn a_rare_finding_loses_its_other_nemeses_in_longer_tries() {
+        let is_long = |attempt: &Attempt| attempt.round.length * attempt.rounds > Duration::from_secs(20);
+        let reduction = reduced(9, |attempt| is_long(attempt) && causes(&attempt.round).contains("pause"));
+        assert_eq!((causes(&reduction.best.round), reduction.replays.shown), (["pause"].into(), 5));
     }
 
     #[test]

@@ -12,6 +12,9 @@ use std::{collections::BTreeSet, fmt};
 
 /// The length of the part of a message that tells crashes apart, in characters.
 const MESSAGE_MAX: usize = 120;
+const WRONG_ANSWERS: &str = "wrong answers";
+/// The nemeses that can keep the messages of a link back for a while, as a partition does.
+const STALLING: [&str; 3] = ["delay", "loss", "rate"];
 
 /// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
 pub fn cause(nemesis: &str) -> &str {
@@ -33,12 +36,14 @@ pub struct Signature {
 }
 
 impl Signature {
-    /// Returns whether a violation may have the same cause as this one: it is of the same kind, and had all its nemeses.
-    /// A message of a node names the cause by itself.
+    /// Returns whether a violation may have the same cause as this one: it is of the same kind, and had all its nemeses,
+    /// or one that can act as its partition. A message of a node names the cause by itself.
     pub fn explains(&self, other: &Signature) -> bool {
         let quoted = self.kind.split_once(" (").map(|(_, quoted)| quoted);
         let has_message = quoted.is_some_and(|text| !text.starts_with("exit status") && !text.starts_with("signal"));
-        self.kind == other.kind && (has_message || self.nemeses.is_subset(&other.nemeses))
+        let has = |name: &str| other.nemeses.contains(name);
+        let is_covered = |name: &String| has(name) || name == "partition" && STALLING.into_iter().any(has);
+        self.kind == other.kind && (has_message || self.nemeses.iter().all(is_covered))
     }
 }
 
@@ -64,7 +69,8 @@ pub struct Suspect {
 }
 
 impl Suspect {
-    /// Returns the violations of a run, the most conclusive first. Missed limits count only if nothing else is violated.
+    /// Returns the violations of a run, the most conclusive first. Missed limits count only if nothing else is violated,
+    /// and wrong answers only if no rule of Raft is broken: they are its consequence.
     pub fn all(results: &Results) -> Vec<Suspect> {
         let mut symptoms = Symptom::all(results);
         if symptoms.iter().any(|(symptom, _)| symptom.is_safety()) {
@@ -81,7 +87,11 @@ impl Suspect {
                 results.faults.iter().filter(is_before).map(|fault| cause(&fault.nemesis).to_owned()).collect();
             Suspect { signature: Signature { kind: kind(&symptom, &summary, lines), nemeses }, symptom, summary, time }
         };
-        symptoms.into_iter().map(suspect).collect()
+        let mut suspects: Vec<Suspect> = symptoms.into_iter().map(suspect).collect();
+        if suspects.iter().any(|suspect| suspect.symptom.checker == raft_safety::NAME) {
+            suspects.retain(|suspect| suspect.signature.kind != WRONG_ANSWERS);
+        }
+        suspects
     }
 }
 
@@ -99,7 +109,7 @@ fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
         "own-check" => "failed own check".to_owned(),
         raft_safety::NAME => "broken rules of Raft".to_owned(),
         "elections" => "too many elections".to_owned(),
-        _ if symptom.is_safety() => "wrong answers".to_owned(),
+        _ if symptom.is_safety() => WRONG_ANSWERS.to_owned(),
         _ => "outage".to_owned(),
     }
 }
@@ -134,7 +144,8 @@ mod tests {
         };
         let known = of("outage", "kill partition");
         assert_eq!(known.to_string(), "outage under kill and partition");
-        assert!(known.explains(&of("outage", "delay kill partition")));
+        assert!(known.explains(&of("outage", "delay kill partition")) && known.explains(&of("outage", "kill loss")));
+        assert!(!of("outage", "loss").explains(&of("outage", "partition")));
         assert!(!known.explains(&of("outage", "kill")) && !known.explains(&of("wrong answers", "kill partition")));
         let is_same = |kind| of(kind, "kill").explains(&of(kind, "pause"));
         assert_eq!(

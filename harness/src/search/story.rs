@@ -9,6 +9,8 @@ use {Group::*, Purpose::*, Start::*};
 pub enum Purpose {
     /// The nodes stay in the cluster, but each step takes longer, and other faults can hit in the middle of it.
     Slowing,
+    /// The nodes hear the others late, and are heard at once.
+    Lag,
     /// The others have to go on without the nodes.
     Removal,
     /// A removal by a cut of all links, by a cut of some, or by a pause.
@@ -17,8 +19,16 @@ pub enum Purpose {
     Pause,
     /// The nodes start again from their files.
     Restart,
+    /// A restart that loses the data that was not synced.
+    PowerLoss,
+    /// A disk refuses writes or syncs.
+    DiskError,
+    /// The nodes get no requests, so their logs stay as they are.
+    Silence,
     /// The action of an operator.
     Operation,
+    /// The leader makes a node its successor.
+    HandOver,
     Any,
 }
 
@@ -27,7 +37,10 @@ impl Purpose {
     pub fn weight(self, kind: &FaultKind) -> f64 {
         match (self, kind.name) {
             (Slowing, "slow-sync") | (Removal | Any, "partition") | (Operation, "action") => 8.0,
-            (Cut | PartialCut, "partition") | (Pause, "pause") => 1.0,
+            (Cut | PartialCut, "partition") | (Pause, "pause") | (DiskError, "full" | "fail-sync") => 1.0,
+            (Silence, "clients") | (Lag, "delay") | (HandOver, "transfer") => 1.0,
+            (PowerLoss, "whole") => 4.0,
+            (PowerLoss, "torn" | "subset") => 1.0,
             (Slowing, "delay") => 6.0,
             // Each part of the files is a fault of its own.
             (Slowing, "loss") | (Removal | Restart | Any, "kill") | (Restart | Any, "bit-flip") => 4.0,
@@ -37,6 +50,15 @@ impl Purpose {
             (Restart, "torn" | "subset" | "truncate" | "before-sync") | (Operation, "grow") | (Any, _) => 1.0,
             (Slowing, "rate" | "starve" | "duplicate" | "reset") | (Removal, "whole") => 0.4,
             _ => 0.0,
+        }
+    }
+
+    /// Returns the share of the faults that end before a fail-over can.
+    pub(super) fn brief(self) -> f64 {
+        match self {
+            Restart | PowerLoss | DiskError => 0.5,
+            Silence | Lag => 0.0,
+            _ => 0.15,
         }
     }
 
@@ -59,6 +81,10 @@ pub enum Group {
     LeaderSide,
     /// A minority of followers, without the first follower.
     Laggards,
+    /// All nodes but the [`Group::LeaderSide`].
+    Electors,
+    /// All nodes but the [`Group::Laggards`].
+    Majority,
     FirstFollower,
     Followers,
     All,
@@ -70,8 +96,12 @@ pub enum Group {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
     AtOnce,
+    /// At once, and the fault outlasts the first one.
+    Throughout,
     /// While the others replace a leader, or soon afterwards.
     InElection,
+    /// While a new leader takes its first requests.
+    AfterElection,
     /// Just before the first fault ends.
     AtHeal,
     /// While the cluster recovers from the first fault.
@@ -86,7 +116,7 @@ const LEADER: &[Group] = &[Leader, Leader, LeaderSide];
 const FOLLOWERS: &[Group] = &[FirstFollower, Followers];
 pub const ANY_GROUP: &[Group] =
     &[Leader, Leader, Leader, LeaderSide, Laggards, FirstFollower, FirstFollower, Followers, All, Other, Other, Other];
-const ANY_START: &[Start] = &[AtOnce, InElection, InElection, AtHeal, InRecovery];
+const ANY_START: &[Start] = &[AtOnce, InElection, InElection, AfterElection, AtHeal, InRecovery];
 const FIRST: &[Start] = &[AtOnce];
 
 const FAIL_OVER: Step = Step(Removal, LEADER, FIRST);
@@ -95,17 +125,30 @@ pub const SLOW: &[Group] = &[Followers, Followers, Followers, All, All, FirstFol
 
 /// The stories, each with how often it is drawn.
 pub const STORIES: &[(&[Step], u32)] = &[
-    (&[FAIL_OVER], 5),
+    (&[FAIL_OVER], 4),
     (&[FAIL_OVER, Step(Any, ANY_GROUP, ANY_START)], 3),
     // The leader has a second fault while the others replace it.
     (&[FAIL_OVER, Step(Removal, &[Leader], &[AtOnce, InElection])], 2),
+    // The leader restarts with requests that only it has, and misses the first messages of the next one.
+    (&[Step(Cut, LEADER, FIRST), Step(Restart, &[Leader], &[InElection, AtHeal])], 3),
+    // The same, and the next leader gets too few requests to overtake it.
+    (
+        &[
+            Step(Cut, &[Leader], FIRST),
+            Step(Restart, &[Leader], &[InElection, AtHeal]),
+            Step(Silence, &[Followers], &[AtOnce, AfterElection, AfterElection]),
+        ],
+        3,
+    ),
     // The leader goes on after a pause, and cannot learn that it was replaced.
-    (&[Step(Pause, &[Leader], FIRST), Step(Cut, &[Leader], &[AtOnce, AtHeal])], 2),
+    (&[Step(Pause, &[Leader], FIRST), Step(Cut, &[Leader], &[Throughout])], 2),
     // The nodes that elect the next leader restart.
     (&[FAIL_OVER, Step(Restart, FOLLOWERS, &[AtOnce, InElection])], 2),
     (&[FAIL_OVER, Step(Operation, &[Leader, FirstFollower], &[AtOnce, InElection])], 4),
     (&[Step(Operation, &[FirstFollower], FIRST), Step(Removal, &[Leader, Leader, Laggards], &[AtOnce, InElection])], 3),
     (&[Step(Operation, &[FirstFollower], FIRST)], 3),
+    // A node learns late that the leader has changed.
+    (&[Step(Lag, &[Leader, Laggards], FIRST), Step(HandOver, &[FirstFollower], &[InElection])], 4),
     // Nodes miss a compaction, or a change of the members.
     (&[Step(Removal, &[Laggards], FIRST), Step(Operation, &[Leader, FirstFollower], &[AtOnce])], 2),
     // Nodes fall behind, and are then needed for a majority.
@@ -118,7 +161,14 @@ pub const STORIES: &[(&[Step], u32)] = &[
         ],
         3,
     ),
+    // Nodes fall behind, and the leader restarts just before they are back.
+    (&[Step(Removal, &[Laggards], FIRST), Step(PowerLoss, &[Leader], &[AtHeal])], 2),
     (&[Step(Restart, &[Leader, Leader, FirstFollower, All], FIRST)], 3),
+    // A majority loses its power, and then goes on without the nodes that could repair it.
+    (&[Step(PowerLoss, &[Electors], FIRST), Step(Removal, &[LeaderSide], &[AtHeal])], 2),
+    (&[Step(PowerLoss, &[Majority], FIRST), Step(Removal, &[Laggards], &[AtHeal])], 2),
+    // Nodes start from the files that an error has left.
+    (&[Step(DiskError, &[Leader, Leader, Majority], FIRST), Step(Restart, &[Leader, Majority], &[InRecovery])], 2),
     (&[Step(Any, ANY_GROUP, FIRST), Step(Any, ANY_GROUP, ANY_START), Step(Any, ANY_GROUP, ANY_START)], 4),
 ];
 

@@ -30,6 +30,8 @@ pub struct Episodes<'a> {
     pub tests_availability: bool,
     /// The position of this machine among those that share the search. Each begins with another fault at an event.
     pub slice: usize,
+    /// How long the search has run.
+    pub age: Duration,
     pub names_leader: bool,
     /// Whether the nodes write traces, which show most damage at once.
     pub has_trace: bool,
@@ -78,6 +80,7 @@ impl<'a> Timeline<'a> {
             let mut fields = self.parameters(kind);
             match kind.aims {
                 _ if nodes.is_empty() => return None,
+                Aims::Links(_) if purpose == Purpose::Lag => fields["links"] = json!(self.links_to(&nodes)),
                 Aims::Links(_) if nodes.len() == self.inputs.test.nodes || self.rng.random_bool(purpose.partial()) => {
                     fields["links"] = json!(self.links(&nodes));
                 }
@@ -87,6 +90,14 @@ impl<'a> Timeline<'a> {
             }
             self.fault(kind, fields)
         })
+    }
+
+    /// Draws a fault without times that makes the disks of these nodes slow.
+    pub fn slow_disks(&mut self, nodes: &[String]) -> Option<PlannedFault> {
+        let kind = self.kind("slow-sync")?;
+        let mut fields = self.parameters(kind);
+        fields["nodes"] = json!(nodes);
+        self.fault(kind, fields)
     }
 
     /// Returns a fault of the present episode with these fields, unless it is beyond what the system promises.
@@ -132,6 +143,8 @@ impl<'a> Timeline<'a> {
                 }
                 (_, "delay", Domain::Time(_, most)) => json!(Span(self.time(0.08, 0.5).min(most))),
                 (_, "within", Domain::Time(_, most)) => json!(Span(self.time(0.03, 0.6).min(most))),
+                // The fault has to come at its place in the story.
+                (_, "sync", _) => json!([0, 0, 0, 1, 1, 3].choose(self.rng)),
                 ("loss", "probability", _) => json!(f64::from(self.rng.random_range(2..9)) / 10.0),
                 (_, "file", Domain::Words(words)) => json!(words.choose(self.rng)),
                 _ => continue,
@@ -146,6 +159,8 @@ impl<'a> Timeline<'a> {
             Group::Leader => 0..1,
             Group::LeaderSide => 0..minority,
             Group::Laggards => count - minority..count,
+            Group::Electors => minority..count,
+            Group::Majority => 0..count - minority,
             Group::FirstFollower => 1..2,
             Group::Followers => 1..count,
             Group::All => 0..count,
@@ -158,7 +173,13 @@ impl<'a> Timeline<'a> {
         self.nodes.get(range).unwrap_or_default().to_vec()
     }
 
-    /// Draws some of the links around a group: those in one direction, or those to one other node. All nodes have all links.
+    fn links_to(&self, group: &[String]) -> Vec<Link> {
+        let outside = self.nodes.iter().filter(|node| !group.contains(node));
+        outside.flat_map(|from| group.iter().map(|to| Link { from: from.clone(), to: to.clone() })).collect()
+    }
+
+    /// Draws some of the links around a group: those in one direction, those to one other node, or those to all but
+    /// one. All nodes have all links.
     fn links(&mut self, group: &[String]) -> Vec<Link> {
         let all = self.inputs.test.node_names();
         let mut outside: Vec<&String> = all.iter().filter(|node| !group.contains(node)).collect();
@@ -167,7 +188,8 @@ impl<'a> Timeline<'a> {
             outside = all.iter().collect();
         } else if out && back || self.rng.random_bool(0.3) {
             let peers: Vec<&String> = self.nodes.iter().filter(|node| !group.contains(node)).take(2).collect();
-            outside = peers.choose(self.rng).copied().into_iter().collect();
+            let (peer, is_spared) = (peers.choose(self.rng).copied(), outside.len() > 2 && self.rng.random_bool(0.6));
+            outside.retain(|node| (Some(*node) == peer) != is_spared);
         }
         let pairs = group.iter().flat_map(|inside| outside.iter().map(move |other| (inside, *other)));
         let directed =

@@ -12,7 +12,7 @@ use std::{fs, path::Path, time::Duration};
 
 /// The share of the machine's time for shrinking, and for replays of missed limits.
 pub(super) const SHARE: f64 = 0.35;
-/// A finding gets no more candidates when only so many of its trials fit into the rest of the budget, one after the other.
+/// A candidate is tried only if so many trials of its length fit into the rest of the budget, one after the other.
 const LAST_TRIALS: f64 = 2.5;
 
 /// A finding while it is shrunk and replayed.
@@ -102,8 +102,11 @@ impl Search<'_> {
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
             let Shrinking { test, reduction } = self.shrinking.get(&finding.number)?;
-            let longest = self.cost(test).mul_f64(LAST_TRIALS);
-            let attempt = reduction.next(self.is_share_spent() || self.left() < longest)?;
+            // The replays need their time after the last candidate.
+            let has_time =
+                |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= self.left();
+            let attempt = reduction.next(self.is_share_spent())?;
+            let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let trial = trial(test, &attempt.round, attempt.rounds);
             (self.cost(&trial.test) <= self.left()).then_some((finding.number, attempt, trial))
         });

@@ -25,7 +25,7 @@ use crate::{
 use accepted::Accepted;
 use findings::Shrinking;
 use harness::{
-    series::{Keep, Series},
+    series::{Headroom, Keep, Series},
     system::missing,
     test::Test,
 };
@@ -47,7 +47,7 @@ const BUDGET_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
 const LOCK_WAIT: Duration = Duration::from_secs(5);
 /// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors. Most
 /// need less of them than the first one, by whose cost this share counts.
-const PROCESSOR_SHARE: f64 = 2.4;
+const PROCESSOR_SHARE: f64 = 4.0;
 const JOBS_MAX: usize = 32;
 
 /// Options of `search`: those of `test`, which narrow the search, and its own.
@@ -146,6 +146,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         budget,
         refining: Duration::ZERO,
         width: if options.jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST },
+        headroom: Headroom::default(),
         shrinking: BTreeMap::new(),
         doubts: Vec::new(),
         outages: Vec::new(),
@@ -173,6 +174,7 @@ struct Search<'a> {
     refining: Duration,
     /// The share of the jobs that run trials at present. It falls while the machine is too busy.
     width: f64,
+    headroom: Headroom,
     /// The findings by their numbers.
     shrinking: BTreeMap<u32, Shrinking>,
     doubts: Vec<Doubt>,

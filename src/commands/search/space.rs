@@ -16,7 +16,7 @@ use harness::{
     search::{Episodes, Load, Moments, Purpose, Rng, cause, multiple},
     seed,
     system::System,
-    test::Test,
+    test::{ANY_READS, Test},
 };
 use node::server::ByteSize;
 use rand::{RngExt, seq::IndexedRandom};
@@ -28,9 +28,11 @@ use toml::Table;
 const INDEPENDENT: f64 = 0.12;
 /// The share of the trials whose file operations are seen even if no fault needs that. It makes writes slower.
 const WATCHED: f64 = 0.2;
+/// The share of the trials of the own store in which followers answer reads. Other systems decide that themselves.
+const READING_ANYWHERE: f64 = 0.7;
 /// A trial lasts at least this many times as long as the start and the end of its cluster.
 const LENGTH_PER_OVERHEAD: u32 = 6;
-const LENGTH_MIN: Duration = Duration::from_secs(5);
+const LENGTH_MIN: Duration = Duration::from_secs(7);
 /// How long the two trials last that learn the system, besides the time that a fail-over may take.
 const LEARNING: Duration = Duration::from_secs(1);
 /// A trial of this length is checked while it runs, so that it ends soon after a violation.
@@ -46,8 +48,6 @@ pub struct Space {
     pub usual: Test,
     pub system: Arc<dyn System>,
     pub workloads: Vec<String>,
-    /// The workloads that do not read at the leader only.
-    reading_anywhere: Vec<String>,
     pub kinds: Vec<&'static FaultKind>,
 }
 
@@ -102,9 +102,7 @@ impl Space {
             return Err(format!("{} lacks operations for each workload", usual.system));
         }
         let kinds = kinds(&usual, &*system, fixed.contains(&"nemesis".to_owned()))?;
-        let reads_anywhere = |name: &&String| workload(name).is_ok_and(|reads| reads != ReadConsistency::Leader);
-        let reading_anywhere = workloads.iter().filter(reads_anywhere).cloned().collect();
-        Ok(Space { given, fixed, usual, system, workloads, reading_anywhere, kinds })
+        Ok(Space { given, fixed, usual, system, workloads, kinds })
     }
 
     fn is_free(&self, setting: &str) -> bool {
@@ -135,14 +133,14 @@ impl Space {
         let limit = self.usual.fail_over();
         let test = self.small(seed, LEARNING / 2 + limit, None)?;
         let kill = json!({"nemesis": "kill", "target": "leader", "start": Span(LEARNING / 2), "duration": Span(limit)});
-        let may_kill = self.kinds.iter().any(|kind| kind.name == "kill")
-            && test.first_nodes().len() > 1
-            && test.elections_max.is_none();
+        let may_kill = self.kinds.iter().any(|kind| kind.name == "kill") && test.first_nodes().len() > 1;
         if !may_kill {
             return Ok(Trial { test: self.small(seed, LEARNING * 2, None)?, faults: Vec::new(), is_bearable: true });
         }
         let faults = crate::schedule::parse(json!({"version": 1, "faults": [kill]}), &test, Targets::Written)?;
-        Ok(Trial { test: Test { nemesis: plan::families(&faults), ..test }, faults, is_bearable: true })
+        // The election after this kill is no mistake of the system.
+        let test = Test { nemesis: plan::families(&faults), elections_max: None, ..test };
+        Ok(Trial { test, faults, is_bearable: true })
     }
 
     /// Returns the trial that measures the greatest rate.
@@ -150,10 +148,10 @@ impl Space {
         Ok(Trial { test: self.small(seed, LEARNING, Some(0.0))?, faults: Vec::new(), is_bearable: false })
     }
 
-    /// Draws a trial without the nemeses in `avoided`, unless no others are left.
+    /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left.
     pub fn draw(
         &self,
-        (seed, slice): (u64, usize),
+        (seed, slice, age): (u64, usize, Duration),
         profile: &Profile,
         avoided: &[String],
         moments: &mut Moments,
@@ -170,8 +168,11 @@ impl Space {
             drawn.variant.clone_from(&self.usual.variant);
             plan::test(&self.options(drawn.clone(), seed)?)
         })?;
-        let fail_over = profile.fail_over.0.mul_f64(first_timeout(&so_far) / first_timeout(&self.usual));
-        let usual = Load { clients: so_far.concurrency, rate: so_far.rate.unwrap_or(f64::MAX), patience: None };
+        // With longer timeouts, an episode takes longer. It needs no more operations.
+        let slower = first_timeout(&so_far) / first_timeout(&self.usual);
+        let (fail_over, rate) =
+            (profile.fail_over.0.mul_f64(slower), so_far.rate.unwrap_or(f64::MAX) / slower.max(1.0));
+        let usual = Load { clients: so_far.concurrency, rate, patience: None };
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, self.usual.system_file.is_some());
         let length = LENGTH_MIN.max(profile.overhead.0 * LENGTH_PER_OVERHEAD);
         let is_bearable =
@@ -201,8 +202,17 @@ impl Space {
             let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
             // Beside other trials, a node starts more slowly.
             let start = profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0);
-            let episodes =
-                Episodes { test: &test, kinds, fail_over, start, tests_availability, slice, names_leader, has_trace };
+            let episodes = Episodes {
+                test: &test,
+                kinds,
+                fail_over,
+                start,
+                tests_availability,
+                slice,
+                age,
+                names_leader,
+                has_trace,
+            };
             let (faults, end) = episodes.draw(rng, moments);
             (Test { nemesis: plan::families(&faults), time_limit_ms: end.as_millis() as u64, ..test }, faults)
         };
@@ -213,16 +223,17 @@ impl Space {
 
     /// Draws the workload, and the settings of the cluster.
     fn draw_settings(&self, rng: &mut Rng) -> TestOptions {
-        // Registers have the shortest proofs, and most systems offer them. Reads at any node take another way through a system.
-        let workload = self.workloads.choose_weighted(rng, |name| match name {
-            _ if *name == self.workloads[0] => self.workloads.len() * 2 / 3 + 1,
-            _ if self.reading_anywhere.contains(name) => 3,
+        // Registers have the shortest proofs. In sets and counters, no later write hides a lost or a wrong one.
+        let workload = self.workloads.choose_weighted(rng, |name| match name.as_str() {
+            "register" | "set" | "counter" => 6,
+            "append" | "session" | "stale-read" => 3,
             _ => 1,
         });
         let mut drawn = TestOptions {
             workload: workload.ok().cloned(),
             nemesis: Some(vec![registry::NONE.to_owned()]),
-            nodes: [3, 3, 3, 3, 3, 4, 5, 5].choose(rng).copied(),
+            nodes: [3, 3, 3, 3, 3, 3, 4, 4, 5, 5].choose(rng).copied(),
+            reads: (is_own_server(&self.usual) && rng.random_bool(READING_ANYWHERE)).then(|| ANY_READS.to_owned()),
             ..TestOptions::default()
         };
         let usual = &self.usual;
@@ -236,16 +247,17 @@ impl Space {
                 (least, most),
                 (least, most),
                 (least, most),
+                (least, most),
                 (least, least * 1.05),
-                (least, 4.0 * most),
-                (least, 4.0 * most),
-                (3.0 * least, 2.5 * most),
+                (least, 3.0 * most),
+                (least, 3.0 * most),
                 (3.0 * least, 2.5 * most),
             ];
             let time = |ms: f64| Duration::from_millis(ms as u64);
             drawn.election_timeout = ranges.choose(rng).map(|(least, most)| SpanRange(time(*least), time(*most)));
             let bytes = usual.snapshot_bytes.unwrap_or_default();
-            drawn.snapshot_bytes = [bytes / 16, bytes, bytes, bytes * 128].choose(rng).copied().map(ByteSize);
+            drawn.snapshot_bytes =
+                [bytes / 16, bytes / 16, bytes, bytes, bytes * 128].choose(rng).copied().map(ByteSize);
         }
         drawn
     }
@@ -307,7 +319,9 @@ mod tests {
         let profile =
             Profile { overhead: time(500), fail_over: time(300), restart: None, greatest_rate: 5000.0, jobs: 1 };
         (0..100)
-            .map(|seed| space.draw((seed, 0), &profile, avoided, &mut Moments::default()).expect("a trial"))
+            .map(|seed| {
+                space.draw((seed, 0, Duration::ZERO), &profile, avoided, &mut Moments::default()).expect("a trial")
+            })
             .collect()
     }
 

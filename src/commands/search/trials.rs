@@ -14,7 +14,7 @@ use harness::{
     runner::NOTHING_TO_JUDGE,
     search::{Attempt, Seen, Suspect},
     seed,
-    series::{Keep, Outcome, Proposal, Strategy},
+    series::{Headroom, Keep, Outcome, Proposal, Strategy},
     store::{RunDir, read_history},
 };
 use rand::RngExt;
@@ -32,10 +32,10 @@ const SAVING: Duration = Duration::from_secs(2);
 /// How many trials are drawn to find one that fits into the rest of the budget.
 const DRAWS_MAX: u64 = 10;
 /// The factor by which other trials may prolong the start and the end of one.
-const SLOWER_MAX: u32 = 3;
+const SLOWER_MAX: u32 = 2;
 /// The first and the least share of the jobs that run trials, and the number of jobs by which a slow trial lowers it.
-pub(super) const WIDTH_FIRST: f64 = 0.6;
-const WIDTH_MIN: f64 = 0.3;
+pub(super) const WIDTH_FIRST: f64 = 0.5;
+const WIDTH_MIN: f64 = 0.18;
 const JOBS_STEP: f64 = 0.4;
 /// The greatest share of the running trials that shrink and replay.
 const REFINING_MAX: f64 = 0.6;
@@ -121,6 +121,7 @@ impl Search<'_> {
         let Some(profile) = &self.state.profile else { return Ok(()) };
         self.series.jobs = Some(self.options.jobs.map_or(profile.jobs, usize::from));
         self.say(&super::summary::learned(profile));
+        self.headroom = Headroom::default();
         self.save()
     }
 
@@ -155,6 +156,10 @@ impl Search<'_> {
         }
         let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
         state.coverage.add((&outcome.workload, outcome.operations > 0), &proposal.faults, results, now_s);
+        // The last lines of a node that has crashed would lead later trials to the same crash.
+        if Suspect::all(results).iter().any(|suspect| suspect.symptom.checker == "processes") {
+            return;
+        }
         // A cluster that never served has noted no events.
         let sightings: Vec<Sighting> = recorded::read(&RunDir::new(run).events()).unwrap_or_default();
         let recovery = 2 * state.profile.as_ref().map_or(self.space.usual.fail_over(), |profile| profile.fail_over.0);
@@ -167,10 +172,16 @@ impl Search<'_> {
     }
 
     /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
+    /// On an idle machine, the cause is a slow recovery.
     fn adapt_width(&mut self, outcome: &Outcome, took: Duration) {
         let Some(profile) = self.state.profile.as_ref().filter(|_| self.options.jobs.is_none()) else { return };
         let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
-        let step = if is_slow { -JOBS_STEP } else { JOBS_STEP / 2.0 } / profile.jobs as f64;
+        let steps = match (self.headroom.has_room(), is_slow) {
+            (true, _) => 1.0,
+            (false, false) => 0.25,
+            (false, true) => -1.0,
+        };
+        let step = steps * JOBS_STEP / profile.jobs as f64;
         self.width = (self.width + step).clamp(WIDTH_MIN, 1.0);
     }
 
@@ -199,7 +210,12 @@ impl Search<'_> {
         for attempt in 0..DRAWS_MAX {
             let seed = self.next_seed().wrapping_add(attempt << 32);
             let mut moments = self.state.coverage.moments.clone();
-            let trial = self.space.draw((seed, slice), profile, &self.avoided(seed), &mut moments);
+            let trial = self.space.draw(
+                (seed, slice, Duration::from_secs_f64(self.now_s())),
+                profile,
+                &self.avoided(seed),
+                &mut moments,
+            );
             let trial = trial.map_err(Failure::bad_input)?;
             if self.cost(&trial.test) <= self.left() {
                 self.state.coverage.moments = moments;
