@@ -356,7 +356,7 @@ impl TestRun<'_> {
         let mut facts = Facts {
             sources,
             recorded: history.recorded(),
-            checkers: judging::checkers(&*self.workload, self.test, (!self.system.has_trace()).then_some(&self.run)),
+            checkers: judging::checkers(&*self.workload, self.test, (!self.system.has_trace()).then_some(self.run)),
             has_trace: self.system.has_trace(),
             has_links: self.system.has_links(),
             faults: progress.faults,
