@@ -22,8 +22,9 @@ const WARMED: f64 = 0.15;
 /// availability.
 const LONG_SHARE: f64 = 0.3;
 
-/// The age at which a search strikes at events most often. It begins with stories, while its table of events fills.
-const MATURE: Duration = Duration::from_secs(240);
+/// A search begins with stories, while its table of events fills. It strikes at events most often after this time for each
+/// kind of faults: more kinds make more stories.
+const TIME_PER_KIND: Duration = Duration::from_secs(7);
 
 /// The greatest share of the episodes that strike at an event, and those of the trials that end with a restart of all nodes, and
 /// with a turn for each.
@@ -49,7 +50,8 @@ impl Episodes<'_> {
         let least = self.test.elections_max.map_or(1, |most| 2 * most + 2);
         let is_quiet = self.test.elections_max.is_some();
         let Shares { at_events, restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
-        let at_events = at_events * self.age.div_duration_f64(MATURE).clamp(0.2, 1.0);
+        let at_events =
+            at_events * self.age.div_duration_f64(TIME_PER_KIND * self.kinds.len().max(1) as u32).clamp(0.2, 1.0);
         for episode in 1.. {
             timeline.begin_episode();
             let may_strike = !is_quiet && timeline.rng.random_bool(at_events);
@@ -162,7 +164,7 @@ mod tests {
             start,
             tests_availability: true,
             slice: 0,
-            age: MATURE,
+            age: Duration::MAX,
             names_leader: true,
             has_trace: false,
         };
@@ -203,7 +205,7 @@ mod tests {
     #[test]
     fn every_kind_comes_up_in_a_schedule_that_keeps_the_contract() {
         let (test, mut kinds) = (test(), BTreeSet::new());
-        for seed in 0..300 {
+        for seed in 0..1500 {
             let (faults, end) = drawn(&test, seed, &mut table(&EVENTS));
             assert_eq!((faults.clone(), end), drawn(&test, seed, &mut table(&EVENTS)));
             assert!(earliest(&faults).into_iter().all(|start| u128::from(start) < end.as_nanos()));
@@ -252,7 +254,7 @@ mod tests {
             start,
             tests_availability: false,
             slice: 0,
-            age: MATURE,
+            age: Duration::MAX,
             names_leader: true,
             has_trace: false,
         };
