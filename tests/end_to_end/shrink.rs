@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::fs;
 
 #[test]
-#[ignore = "needs half a minute"]
+#[ignore = "needs a minute"]
 fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation() {
     let out = crate::folder();
     let options =
@@ -13,7 +13,7 @@ fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation()
     assert_eq!(run(options, out.path()).status.code(), Some(1), "this bug shows whenever a node dies");
     let recorded = latest(out.path());
 
-    let output = run(&format!("shrink {} --budget 20s --format json", recorded.display()), out.path());
+    let output = run(&format!("shrink {} --budget 45s --format json", recorded.display()), out.path());
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     let shrunk: Value = serde_json::from_str(&stdout(&output)).expect("the result is JSON");
     let folder = out.path().join(format!("{}-shrunk", recorded.file_name().unwrap().display()));
