@@ -107,8 +107,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     }
     let ByteSize(snapshot_bytes) = settings.snapshot_bytes.expect(BUILT_IN);
     let reads = settings.reads.clone().expect(BUILT_IN);
-    let is_of_clients = [ANY_READS, STALE_READS].contains(&reads.as_str());
-    if !is_of_clients {
+    if ![ANY_READS, STALE_READS].contains(&reads.as_str()) {
         read_mode(&reads).map_err(|error| format!("--reads {error}, {ANY_READS}, {STALE_READS}"))?;
     }
     let is_own = system.name() == registry::RAFT && system_file.is_none();
@@ -117,12 +116,11 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     let fail_over = (!is_own).then(|| system.fail_over(&Test { election_timeout_ms_max, ..Test::example() }));
     let times = Times::of(&settings, fail_over);
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
-    if let Some(bug) = bugs.first()
-        && !(is_own || system.name() == registry::BLACK_BOX && system_file.is_none())
-    {
+    let is_own_server = is_own || system.name() == registry::BLACK_BOX && system_file.is_none();
+    if let Some(bug) = bugs.first().filter(|_| !is_own_server) {
         return Err(format!("--bug {bug}: only the system {} has bugs that can be switched on", registry::RAFT));
     }
-    if is_of_clients && system_file.is_some() {
+    if reads == STALE_READS && system_file.is_some() || reads == ANY_READS && !is_own_server {
         return Err(format!("--reads {reads}: the client of {} decides how it reads", system.name()));
     }
     let rate = settings.rate.expect(BUILT_IN);

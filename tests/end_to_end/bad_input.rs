@@ -59,6 +59,7 @@ fn wrong_options_and_values_are_refused() {
     refused(&["test", "--baseline", "/no/file"], 254, &["--baseline /no/file", "there is no such file"]);
     refused(&["test", "--baseline", "./old", "--max-slowdown", "0.2"], 254, &["--max-slowdown", "`0.2`", "20%"]);
     refused(&["test", "--reads", "leas"], 254, &["--reads", "`leas`", "index, lease, log, any, stale"]);
+    refused(&["test", "--system", "redis-sentinel", "--reads", "any"], 254, &["--reads any", "decides how it reads"]);
 }
 
 #[test]
