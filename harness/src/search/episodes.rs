@@ -243,6 +243,14 @@ mod tests {
     }
 
     #[test]
+    fn no_fault_waits_for_a_node_that_the_trial_lacks() {
+        let (single, mut moments) = (Test { nodes: 1, ..test() }, table(&[("n2 has synced `log`", 500)]));
+        let waits = (0..100).flat_map(|seed| drawn(&single, seed, &mut moments).0).flat_map(|fault| fault.when);
+        let nodes = waits.filter_map(|wait| if let Wait::Event { node, .. } = wait { Some(node) } else { None });
+        assert_eq!(BTreeSet::from_iter(nodes), BTreeSet::from([None]));
+    }
+
+    #[test]
     fn each_node_leads_a_smallest_majority_in_its_turn() {
         let (test, kinds) =
             (Test { nodes: 5, ..test() }, Vec::from_iter(usual_families().flat_map(|it| it.kinds).copied()));

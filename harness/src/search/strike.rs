@@ -51,12 +51,15 @@ impl Timeline<'_> {
             .collect();
         strikes.first()?;
         let (event, Context { node, cause, .. }, tries) = moments.take(self.rng)?;
+        // A cluster of one node has no follower.
+        let nodes = self.inputs.test.first_nodes();
+        let node = node.filter(|node| cause.is_some() || nodes.contains(node));
         // A sync matters most to a power failure.
         let is_sync = matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. }));
         let first = strikes.iter().position(|(kind, _)| is_sync && kind.needs == Need::Power).unwrap_or(0);
         let (kind, whom) = strikes[(first + tries as usize + self.inputs.slice) % strikes.len()];
         let mut fields = match (whom, kind.aims) {
-            (Whom::It, _) => json!({"nodes": [node.as_deref().unwrap_or("n1")]}),
+            (Whom::It, _) => json!({"nodes": [node.as_ref().unwrap_or(&nodes[0])]}),
             (Whom::Leader, Aims::Links(_)) => json!({"shape": "leader"}),
             (Whom::Leader, Aims::Nodes(_)) => json!({"target": "leader"}),
             (Whom::All, _) => json!({"target": "all"}),
@@ -66,7 +69,7 @@ impl Timeline<'_> {
         }
         let mut fault = self.fault(kind, fields)?;
         if node.is_none() {
-            // In an episode of its own, n1 stands for the node of the event.
+            // In an episode of its own, the first node stands for that of the event.
             fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len()));
         }
         let (mut first, mut expected) = (Wait::Time(begin), begin + self.inputs.fail_over / 2);
