@@ -87,7 +87,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         match end {
             Some(Ended { status, .. }) if status.signal() == Some(9) => {
                 failures += 1;
-                enter_losses(cluster, &victim.node, loss, fault, &mut notes).await;
+                enter_losses(cluster, victim, loss, fault, &mut notes).await;
                 fault.nodes_down.push(victim.node.clone());
             }
             Some(Ended { status, .. }) => {
@@ -140,9 +140,10 @@ async fn die(cluster: &Cluster, victim: &Victim, loss: Loss, patience: Duration)
 }
 
 /// Records how much data was not synced.
-async fn enter_losses(cluster: &Cluster, node: &str, loss: Loss, fault: &mut Fault, notes: &mut Vec<String>) {
+async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mut Fault, notes: &mut Vec<String>) {
+    let node = &victim.node;
     let numbers = match cluster.disk(node) {
-        Some(disk) => match complete(cluster, node, disk, loss).await {
+        Some(disk) => match complete(cluster, victim, disk, loss).await {
             Ok(unsynced) => {
                 notes.push(match unsynced == Unsynced::default() {
                     true => format!("{node} had synced everything"),
@@ -166,14 +167,17 @@ async fn enter_losses(cluster: &Cluster, node: &str, loss: Loss, fault: &mut Fau
 }
 
 /// Waits until the power failure of a disk is complete.
-async fn complete(cluster: &Cluster, node: &str, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
-    // If another fault has ended the node before, its power fails now.
-    disk.fail_power(loss, None);
-    loop {
+async fn complete(cluster: &Cluster, victim: &Victim, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
+    let (Victim { node, pid }, start) = (victim, cluster.now());
+    // A change of the members may start the node again, and the disk then forgets its losses.
+    while cluster.pid(node).is_none_or(|now| now == *pid) && cluster.now() - start < DEATH_TIMEOUT {
+        // If another fault has ended the node before, its power fails now.
+        disk.fail_power(loss, None);
         if let Some(unsynced) = disk.unsynced() {
             cluster.clear_memory(node);
             return unsynced;
         }
         cluster.sleep(STEP).await;
     }
+    Err(format!("the losses of {node} are not known, because another fault has started or ended it meanwhile"))
 }
