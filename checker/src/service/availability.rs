@@ -15,7 +15,7 @@ pub struct Availability {
     pub windows: Vec<AvailabilityWindow>,
     /// The fraction of operations that succeeded, 0 to 1.
     pub success: f64,
-    /// Every interval without a success that is longer than a window.
+    /// Every interval without a success that is longer than a window, unless no client waited in it.
     pub gaps: Vec<Gap>,
     /// For each start and each end of a fault, the time until the next success.
     pub recoveries: Vec<Recovery>,
@@ -91,9 +91,20 @@ pub fn availability(record: &Record, window: Duration) -> Availability {
     let stretches = healthy_stretches(record, 0, end);
     let gaps = gaps(&served, 0, end).filter(|(from, to)| to - from > window);
     let gaps = gaps.filter(|(from, to)| to - from - starting(record, *from, *to) > window);
+    let gaps = gaps.filter(|(from, to)| has_failure(record, (*from, *to), window));
     let gaps = gaps.map(|(start, end)| Gap { start, end, majority: covered(&stretches, start, end) }).collect();
     let success = if attempts == 0 { 0.0 } else { successes as f64 / attempts as f64 };
     Availability { window, windows, success, gaps, recoveries: recoveries(record, &served) }
+}
+
+/// Returns whether an operation in this interval was not served within half a window. At a low rate, there are long intervals
+/// in which no client asks.
+fn has_failure(record: &Record, (from, to): (u64, u64), window: u64) -> bool {
+    let mut begun = record.operations.iter().take_while(|operation| operation.call_time < to);
+    begun.any(|operation| {
+        let end = operation.end_time.unwrap_or(u64::MAX);
+        end > from && (!is_served(operation) || end - operation.call_time > window / 2)
+    })
 }
 
 /// Returns for how long all clients were starting in `from..to`, in ns: the longest time without an operation.

@@ -119,6 +119,16 @@ fn windows_gaps_and_recoveries_are_counted() {
 }
 
 #[test]
+fn a_time_in_which_no_client_waits_is_no_gap() {
+    let mut b = Builder::default();
+    [(0, 10), (1_500, 1_510), (2_000, 3_990)]
+        .into_iter()
+        .for_each(|(from, to)| b.operation(from, to, EventType::Ok, None));
+    let gaps = availability(&b.record(3, 4_000), Duration::from_secs(1)).gaps;
+    assert_eq!(Vec::from_iter(gaps.iter().map(|gap| (gap.start / MS, gap.end / MS))), [(1_510, 3_990)]);
+}
+
+#[test]
 fn healthy_majority_without_service_is_an_outage() {
     let mut b = Builder::default();
     b.served(0, 1_000);
