@@ -88,8 +88,8 @@ mod witness;
 
 pub use impossible::IMPOSSIBLE_VALUE;
 pub use invariants::{
-    AtLeastOnce, Bank, BankTotal, FifoQueue, LongFork, RecordCheck, SessionGuarantees, Sessions, SetFull, TotalQueue,
-    UniqueIds,
+    AtLeastOnce, Bank, BankTotal, Broadcast, FifoQueue, LongFork, MessageLog, RecordCheck, SessionGuarantees, Sessions,
+    SetFull, TotalQueue, UniqueIds, WriteCycles,
 };
 pub use judge::judge;
 pub use linearizability::{Call, Linearizability, Specification, check};
@@ -97,8 +97,8 @@ pub use raft_safety::{RaftSafety, parse};
 pub use record::{NodeTrace, Record};
 pub use results::{Aftermath, Results};
 pub use service::{
-    Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, Performance, Recovery, SURVIVAL, Situation,
-    Staleness, Stats, availability, coverage, outlived, performance, standstills, stats,
+    Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
+    Situation, Staleness, Stats, availability, coverage, outlived, performance, standstills, stats,
 };
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};

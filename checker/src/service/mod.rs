@@ -23,5 +23,8 @@ pub use standstill::standstills;
 pub use stats::{Stats, stats};
 pub use survival::outlived;
 
+/// The name of the result for the limits that the file of a Maelstrom node states.
+pub const LIMITS: &str = "limits";
+
 /// The names of the checkers that enforce a gate: a system that misses it is safe, but not good enough.
-pub const GATES: [&str; 2] = [availability_rule::NAME, elections::NAME];
+pub const GATES: [&str; 3] = [availability_rule::NAME, elections::NAME, LIMITS];

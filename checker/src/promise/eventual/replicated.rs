@@ -87,6 +87,21 @@ fn widened((least, most): (i128, i128), delta: i128) -> (i128, i128) {
     (least + delta.min(0), most + delta.max(0))
 }
 
+/// Returns whether some of the sizes of these additions make this sum. If there are too many choices, it assumes so.
+fn may_add_up(deltas: impl Iterator<Item = i128>, sum: i128) -> bool {
+    const STEPS_MAX: i128 = 10_000_000;
+    let sizes: Vec<i128> = deltas.map(i128::abs).filter(|size| *size <= sum).collect();
+    if sum.saturating_mul(sizes.len() as i128 + 1) > STEPS_MAX {
+        return true;
+    }
+    let mut is_reached = vec![false; sum as usize + 1];
+    is_reached[0] = true;
+    for size in sizes.into_iter().map(|size| size as usize) {
+        (size..is_reached.len()).rev().for_each(|to| is_reached[to] |= is_reached[to - size]);
+    }
+    is_reached[sum as usize]
+}
+
 impl Replicated for Counter {
     const FUNCTIONS: &[&str] = &["add", "increment", "decrement", "add-and-get", "read"];
 
@@ -109,12 +124,15 @@ impl Replicated for Counter {
         let deltas = |required| history.steps.iter().filter(move |step| step.entry.required == required).map(delta);
         let certain = history.object.initial() + deltas(true).sum::<i128>();
         let (least, most) = deltas(false).fold((certain, certain), widened);
-        let sum = sum(read).filter(|sum| !(least..=most).contains(sum))?;
+        let is_possible = |sum: &i128| (least..=most).contains(sum) && may_add_up(deltas(false), sum - least);
+        let sum = sum(read).filter(|sum| !is_possible(sum))?;
         let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
         let name = history.name();
         let summary = format!("the acknowledged additions to {name} make {certain}, and the last read{at} shows {sum}");
         let explanation = vec![
-            format!("With the additions of unknown outcome, the sum is {least} to {most}."),
+            format!(
+                "With the additions of unknown outcome, the sum is {least} to {most}, and no choice of them makes {sum}."
+            ),
             format!("{}, after all updates and after the time for recovery.", history.told(read)),
         ];
         Some(history.accuse("Lost Addition", summary, explanation, &[read]))

@@ -111,3 +111,16 @@ fn additions_may_return_the_same_sum_but_none_may_be_lost() {
     assert_eq!((result(2).verdict, result(2).counts["allowed_keys_not_linearizable"]), (Verdict::Valid, 1));
     assert_eq!(result(1).violations[0].property, "Lost Addition");
 }
+
+#[test]
+fn the_last_sum_has_each_addition_of_unknown_outcome_whole_or_not_at_all() {
+    let is_valid = |last: &i64| {
+        let mut story = Story::default();
+        story.add(0, "add", 1, 1);
+        end_as(story.add(1, "add", 4, 4), Outcome::Info);
+        end_as(story.add(2, "add", -3, -3), Outcome::Info);
+        story.add(3, "read", (), *last);
+        story.check(&Eventual { kind: Counter, ..Eventual::default() }).verdict == Verdict::Valid
+    };
+    assert_eq!(Vec::from_iter((-9..9).filter(is_valid)), [-2, 1, 2, 5]);
+}

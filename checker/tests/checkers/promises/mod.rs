@@ -1,8 +1,11 @@
 //! Tests of the checkers of weaker promises. Each is compared with brute force on small random histories.
 
 mod at_least_once;
+mod broadcast;
 mod eventual;
+mod message_log;
 mod sequential;
+mod write_cycles;
 
 use serde_json::{Value, json};
 use whitewater_checker::{

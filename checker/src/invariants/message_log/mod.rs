@@ -1,0 +1,85 @@
+//! Checks logs of messages with offsets, as in Kafka. Offsets may have gaps. Polls and committed offsets may be old until
+//! the time for recovery is over. The check takes time linear in the length of the history, times a logarithm.
+//!
+//! | operation | value | result |
+//! | --- | --- | --- |
+//! | `send` | `[key, message]` | `[key, [offset, message]]` |
+//! | `poll` | `{key: offset}` | `{key: [[offset, message], …]}` |
+//! | `commit_offsets` | `{key: offset}` | the same |
+//! | `list_committed_offsets` | `[key, …]` | `{key: offset}` |
+
+mod log;
+mod rules;
+
+use crate::{Budget, CheckResult, Checker, Record, Rounds, Verdict, Violation, history::Invocation, promise::Ending};
+use log::{COMMIT, SEND};
+use std::time::Duration;
+
+/// The checker for logs. No message is sent twice to one key.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct MessageLog {
+    /// How long the nodes may lag, from the first final operation on.
+    pub recovery: Duration,
+}
+
+#[derive(Default)]
+struct Judgement {
+    keys: u64,
+    messages: u64,
+    /// The first violation of each key.
+    violations: Vec<Violation>,
+    /// The operations whose answers the verdict still needs.
+    needed: Vec<Invocation>,
+}
+
+impl MessageLog {
+    pub const NAME: &str = "message-log";
+    /// The property that a wrong answer to `list_committed_offsets` violates.
+    pub const COMMITTED: &str = "Committed Offset";
+
+    fn judge(&self, record: &Record) -> Result<Judgement, String> {
+        let ending = Ending::of(record, self.recovery, |operation| operation.f == SEND || operation.f == COMMIT);
+        let mut judgement = Judgement::default();
+        for log in log::read(&record.operations)? {
+            judgement.keys += 1;
+            judgement.messages += log.sends.len() as u64;
+            match rules::judge(&log, ending) {
+                Ok(needed) => judgement.needed.extend(needed),
+                Err(violation) => judgement.violations.push(*violation),
+            }
+        }
+        Ok(judgement)
+    }
+}
+
+impl Checker for MessageLog {
+    fn name(&self) -> &'static str {
+        MessageLog::NAME
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        let Judgement { keys, messages, violations, needed } = match self.judge(record) {
+            Ok(judgement) => judgement,
+            Err(reason) => return CheckResult::unfit(reason),
+        };
+        let mut result = CheckResult::of(violations, [("keys", keys), ("messages", messages)], || {
+            format!(
+                "no message was lost, doubled or skipped, and the committed offsets fit ({messages} in {keys} logs)"
+            )
+        });
+        if result.verdict == Verdict::Valid && !needed.is_empty() {
+            result.verdict = Verdict::Unknown;
+            result.summary = format!("{} messages or committed offsets were not read at the end", needed.len());
+        }
+        result.not_judged_unless(messages > 0, "no message was sent")
+    }
+
+    fn rounds(&self) -> Rounds {
+        Rounds::UntilDecided
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<Invocation> {
+        let judgement = self.judge(record).unwrap_or_default();
+        if judgement.violations.is_empty() { judgement.needed } else { Vec::new() }
+    }
+}

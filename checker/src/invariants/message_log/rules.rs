@@ -1,0 +1,187 @@
+//! The rules for one log. Each violation is shown by at most three operations.
+
+use super::{
+    MessageLog,
+    log::{COMMIT, LIST, Log, POLL, Poll, SEND},
+};
+use crate::{
+    IMPOSSIBLE_VALUE, Violation, WitnessOperation,
+    history::{Invocation, Operation, Outcome},
+    promise::Ending,
+    text::time,
+};
+use rustc_hash::{FxHashMap, FxHashSet};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The number of characters of a result that a proof quotes.
+const QUOTED_MAX: usize = 80;
+
+type Judged<T = ()> = Result<T, Box<Violation>>;
+/// The message at each offset, with an operation that shows it there.
+type Entries<'a> = BTreeMap<i64, (&'a Value, &'a Operation)>;
+
+/// Returns the operations whose answers the verdict on this log still needs, or its first violation.
+pub fn judge(log: &Log<'_>, ending: Ending) -> Judged<Vec<Invocation>> {
+    log.check_origins()?;
+    let entries = log.entries()?;
+    log.polls.iter().try_for_each(|poll| log.check_poll(poll, &entries))?;
+    log.check_senders()?;
+    log.check_lists(&entries)?;
+    let mut needed = log.check_last_polls(ending)?;
+    needed.extend(log.check_last_lists(ending)?);
+    Ok(needed)
+}
+
+impl<'a> Log<'a> {
+    fn check_origins(&self) -> Judged {
+        let sent: FxHashMap<&Value, u64> = self.sends.iter().map(|(send, _)| (&send.input[1], send.call)).collect();
+        for Poll { operation, messages, .. } in &self.polls {
+            let is_invented = |message| sent.get(message).is_none_or(|call| Some(*call) > operation.ret);
+            if let Some((_, message)) = messages.iter().find(|(_, message)| is_invented(*message)) {
+                let what = format!("a poll shows {message}, but no client had begun to send that, or its send failed");
+                return self.accuse(IMPOSSIBLE_VALUE, &what, &[operation]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the entries that the answers show, unless they contradict each other.
+    fn entries(&self) -> Judged<Entries<'a>> {
+        let sent = self.sends.iter().filter_map(|&(send, offset)| Some((offset?, &send.input[1], send)));
+        let polled = (self.polls.iter())
+            .flat_map(|poll| poll.messages.iter().map(|&(offset, message)| (offset, message, poll.operation)));
+        let (mut entries, mut offsets) = (Entries::new(), FxHashMap::default());
+        for (offset, message, operation) in sent.chain(polled) {
+            let (other, first) = *entries.entry(offset).or_insert((message, operation));
+            if other != message {
+                let what = format!("offset {offset} has both {other} and {message}");
+                self.accuse("Inconsistent Offset", &what, &[first, operation])?;
+            }
+            let (other, first) = *offsets.entry(message).or_insert((offset, operation));
+            if other != offset {
+                let what = format!("{message} has both offset {other} and offset {offset}");
+                self.accuse("Duplicated Message", &what, &[first, operation])?;
+            }
+        }
+        Ok(entries)
+    }
+
+    /// A poll returns the entries from its offset on, in order and without leaving one out.
+    fn check_poll(&self, Poll { operation, from, messages }: &Poll<'_>, entries: &Entries<'_>) -> Judged {
+        let mut least = *from;
+        for (offset, _) in messages {
+            if *offset < least {
+                let what = format!("a poll from {from} shows offset {offset} where {least} or more has to come");
+                return self.accuse("Order of Offsets", &what, &[operation]);
+            }
+            least = offset.saturating_add(1);
+        }
+        match messages.iter().zip(entries.range(from..)).find(|((offset, _), (due, _))| offset != *due) {
+            Some(((offset, _), (due, (message, shown)))) => {
+                let what =
+                    format!("a poll from {from} shows offset {offset}, and leaves out {message} at offset {due}");
+                self.accuse("Skipped Message", &what, &[shown, operation])
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// The offsets of one sender rise.
+    fn check_senders(&self) -> Judged {
+        let mut last = FxHashMap::default();
+        for (send, offset) in self.sends.iter().filter_map(|&(send, offset)| Some((send, offset?))) {
+            if let Some((before, higher)) = last.insert(send.process, (send, offset)).filter(|it| it.1 > offset) {
+                let what = format!("process {} got offset {higher}, and then offset {offset}", send.process);
+                return self.accuse("Order of Offsets", &what, &[before, send]);
+            }
+        }
+        Ok(())
+    }
+
+    /// A consumer that begins at a listed offset misses no message that is not committed. The offset may be old.
+    fn check_lists(&self, entries: &Entries<'_>) -> Judged {
+        // The highest offset of the first commits, for each number of them.
+        let mut highest = vec![None];
+        for &(commit, offset) in &self.commits {
+            let before: Option<(&Operation, i64)> = highest[highest.len() - 1];
+            highest.push(before.filter(|(_, before)| *before >= offset).or(Some((commit, offset))));
+        }
+        for (list, listed) in self.lists.iter().filter_map(|&(list, listed)| Some((list, listed?))) {
+            let commit = highest[self.commits.partition_point(|(commit, _)| Some(commit.call) < list.ret)];
+            let next = entries.range(commit.map_or(i64::MIN, |(_, offset)| offset.saturating_add(1))..).next();
+            if let Some((offset, (_, shown))) = next.filter(|(offset, _)| **offset < listed) {
+                let what =
+                    format!("offset {listed} is listed as committed, but no client had committed offset {offset}");
+                let proof = Vec::from_iter([*shown, list].into_iter().chain(commit.map(|(commit, _)| commit)));
+                return self.accuse(MessageLog::COMMITTED, &what, &proof);
+            }
+        }
+        Ok(())
+    }
+
+    /// A final poll shows each acknowledged message. A poll may return few messages, so only one that begins at the offset
+    /// of a message can prove its loss.
+    fn check_last_polls(&self, ending: Ending) -> Judged<Vec<Invocation>> {
+        let finals = || self.polls.iter().filter(|poll| ending.is_final(poll.operation));
+        let seen: FxHashSet<i64> = finals().flat_map(|poll| &poll.messages).map(|(offset, _)| *offset).collect();
+        let late = finals().filter(|poll| ending.is_late(poll.operation));
+        let late: FxHashMap<i64, &Operation> = late.map(|poll| (poll.from, poll.operation)).collect();
+        let mut needed = Vec::new();
+        for &(send, offset) in &self.sends {
+            let Some(offset) = offset.filter(|offset| !seen.contains(offset)) else { continue };
+            if let Some(poll) = late.get(&offset) {
+                let what = format!("{} was acknowledged at offset {offset}, and no final poll shows it", send.input[1]);
+                self.accuse("Lost Message", &what, &[send, poll])?;
+            }
+            needed.push(Invocation::new(POLL, json!({self.key: offset})));
+        }
+        Ok(needed)
+    }
+
+    /// In the end, some node lists one of the commits. Any of them may have overwritten the others.
+    fn check_last_lists(&self, ending: Ending) -> Judged<Option<Invocation>> {
+        let Some((commit, _)) = self.commits.iter().rfind(|(commit, _)| commit.outcome == Outcome::Ok) else {
+            return Ok(None);
+        };
+        let lowest = self.commits.iter().map(|(_, offset)| *offset).min();
+        let finals = || self.lists.iter().filter(|(list, _)| ending.is_final(list));
+        // A server may leave out the offset 0, where consumers begin anyway.
+        if finals().any(|(_, listed)| listed.or(Some(0)) >= lowest) {
+            return Ok(None);
+        }
+        if let Some((list, _)) = finals().rfind(|(list, _)| ending.is_late(list)) {
+            let what = "a commit was acknowledged, and in the end no node lists the offset of any commit";
+            self.accuse(MessageLog::COMMITTED, what, &[commit, list])?;
+        }
+        Ok(Some(Invocation::new(LIST, json!([self.key]))))
+    }
+
+    /// Always returns a violation.
+    fn accuse(&self, property: &str, what: &str, operations: &[&Operation]) -> Judged {
+        let mut shown: Vec<_> = operations.iter().map(|it| WitnessOperation::of(it, self.text(it))).collect();
+        crate::sort::by_number(&mut shown, |operation| operation.index);
+        shown.dedup();
+        let told = |WitnessOperation { process, text, node, start, .. }: &WitnessOperation| {
+            let node = node.as_ref().map_or_else(String::new, |node| format!(" at {node},"));
+            format!("Process {process} did `{text}`{node} at {}.", time(*start))
+        };
+        let (summary, explanation) = (format!("in the log `{}`, {what}", self.key), shown.iter().map(told).collect());
+        Err(Box::new(Violation::shown(property, (self.key, "[]"), summary, explanation, shown)))
+    }
+
+    /// Describes the part of an operation that concerns this log.
+    fn text(&self, Operation { f, input, output, .. }: &Operation) -> String {
+        let (asked, answer) = (&input[self.key], &output[self.key]);
+        let mut answer = if answer.is_null() { "nothing".to_owned() } else { answer.to_string() };
+        if let Some((end, _)) = answer.char_indices().nth(QUOTED_MAX) {
+            answer.replace_range(end.., "…");
+        }
+        match f.as_str() {
+            SEND => format!("send {} → offset {}", input[1], output[1][0]),
+            POLL => format!("poll from {asked} → {answer}"),
+            COMMIT => format!("commit offset {asked}"),
+            _ => format!("list the committed offset → {answer}"),
+        }
+    }
+}
