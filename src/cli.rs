@@ -102,6 +102,8 @@ pub enum Command {
     Search(Box<crate::commands::search::SearchOptions>),
     /// Write an example to start from: a small system of your own, PostgreSQL, MongoDB and others
     Init(crate::commands::init::InitOptions),
+    /// Test a program that was written for Maelstrom or for Fly.io's Gossip Glomers, with Maelstrom's own options
+    Maelstrom(crate::commands::maelstrom::MaelstromOptions),
     /// Test each workload with each nemesis (kind of fault)
     TestAll(TestAllOptions),
     /// Start a cluster, keep it running, and inject faults into it by hand

@@ -25,6 +25,8 @@ use toml::Table;
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
 const NODES_MAX: usize = 15;
+/// The same for nodes on pipes, whose links cost little.
+pub const PIPED_NODES_MAX: usize = 100;
 const CONCURRENCY_MAX: usize = 1000;
 const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
@@ -141,7 +143,21 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     let names = registry::nemeses().find_all("nemesis", &names)?;
     let duration = settings.nemesis_duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
     let upgrade_to = binaries("--upgrade-to", &*system, &settings.upgrade_to.expect(BUILT_IN))?;
-    let usual_network = if system.needs_sandbox() { NetworkKind::Sandbox } else { NetworkKind::Proxies };
+    let maelstrom = system.maelstrom().cloned().map(Box::new);
+    let (network, nodes_max) = match (&maelstrom, settings.network) {
+        (Some(_), Some(network)) => {
+            return Err(format!(
+                "--network {}: nodes of Maelstrom use only their standard input and output",
+                network.name()
+            ));
+        }
+        (Some(nodes), None) if nodes.names.is_empty() => (NetworkKind::Pipes, PIPED_NODES_MAX),
+        (Some(nodes), None) => (NetworkKind::Pipes, nodes.names.len().min(PIPED_NODES_MAX)),
+        (None, None) if system.needs_sandbox() => (NetworkKind::Sandbox, NODES_MAX),
+        (None, network) => (network.unwrap_or_default(), NODES_MAX),
+    };
+    // The rule of availability tries all majorities.
+    let nodes_max = if system.states_fail_over() { nodes_max.min(NODES_MAX) } else { nodes_max };
     let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
     let roles = system.roles();
     let other_nodes = roles.iter().filter_map(|role| role.count).fold(0, usize::saturating_add);
@@ -152,6 +168,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         version: 1,
         system: system.name().to_owned(),
         system_file,
+        maelstrom,
         variant,
         roles,
         role: settings.role,
@@ -162,9 +179,9 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
-        network: settings.network.unwrap_or(usual_network),
+        network,
         file_system: settings.file_system.expect(BUILT_IN),
-        nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, NODES_MAX - other_nodes)? + other_nodes,
+        nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, nodes_max - other_nodes)? + other_nodes,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
         time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
@@ -360,7 +377,7 @@ fn reproduce_over(test: &Test, faults: &str, mut of_files: Table) -> String {
         ("role", drawn(&test.role)),
         ("process", drawn(&test.process)),
         ("consistency", test.consistency.clone().unwrap_or_default()),
-        ("network", if test.network == NetworkKind::Proxies { String::new() } else { test.network.name().to_owned() }),
+        ("network", if test.network == NetworkKind::Sandbox { test.network.name().to_owned() } else { String::new() }),
         ("file_system", test.file_system.name().to_owned()),
         ("binary", files(&test.binaries)),
         ("upgrade_to", files(&test.upgrade_to)),

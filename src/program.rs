@@ -7,11 +7,12 @@ use crate::{
     exit::Exit,
 };
 use clap::FromArgMatches;
+use std::{ffi::OsString, path::Path};
 
 /// Runs the program with the arguments of this process, and returns its exit code.
 pub fn run() -> u8 {
     // A panic is an error of the harness, and must never look like a verdict.
-    let parse = || Cli::from_arg_matches(&cli::command().try_get_matches()?);
+    let parse = || Cli::from_arg_matches(&cli::command().try_get_matches_from(arguments())?);
     let outcome = std::panic::catch_unwind(|| match parse() {
         Ok(cli) => dispatch(cli.command),
         Err(error) => {
@@ -37,10 +38,20 @@ pub fn run() -> u8 {
     if commands::is_all_printed() || code == Exit::Violation.code() { code } else { Exit::Trouble.code() }
 }
 
+/// Returns the arguments of this process. Through a link named `maelstrom`, they are those of that command.
+fn arguments() -> Vec<OsString> {
+    let mut words: Vec<OsString> = std::env::args_os().collect();
+    if words.first().is_some_and(|program| Path::new(program).ends_with(commands::maelstrom::NAME)) {
+        words.splice(..1, ["whitewater", commands::maelstrom::NAME].map(OsString::from));
+    }
+    words
+}
+
 fn dispatch(command: Command) -> Result<u8, Failure> {
     match command {
         Command::Test(options) => commands::test::run(&options).map(Exit::code),
         Command::Init(options) => commands::init::run(&options).map(Exit::code),
+        Command::Maelstrom(options) => commands::maelstrom::run(options).map(Exit::code),
         Command::Up(options) => commands::up::run(&options).map(Exit::code),
         Command::Inject(options) => commands::inject::run(&options).map(Exit::code),
         Command::TestAll(options) => commands::test_all::run(&options).map(Exit::code),

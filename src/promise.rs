@@ -3,7 +3,7 @@
 use crate::registry;
 use harness::{
     checker::{
-        AtLeastOnce, Bank, BankTotal, Checker,
+        AtLeastOnce, Bank, BankTotal, Checker, WriteCycles,
         objects::ObjectKind,
         promise::{Eventual, Promise, Sequential},
         transactions::{Isolation, KeyType, models::Model},
@@ -14,7 +14,7 @@ use harness::{
 };
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};
-use workloads::Promised;
+use workloads::{Promised, WeakRwRegister};
 
 /// The kinds of data that have a choice of promises.
 #[derive(Clone, Copy)]
@@ -120,12 +120,22 @@ pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
 /// Returns the workload of a test, with the checkers of its promise. Returns `None` if either is unknown, or if they do
 /// not fit.
 pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
-    let workload = registry::workload(&test.workload)?;
+    let recovery = Duration::from_millis(test.recovery_ms);
+    // Maelstrom reads once after its wait, but it polls logs for as long again.
+    let left = if test.workload == "kafka" { recovery } else { recovery.saturating_sub(test.wait()) };
+    let workload = registry::workload(&test.workload, left)?;
     let Some(name) = &test.consistency else { return Some(workload) };
     let promise = named(name).ok()?;
     let data = Data::of_workload(&test.workload).filter(|data| data.fits(promise))?;
-    let setting = Setting { recovery: Duration::from_millis(test.recovery_ms), reconnects: true, ..Setting::default() };
+    let setting = Setting { recovery, reconnects: true, ..Setting::default() };
+    // Only nodes on pipes are known to answer for themselves, so only their last values can be compared.
+    let is_weak = matches!(promise, Promise::Isolation(Model::ReadUncommitted | Model::ReadCommitted));
+    let needs_last_values =
+        is_weak && test.maelstrom.is_some() && matches!(data, Data::Transactions(KeyType::RwRegister));
     Some(match data.checker(promise, setting) {
+        Some(checker) if needs_last_values => {
+            Box::new(WeakRwRegister { isolation: Arc::from(checker), cycles: WriteCycles { recovery } })
+        }
         Some(checker) => Box::new(Promised { workload, checker: Arc::from(checker) }),
         None => workload,
     })

@@ -6,6 +6,7 @@ use harness::{
         Bank, Checker, FifoQueue, Linearizability, LongFork, SessionGuarantees, Sessions, SetFull, TotalQueue,
         Transactions, UniqueIds, objects::ObjectKind, promise::Promise, transactions::KeyType,
     },
+    client::DataType,
     nearest,
     nemesis::{FAMILIES, Target},
     net::grudge::Shape,
@@ -21,7 +22,7 @@ use harness::{
 };
 use node::{crash_point::CrashPoint, raft::Bug};
 use serde_json::Value;
-use std::{borrow::Cow, sync::Arc};
+use std::{borrow::Cow, sync::Arc, time::Duration};
 
 /// The nemesis that injects nothing.
 pub const NONE: &str = "none";
@@ -68,6 +69,12 @@ pub const WORKLOADS: Names = names(&[
     ("bank", "move money between accounts, and read all accounts; the total must never change"),
     ("lock", "take locks, write with their fencing tokens, and release them; checked for mutual exclusion"),
     ("long-fork", "write each key once, and read groups of keys from any node; checked for long forks"),
+    ("broadcast", "add elements to one set at any node, and read it; every node has to end with every element"),
+    ("kafka", "send messages to logs, poll them and commit offsets; checked for lost, doubled and skipped messages"),
+    ("echo", "send texts; each has to come back"),
+    ("g-set", "for nodes of Maelstrom: the same as `broadcast`, with other requests"),
+    ("g-counter", "for nodes of Maelstrom: add to one counter at any node; every node has to end with the sum"),
+    ("pn-counter", "the same, with negative numbers"),
 ]);
 
 pub const CHECKERS: Names = names(&[
@@ -92,6 +99,12 @@ pub const CHECKERS: Names = names(&[
     ),
     ("bank", "the total of all accounts never changes"),
     ("long-fork", "all reads agree on the order of two writes"),
+    ("broadcast", "no element is invented or doubled, and every node has every element after recovery"),
+    ("message-log", "each offset has one message, none is lost, doubled or skipped, and committed offsets hide none"),
+    ("write-cycles", "the last values at each node fit an order of the transactions"),
+    ("echo", "each text comes back unchanged"),
+    ("protocol", "each line that a node of Maelstrom prints is a message"),
+    ("limits", "a node of Maelstrom keeps the limits for availability, messages and latency (exit code 3 if not)"),
     ("raft-safety", "the safety properties of the Raft paper (Figure 3), one vote per term, and durability"),
     ("availability", "operations succeed when a majority was healthy for ten election timeouts (exit code 3 if not)"),
     ("elections", "at most `--max-elections` leaders are elected (exit code 3 if not)"),
@@ -259,7 +272,8 @@ pub fn system(name: &str) -> Option<Arc<dyn System>> {
     }
 }
 
-pub fn workload(name: &str) -> Option<Box<dyn Workload>> {
+/// Returns the workload with this name. `recovery` is how long the nodes may differ, from the first final read on.
+pub fn workload(name: &str, recovery: Duration) -> Option<Box<dyn Workload>> {
     match name {
         "register" => Some(Box::new(workloads::Register)),
         "follower-reads" => Some(Box::new(workloads::FollowerReads)),
@@ -274,6 +288,12 @@ pub fn workload(name: &str) -> Option<Box<dyn Workload>> {
         "bank" => Some(Box::new(workloads::Bank)),
         "lock" => Some(Box::new(workloads::Lock)),
         "long-fork" => Some(Box::new(workloads::LongFork)),
+        "broadcast" => Some(Box::new(workloads::Broadcast { data: DataType::Broadcast, recovery })),
+        "g-set" => Some(Box::new(workloads::Broadcast { data: DataType::GrowingSet, recovery })),
+        "g-counter" => Some(Box::new(workloads::Sum { may_fall: false, recovery })),
+        "pn-counter" => Some(Box::new(workloads::Sum { may_fall: true, recovery })),
+        "kafka" => Some(Box::new(workloads::Kafka { recovery })),
+        "echo" => Some(Box::new(workloads::Echo)),
         _ => None,
     }
 }
@@ -285,7 +305,11 @@ mod tests {
     #[test]
     fn every_name_has_its_constructor() {
         assert!(SYSTEMS.iter().all(|(name, _)| system(name).is_some_and(|system| system.name() == name)));
-        assert!(WORKLOADS.iter().all(|(name, _)| workload(name).is_some_and(|workload| workload.name() == name)));
+        assert!(
+            WORKLOADS
+                .iter()
+                .all(|(name, _)| workload(name, Duration::ZERO).is_some_and(|workload| workload.name() == name))
+        );
     }
 
     #[test]

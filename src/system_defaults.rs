@@ -1,7 +1,11 @@
 //! The defaults that a system file has for the settings of a test: its table `test`, and that of each variant.
 
 use crate::{config, toml_text};
-use harness::{nearest, seed, test::SystemFile};
+use harness::{
+    nearest, seed,
+    span::Span,
+    test::{Maelstrom, SystemFile},
+};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use toml::Table;
@@ -9,12 +13,15 @@ use toml::Table;
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];
 const VARIANT: &str = "variant";
+/// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
+const NEMESIS_INTERVAL: &str = "10s";
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct SystemDefaults {
     test: Table,
     variants: BTreeMap<String, Variant>,
+    maelstrom: Option<Maelstrom>,
 }
 
 #[derive(Default, Deserialize)]
@@ -30,7 +37,11 @@ impl SystemDefaults {
     /// If a setting is unknown or has a wrong value. The error names the line.
     pub fn of(file: Option<&SystemFile>) -> Result<SystemDefaults, String> {
         let Some(SystemFile { text, .. }) = file else { return Ok(SystemDefaults::default()) };
-        let defaults: SystemDefaults = toml_text::parse(text)?;
+        let mut defaults: SystemDefaults = toml_text::parse(text)?;
+        if let Some(nodes) = &defaults.maelstrom {
+            nodes.check().map_err(|(field, sentence)| toml_text::at(text, &["maelstrom", field], &sentence))?;
+            defaults.test = of_maelstrom(nodes).into_iter().chain(defaults.test).collect();
+        }
         let of_variants =
             defaults.variants.iter().map(|(name, variant)| (vec!["variants", name, "test"], &variant.test));
         for (path, table) in of_variants.chain([(vec!["test"], &defaults.test)]) {
@@ -74,4 +85,15 @@ impl SystemDefaults {
         settings.extend(variant.and_then(|name| self.variants.get(name)).map(|it| it.test.clone()).unwrap_or_default());
         settings
     }
+}
+
+/// Returns the defaults that follow from the table `maelstrom`.
+fn of_maelstrom(nodes: &Maelstrom) -> Table {
+    let settings: [(&str, Option<toml::Value>); 4] = [
+        ("workload", Some(nodes.own_workload().into())),
+        ("operation_timeout", Some(Span(nodes.operation_timeout()).to_string().into())),
+        ("nodes", (!nodes.names.is_empty()).then(|| (nodes.names.len() as i64).into())),
+        ("nemesis_interval", nodes.fail_over.is_none().then(|| NEMESIS_INTERVAL.into())),
+    ];
+    settings.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }

@@ -6,9 +6,11 @@ use harness::{
     system::{
         System,
         described::{DescribedSystem, Description},
+        maelstrom::MaelstromSystem,
     },
-    test::{SystemFile, Test},
+    test::{Maelstrom, SystemFile, Test},
 };
+use serde::{Deserialize, de::IgnoredAny};
 use std::{path::Path, sync::Arc};
 
 /// Returns the system that the user has chosen, and its file unless it is built in. A value that ends in `.toml` or
@@ -25,7 +27,7 @@ pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), Stri
     let path = absolute(Path::new(value));
     let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
     let file = SystemFile { path, text };
-    Ok((Arc::new(described(&file).map_err(refuse)?), Some(file)))
+    Ok((of_file(&file).map_err(refuse)?, Some(file)))
 }
 
 /// Returns the system of a test.
@@ -34,7 +36,7 @@ pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), Stri
 /// As for [`chosen`].
 pub fn system(test: &Test) -> Result<Arc<dyn System>, String> {
     match &test.system_file {
-        Some(file) => Ok(Arc::new(described(file)?)),
+        Some(file) => of_file(file),
         None => built_in(&test.system),
     }
 }
@@ -43,13 +45,28 @@ fn built_in(name: &str) -> Result<Arc<dyn System>, String> {
     registry::system(name).ok_or_else(|| format!("the system {name} has no constructor"))
 }
 
-fn described(file: &SystemFile) -> Result<DescribedSystem, String> {
+/// The tables of a file for nodes of Maelstrom.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MaelstromFile {
+    maelstrom: Maelstrom,
+    #[serde(default, rename = "test")]
+    _test: IgnoredAny,
+}
+
+fn of_file(file: &SystemFile) -> Result<Arc<dyn System>, String> {
     let name = file.path.file_stem().unwrap_or_default().to_string_lossy();
     let folder = file.path.parent().unwrap_or(Path::new("/"));
+    if toml_text::parse::<toml::Table>(&file.text)?.contains_key("maelstrom") {
+        let MaelstromFile { maelstrom, .. } = toml_text::parse(&file.text)?;
+        SystemDefaults::of(Some(file))?;
+        let system = MaelstromSystem::new(name, maelstrom, folder);
+        return system.obstacle().map_or(Ok(Arc::new(system)), Err);
+    }
     let description: Description = toml_text::parse(&file.text)?;
     description.check().map_err(|mistake| toml_text::at(&file.text, &mistake.path, &mistake.sentence))?;
     SystemDefaults::of(Some(file))?;
-    Ok(DescribedSystem::new(name, description, folder))
+    Ok(Arc::new(DescribedSystem::new(name, description, folder)))
 }
 
 #[cfg(test)]
@@ -59,8 +76,8 @@ mod tests {
     const NODE: &str = "[node]\ncommand = [\"./mykv\", \"{host}\"]\nready = \"tcp:7000\"\n";
     const CLIENT: &str = "[client]\ncommand = [\"./client\"]\noperations = [\"read\", \"write\"]\n";
 
-    fn read(text: &str) -> Result<DescribedSystem, String> {
-        described(&SystemFile { path: "/somewhere/mykv.toml".into(), text: text.to_owned() })
+    fn read(text: &str) -> Result<Arc<dyn System>, String> {
+        of_file(&SystemFile { path: "/somewhere/mykv.toml".into(), text: text.to_owned() })
     }
 
     #[test]

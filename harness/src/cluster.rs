@@ -4,6 +4,7 @@ mod clock;
 mod disk;
 mod leaders;
 mod members;
+mod pipes;
 pub(crate) mod reservation;
 pub(crate) mod stop;
 mod tail;
@@ -14,13 +15,14 @@ use crate::{
     client::Endpoint,
     disk::{NodeDisk, Wound},
     machine,
-    net::ProxyThread,
+    net::{Pipes, Post, ProxyThread},
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, System},
     test::{NetworkKind, NodeSpec, Test},
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
         local::{self, Wiring},
+        piped,
         sandbox::{self, Served},
     },
 };
@@ -58,6 +60,7 @@ pub struct Cluster {
     leaders: Mutex<leaders::Leaders>,
     joiners: Mutex<members::Joiners>,
     start_time: Duration,
+    post: Option<Post>,
     pub(crate) reservations: reservation::Reservations,
 }
 
@@ -81,6 +84,13 @@ impl Cluster {
                 let served =
                     Served { disks: disk::is_needed(&*system, test), clocks: clock::is_needed(&*system, test) };
                 sandbox::open(false, served, test, run)?
+            }
+            NetworkKind::Pipes => {
+                let settings = test.maelstrom.clone().unwrap_or_default();
+                let pipes = Pipes::start(&test.node_names(), &settings, test.seed).map_err(WorldError::Pipes)?;
+                let post = pipes.post().clone();
+                system.use_pipes(post.clone());
+                return Cluster::start_with(piped::open(pipes, test, run)?, Some(post), system, test).await;
             }
         };
         Cluster::start_in(world, system, test).await
@@ -123,6 +133,15 @@ impl Cluster {
     }
 
     async fn start_in(world: ProcessWorld, system: Arc<dyn System>, test: &Test) -> Result<Cluster, WorldError> {
+        Cluster::start_with(world, None, system, test).await
+    }
+
+    async fn start_with(
+        world: ProcessWorld,
+        post: Option<Post>,
+        system: Arc<dyn System>,
+        test: &Test,
+    ) -> Result<Cluster, WorldError> {
         let mut cluster = Cluster {
             world: Box::new(world),
             system,
@@ -132,6 +151,7 @@ impl Cluster {
             leaders: Mutex::default(),
             joiners: Mutex::default(),
             start_time: Duration::ZERO,
+            post,
             reservations: Default::default(),
         };
         for node in cluster.nodes() {
@@ -145,9 +165,16 @@ impl Cluster {
             }
             Ok::<(), WorldError>(())
         };
-        tokio::select! {
-            answered = answered => answered?,
+        let answered = tokio::select! {
+            answered = answered => answered,
+            sentence = cluster.await_mistake() => return Err(WorldError::Protocol(sentence)),
             never = cluster.restart_stopped() => match never {},
+        };
+        if let Err(error) = answered {
+            return Err(cluster.explain_start(error).await);
+        }
+        if let Some(sentence) = cluster.mistake().await {
+            return Err(WorldError::Protocol(sentence));
         }
         cluster.start_time = cluster.now() - start;
         cluster.prepare(limit).await?;

@@ -1,7 +1,9 @@
 //! The plan of a run, and of each node in it.
 
+mod maelstrom;
 mod role;
 
+pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use role::{Needs, Role};
 
 use crate::disk::FileSystem;
@@ -24,6 +26,9 @@ pub struct Test {
     /// The file that describes the system; `None` for a built-in one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system_file: Option<SystemFile>,
+    /// The settings of nodes that speak Maelstrom's protocol; `None` for all other systems.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maelstrom: Option<Box<Maelstrom>>,
     /// The name of the variant of the system's settings, if its file has variants.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
@@ -59,7 +64,8 @@ pub struct Test {
     pub nodes: usize,
     /// The number of client processes that run at a time.
     pub concurrency: usize,
-    /// The number of operations per second that all clients together attempt; `None` for no limit.
+    /// The number of operations per second that all clients together attempt; `None` for no limit. With 0, clients
+    /// only read at the end.
     pub rate: Option<f64>,
     /// How long clients work under faults, in ms.
     pub time_limit_ms: u64,
@@ -178,6 +184,8 @@ pub enum NetworkKind {
     Proxies,
     /// A switch for packets. Each node has an IP address of its own, and all nodes use the same ports.
     Sandbox,
+    /// The standard input and output of the nodes. Only [`Test::maelstrom`] has it, so users do not choose it.
+    Pipes,
 }
 
 impl NetworkKind {
@@ -188,6 +196,7 @@ impl NetworkKind {
         match self {
             NetworkKind::Proxies => "proxies",
             NetworkKind::Sandbox => "sandbox",
+            NetworkKind::Pipes => "pipes",
         }
     }
 }
@@ -268,6 +277,21 @@ impl Test {
         if is_known { Duration::from_millis(self.operation_timeout_ms) } else { Duration::ZERO }
     }
 
+    /// Returns whether the system has to serve after its start and after faults. Maelstrom does not demand that.
+    pub fn demands_service(&self) -> bool {
+        self.maelstrom.as_ref().is_none_or(|nodes| nodes.fail_over.is_some())
+    }
+
+    /// Returns whether clients do nothing until the final reads.
+    pub fn is_idle(&self) -> bool {
+        self.rate == Some(0.0)
+    }
+
+    /// Returns the time without operations before the final reads.
+    pub fn wait(&self) -> Duration {
+        self.maelstrom.as_ref().map_or(Duration::ZERO, |nodes| nodes.wait.0)
+    }
+
     /// Returns the longest time that a client needed to start.
     pub fn client_start(&self) -> Duration {
         Duration::from_millis(self.clients.unwrap_or_default().start_ms)
@@ -301,6 +325,7 @@ impl Test {
             version: 1,
             system: "raft".to_string(),
             system_file: None,
+            maelstrom: None,
             variant: None,
             roles: vec![],
             role: None,
@@ -350,9 +375,12 @@ impl Test {
         }
     }
 
-    /// Returns the names of the initial nodes: `n1`, `n2`, …
+    /// Returns the names of the initial nodes: `n1`, `n2`, …, unless [`Test::maelstrom`] has others.
     pub fn node_names(&self) -> Vec<String> {
-        (1..=self.nodes).map(|number| format!("n{number}")).collect()
+        let name = |position: usize| {
+            self.maelstrom.as_ref().map_or_else(|| format!("n{}", position + 1), |it| it.name(position))
+        };
+        (0..self.nodes).map(name).collect()
     }
 
     /// Returns the names of nodes that do not exist at the start, but may be added.

@@ -3,7 +3,7 @@
 use nix::{
     libc,
     sys::signal::{Signal, kill},
-    unistd::Pid,
+    unistd::{Pid, getpgid},
 };
 use std::{fs, io, path::PathBuf};
 
@@ -50,6 +50,19 @@ pub(crate) fn is_halted(pid: u32) -> bool {
 /// Returns whether a process has ended, even if it has not been reaped.
 pub(crate) fn has_ended(pid: u32) -> bool {
     states(pid).iter().all(|state| ['Z', 'X'].contains(state))
+}
+
+/// Returns the processes of a process group that have not ended.
+pub(crate) fn group(id: u32) -> Vec<u32> {
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
+    let members = pids.filter(|pid| getpgid(Some(Pid::from_raw(*pid))) == Ok(Pid::from_raw(id.cast_signed())));
+    members.map(i32::cast_unsigned).filter(|pid| !has_ended(*pid)).collect()
+}
+
+/// Returns when a process was started, in ticks of the kernel's clock. It is the 22nd field of `/proc/<pid>/stat`.
+pub(crate) fn start_time(pid: u32) -> Option<u64> {
+    fs::read_to_string(format!("/proc/{pid}/stat")).ok()?.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()
 }
 
 /// Returns the addresses of the instructions with which the threads of a halted process continue.

@@ -39,8 +39,7 @@ pub struct NodeLines {
 impl NodeLines {
     /// Reads the lines of all nodes that have a lane.
     pub fn read(run: &Run) -> Vec<NodeLines> {
-        let messages: Vec<MessageLine> =
-            lines(run.dir.messages()).filter_map(|line| serde_json::from_slice(&line).ok()).collect();
+        let messages = messages(run);
         let node = |name: &str| NodeLines {
             log: run.epoch.map(|epoch| read(&run.dir, name, epoch)).unwrap_or_default(),
             sent: messages.iter().filter(|message| message.from == name).map(sent).collect(),
@@ -49,15 +48,24 @@ impl NodeLines {
     }
 }
 
-fn sent(MessageLine { time, to, passage, message, .. }: &MessageLine) -> LogLine {
-    let end = match passage {
+/// Returns the messages around the first violation, if they were recorded.
+pub fn messages(run: &Run) -> Vec<MessageLine> {
+    lines(run.dir.messages()).filter_map(|line| serde_json::from_slice(&line).ok()).collect()
+}
+
+/// Returns the end of a sentence about a message that was not simply forwarded.
+pub fn fate(passage: Passage) -> &'static str {
+    match passage {
         Passage::Forwarded => "",
         Passage::Held => ", delayed",
         Passage::Lost => ", lost",
         Passage::Dropped => ", dropped by a cut",
         Passage::Undeliverable => ", not received: the node is down",
-    };
-    LogLine { time: *time, text: clip(&format!("→ {to}: {message}{end}"), LETTERS) }
+    }
+}
+
+fn sent(MessageLine { time, to, passage, message, .. }: &MessageLine) -> LogLine {
+    LogLine { time: *time, text: clip(&format!("→ {to}: {message}{}", fate(*passage)), LETTERS) }
 }
 
 /// Reads the lines that begin with a date and a time, as in RFC 3339. They are in the time of day, and the run is not. So

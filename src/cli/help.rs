@@ -13,6 +13,7 @@ const COMMANDS: &[(&str, &[(&str, &str)])] = &[
             ("search", "--budget 5m --nemesis partition,kill,power"),
             ("test-all", "--workload register --times 4"),
             ("init", "postgres"),
+            ("maelstrom", "test -w broadcast --bin ./broadcast.py --node-count 5 --time-limit 20 --rate 10"),
             ("findings", "redis --times 3"),
         ],
     ),

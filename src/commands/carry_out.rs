@@ -40,7 +40,7 @@ const DRAWING_STACK_BYTES: usize = 8 << 20;
 /// Continues in a sandbox if this kind of network needs one. The program must not have a second thread yet.
 pub fn enter_network(network: NetworkKind) -> Result<(), Failure> {
     match network {
-        NetworkKind::Proxies => Ok(()),
+        NetworkKind::Proxies | NetworkKind::Pipes => Ok(()),
         NetworkKind::Sandbox => sandbox::enter().map_err(Failure::trouble),
     }
 }

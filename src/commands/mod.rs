@@ -15,6 +15,7 @@ pub mod generate_history;
 pub mod init;
 pub mod inject;
 pub mod list;
+pub mod maelstrom;
 pub mod merge;
 pub mod node;
 pub mod plan;

@@ -31,6 +31,7 @@ mod inside_faults;
 mod leases;
 mod log;
 mod machine;
+mod maelstrom;
 mod many_machines;
 mod matrix;
 mod membership;

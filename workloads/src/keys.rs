@@ -1,5 +1,6 @@
 //! The keys in use: a window that slides over `k1`, `k2`, …
 
+use harness::test::Test;
 use serde_json::Value;
 use std::collections::VecDeque;
 
@@ -23,6 +24,8 @@ pub(crate) struct Keys {
     older: Sample,
     /// The number of the newest key.
     newest: u64,
+    /// The number of operations after which a key is retired.
+    operations_max: u32,
 }
 
 struct Key {
@@ -64,7 +67,30 @@ impl Keys {
     pub(crate) fn new(active: usize) -> Keys {
         let active: Vec<_> = (1..=active as u64).map(Key::new).collect();
         let older = Sample { keys: Vec::new(), offered: 0, stride: 1 };
-        Keys { newest: active.len() as u64, active, recent: VecDeque::new(), older }
+        Keys { newest: active.len() as u64, active, recent: VecDeque::new(), older, operations_max: OPERATIONS_MAX }
+    }
+
+    /// Creates the window of a workload with transactions or logs, as the settings of Maelstrom nodes shape it.
+    pub(crate) fn shaped(test: &Test) -> Keys {
+        let usual = (test.concurrency / 3).max(2);
+        let Some(shape) = &test.maelstrom else { return Keys::new(usual) };
+        Keys {
+            operations_max: shape.max_writes_per_key.get(),
+            ..Keys::new(shape.key_count.map_or(usual, |keys| keys.get().into()))
+        }
+    }
+
+    /// Returns the name of the key at position `slot`.
+    pub(crate) fn name(&self, slot: usize) -> &str {
+        &self.active[slot].name
+    }
+
+    /// Returns a new key that is retired at once.
+    pub(crate) fn spare(&mut self) -> String {
+        self.newest += 1;
+        let name = Key::new(self.newest).name;
+        self.remember(name.clone());
+        name
     }
 
     /// Returns the number of keys in use.
@@ -82,7 +108,7 @@ impl Keys {
         let key = &mut self.active[slot];
         key.operations += 1;
         let name = key.name.clone();
-        if key.operations == OPERATIONS_MAX {
+        if key.operations == self.operations_max {
             self.retire(slot);
         }
         name
@@ -131,7 +157,11 @@ impl Keys {
     fn retire(&mut self, slot: usize) {
         self.newest += 1;
         let key = std::mem::replace(&mut self.active[slot], Key::new(self.newest));
-        self.recent.push_back(key.name);
+        self.remember(key.name);
+    }
+
+    fn remember(&mut self, retired: String) {
+        self.recent.push_back(retired);
         if self.recent.len() > RECENT_MAX
             && let Some(oldest) = self.recent.pop_front()
         {

@@ -6,7 +6,7 @@
 use crate::transactions::Transactions;
 use harness::{
     checker::{
-        Checker,
+        Checker, WriteCycles,
         transactions::{KeyType, Transactions as Judge},
     },
     client::DataType,
@@ -14,6 +14,7 @@ use harness::{
     test::Test,
     workload::Workload,
 };
+use std::sync::Arc;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RwRegister;
@@ -33,6 +34,31 @@ impl Workload for RwRegister {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![Box::new(Judge { kind: KeyType::RwRegister })]
+    }
+}
+
+/// The same workload under a promise so weak that only the last values show the order of writes.
+pub struct WeakRwRegister {
+    /// The checker of the promise.
+    pub isolation: Arc<dyn Checker>,
+    pub cycles: WriteCycles,
+}
+
+impl Workload for WeakRwRegister {
+    fn name(&self) -> &'static str {
+        RwRegister.name()
+    }
+
+    fn data(&self) -> DataType {
+        RwRegister.data()
+    }
+
+    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+        Box::new(Transactions::new(test, "w").with_pairs())
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(Arc::clone(&self.isolation)), Box::new(self.cycles)]
     }
 }
 

@@ -9,14 +9,16 @@ use harness::{
     test::Test,
 };
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// The function name of a transaction.
 const TXN: &str = "txn";
 /// The micro-operation of a read.
 const READ: &str = "r";
-/// The greatest number of micro-operations in a transaction.
+/// The greatest number of micro-operations in a transaction, unless the test has another.
 const OPERATIONS_MAX: usize = 4;
+/// The share of the transactions that begin a pair, if there are pairs.
+const PAIRS: f64 = 0.05;
 
 pub(crate) struct Transactions {
     seed: u64,
@@ -26,13 +28,48 @@ pub(crate) struct Transactions {
     write: &'static str,
     /// The number of writes so far. Each write writes its number.
     written: u64,
+    steps_max: usize,
+    /// Whether only writes count towards the limit of a key.
+    counts_only_writes: bool,
+    /// Whether some pairs of transactions write the same two keys in opposite orders, which no other one overwrites.
+    has_pairs: bool,
+    /// The keys of the second transaction of a pair, if that comes next.
+    second: Option<[String; 2]>,
 }
 
 impl Transactions {
     /// Creates a generator whose writes are called `write`.
     pub(crate) fn new(test: &Test, write: &'static str) -> Transactions {
-        let (seed, keys) = (test.seed, Keys::new((test.concurrency / 3).max(2)));
-        Transactions { seed, rng: rng(seed, &format!("transactions/{write}")), keys, write, written: 0 }
+        Transactions {
+            seed: test.seed,
+            rng: rng(test.seed, &format!("transactions/{write}")),
+            keys: Keys::shaped(test),
+            write,
+            written: 0,
+            steps_max: test.maelstrom.as_ref().map_or(OPERATIONS_MAX, |shape| shape.max_txn_length.get().into()),
+            counts_only_writes: test.maelstrom.is_some(),
+            has_pairs: false,
+            second: None,
+        }
+    }
+
+    pub(crate) fn with_pairs(self) -> Transactions {
+        Transactions { has_pairs: self.steps_max > 1, ..self }
+    }
+
+    /// Returns the keys of the next transaction if it belongs to a pair.
+    fn pair(&mut self) -> Option<[String; 2]> {
+        if self.second.is_some() || !self.has_pairs || !self.rng.random_bool(PAIRS) {
+            return self.second.take();
+        }
+        let (one, other) = (self.keys.spare(), self.keys.spare());
+        self.second = Some([other.clone(), one.clone()]);
+        Some([one, other])
+    }
+
+    fn write(&mut self, key: &str) -> Value {
+        self.written += 1;
+        json!([self.write, key, self.written])
     }
 
     /// Returns the share of reads among the micro-operations of a process, which depends on its number and the seed.
@@ -46,15 +83,16 @@ impl Transactions {
 
 impl Generator for Transactions {
     fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
-        let (reads, count) = (self.reads(process), self.rng.random_range(1..=OPERATIONS_MAX));
+        if let Some(keys) = self.pair() {
+            return Next::Invoke(Invocation::new(TXN, keys.iter().map(|key| self.write(key)).collect()));
+        }
+        let (reads, count) = (self.reads(process), self.rng.random_range(1..=self.steps_max));
         let parts = (0..count).map(|_| {
             let slot = self.rng.random_range(0..self.keys.active());
-            let key = self.keys.take(slot);
-            if self.rng.random_bool(reads) {
-                return json!([READ, key, null]);
-            }
-            self.written += 1;
-            json!([self.write, key, self.written])
+            let is_read = self.rng.random_bool(reads);
+            let key =
+                if is_read && self.counts_only_writes { self.keys.name(slot).to_owned() } else { self.keys.take(slot) };
+            if is_read { json!([READ, key, null]) } else { self.write(&key) }
         });
         Next::Invoke(Invocation::new(TXN, parts.collect()))
     }
@@ -73,7 +111,7 @@ impl Generator for Transactions {
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         let keys = self.keys.for_final_reads();
         let read = |keys: &[String]| keys.iter().map(|key| json!([READ, key, null])).collect();
-        let all = keys.chunks(OPERATIONS_MAX).chain(keys.chunks(1));
+        let all = keys.chunks(self.steps_max).chain(keys.chunks(1));
         all.map(|keys| Invocation::new(TXN, read(keys))).collect()
     }
 }

@@ -44,15 +44,34 @@ pub enum DataType {
     /// `increment` with the argument `[session, number]` adds 1 and returns the sum. If it is repeated with the same
     /// argument, it adds nothing and returns the same sum. `read` returns the sum.
     SessionCounter,
+    /// `echo`, without a key, returns its argument.
+    Echo,
+    /// One set. `broadcast` adds an element, and `read` returns all elements that have reached the node.
+    Broadcast,
+    /// The same with `add` and `read`.
+    GrowingSet,
+    /// One counter. `add` adds its argument, and `read` returns the sum of the additions that have reached the node.
+    Sum {
+        /// Whether arguments can be negative.
+        may_fall: bool,
+    },
+    /// Logs of messages with offsets (see [`whitewater_checker::MessageLog`] for the operations).
+    Log,
 }
 
 impl DataType {
+    /// Returns whether the standard commands of Redis, or conditional writes on versions, can express this type.
+    pub fn is_standard(self) -> bool {
+        use DataType::{Broadcast, Echo, GrowingSet, Log, SessionCounter, Sum};
+        !matches!(self, SessionCounter | Echo | Broadcast | GrowingSet | Sum { .. } | Log)
+    }
+
     /// Returns the functions of the operations on this type of data.
     pub fn functions(self) -> &'static [&'static str] {
         match self {
             DataType::Register => &["read", "write", "cas"],
             DataType::Counter => &["read", "add-and-get"],
-            DataType::Set => &["read", "add"],
+            DataType::Set | DataType::GrowingSet | DataType::Sum { .. } => &["read", "add"],
             DataType::Queue => &["enqueue", "dequeue"],
             DataType::UniqueIds => &["generate"],
             DataType::Lock => &["acquire", "release", "draw", "append", "read"],
@@ -60,6 +79,9 @@ impl DataType {
             DataType::ListAppend | DataType::RwRegister => &["txn"],
             DataType::RegisterGroup => &["read", "write"],
             DataType::SessionCounter => &["open", "increment", "read"],
+            DataType::Echo => &["echo"],
+            DataType::Broadcast => &["read", "broadcast"],
+            DataType::Log => &["send", "poll", "commit_offsets", "list_committed_offsets"],
         }
     }
 }

@@ -18,7 +18,7 @@ pub use resp::{Command, Garbled, Reply, ReplyReader, RespClient};
 use crate::{
     future::BoxFuture,
     history::{Invocation, ProcessId},
-    outcome::Completion,
+    outcome::{CallError, Completion},
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -49,6 +49,15 @@ pub struct Answer {
     pub completion: Completion,
     /// Whether the node currently cannot serve, so that the process should pause before its next operation.
     pub is_unavailable: bool,
+}
+
+impl Answer {
+    /// Creates the answer of a node to an operation whose call has had this result.
+    fn of(result: Result<Completion, CallError>, operation: &Invocation, node: String) -> Answer {
+        let is_unavailable = result.as_ref().is_err_and(CallError::is_unavailable);
+        let completion = result.unwrap_or_else(|error| Completion::error(operation.value.clone(), &error));
+        Answer { node, completion, is_unavailable }
+    }
 }
 
 /// The process that a client acts for, the nodes that it may use, and what its operations mean.

@@ -7,7 +7,7 @@ mod pace;
 mod sequence;
 
 pub use crate::history::Invocation;
-pub use pace::{Stagger, TimeLimit};
+pub use pace::{Idle, Stagger, TimeLimit};
 pub use sequence::Sequence;
 
 use crate::history::{Event, ProcessId};

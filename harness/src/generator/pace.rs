@@ -58,6 +58,21 @@ impl<G: Generator> Generator for Stagger<G> {
     }
 }
 
+/// Has only the final operations of a generator.
+pub struct Idle<G>(pub G);
+
+impl<G: Generator> Generator for Idle<G> {
+    fn next(&mut self, now_ns: u64, _process: ProcessId) -> Next {
+        Next::Wait(now_ns + 1_000_000_000)
+    }
+
+    fn complete(&mut self, _completion: &Event) {}
+
+    fn final_operations(&mut self, now_ns: u64) -> Vec<Invocation> {
+        self.0.final_operations(now_ns)
+    }
+}
+
 /// Ends a generator at a given time.
 pub struct TimeLimit<G> {
     inner: G,

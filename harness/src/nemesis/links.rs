@@ -111,10 +111,12 @@ fn named(shape: Option<Shape>, nodes: &[String], planned: &PlannedFault, fault: 
 fn draws(shape: Shape, nodes: &[String], random: u64) -> impl Iterator<Item = Grudge> {
     let leaders = || nodes.iter().map(|node| Some(node.as_str())).chain([None]);
     let pairs = nodes.iter().flat_map(|one| nodes.iter().map(move |other| [one, other]));
-    pairs.flat_map(move |up| {
-        let down: Vec<String> = nodes.iter().filter(|node| !up.contains(node)).cloned().collect();
-        leaders().map(move |leader| grudge::draw(shape, nodes, leader, &down, random))
-    })
+    let downs = pairs.map(|up| nodes.iter().filter(|node| !up.contains(node)).cloned().collect());
+    // The usual case comes first, because a large cluster has many others.
+    [Vec::<String>::new()]
+        .into_iter()
+        .chain(downs)
+        .flat_map(move |down| leaders().map(move |leader| grudge::draw(shape, nodes, leader, &down, random)))
 }
 
 fn enter(grudge: Grudge, fault: &mut Fault) -> Chosen {

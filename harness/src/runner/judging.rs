@@ -8,6 +8,7 @@ use super::{
     roles::ReportedElections,
     shown::{Service, never_succeeded, untested, unused_disks},
     traces::Traces,
+    traffic,
     warnings::{announced, forgetful, slow, stopped},
     watch::Scans,
 };
@@ -19,7 +20,7 @@ use crate::{
     exit::Exit,
     history::{Fault, Link, Outcome},
     nemesis::{self, UNEXPLAINED},
-    net::ProxyCost,
+    net::{ProxyCost, Traffic},
     store::{Recorded, RunDir},
     system::LogRules,
     test::{NetworkKind, Test},
@@ -69,6 +70,8 @@ pub(super) struct Facts {
     pub(super) remarks: Vec<String>,
     pub(super) aftermath: Option<Aftermath>,
     pub(super) proxies: Option<ProxyCost>,
+    /// `None` if the nodes are not on pipes.
+    pub(super) traffic: Option<Traffic>,
     pub(super) interrupted: bool,
     /// The failure of the harness or the machine during the run, if there was one.
     pub(super) trouble: Option<String>,
@@ -78,7 +81,9 @@ pub(super) struct Facts {
 /// Returns all checkers for a run of this test with this workload. `untraced` is the run if its nodes write no traces.
 pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&RunDir>) -> Vec<Box<dyn Checker>> {
     let mut checkers = workload.checkers();
-    checkers.push(Box::new(AvailabilityRule));
+    if test.demands_service() {
+        checkers.push(Box::new(AvailabilityRule));
+    }
     if let Some(most) = test.elections_max {
         let rule = ElectionsRule { most };
         checkers.push(match untraced {
@@ -112,20 +117,27 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, &mut facts.warnings);
     results.extend(logs.map(|result| (LOGS.to_owned(), result)));
     results.extend(facts.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
+    results.insert(NETWORK.to_string(), network);
+    if let Some((traffic, nodes)) = facts.traffic.as_ref().zip(facts.sources.test.maelstrom.as_ref()) {
+        traffic::judge(traffic, &nodes.limits, (&record, facts.clock), &mut results);
+    }
     let verdict = if is_fit { checker::judge::safety(&results) } else { Verdict::Unknown };
     let half = if facts.trouble.is_some() { Verdict::Unknown } else { Verdict::Valid };
-    let verdict = verdict.max(processes.verdict).max(network.verdict).max(half);
+    let verdict = verdict.max(processes.verdict).max(half);
     results.insert(PROCESSES.to_string(), processes);
-    results.insert(NETWORK.to_string(), network);
-    let are_named = facts.are_named;
+    let (are_named, demands_service) = (facts.are_named, facts.sources.test.demands_service());
     let needed = match (facts.are_scheduled, are_named) {
         // No other node can serve in place of one that is down.
-        _ if !facts.has_links => Service::Ever,
+        _ if !facts.has_links || !demands_service => Service::Ever,
         (true, _) => Service::Ever,
         (false, true) => Service::DuringEach,
         (false, false) => Service::DuringAny,
     };
-    let untested = untested(&facts.sources.test.nemesis, needed, &record);
+    let mut untested = untested(&facts.sources.test.nemesis, needed, &record);
+    if !demands_service {
+        // Many such nodes need no messages to each other, or only a few of their links.
+        facts.remarks.append(&mut untested);
+    }
     let (exit_code, reason) = exit_code(&Findings {
         checkers: &results,
         nemeses: facts.sources.test.nemesis.len(),
@@ -155,7 +167,8 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     }
     let stats = checker::stats(&record);
     facts.warnings.extend(stopped(&checker::standstills(&record)));
-    facts.warnings.extend(slow(facts.sources.test.rate, &stats));
+    let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
+    facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats));
     facts.warnings.extend(nemesis::clock_warning(&record.faults));
     facts.warnings.extend(announced(&record.stops));
     facts.warnings.extend(forgetful(&coverage));
@@ -197,7 +210,8 @@ fn qualify(
     }
     let missing =
         fail_over::missing(&facts.sources.test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
-    gaps.extend(missing.filter(|_| facts.has_links).map(|missing| (missing.sentence, missing.is_decisive)));
+    let has_fail_overs = facts.has_links && facts.sources.test.demands_service();
+    gaps.extend(missing.filter(|_| has_fail_overs).map(|missing| (missing.sentence, missing.is_decisive)));
     gaps.sort_by_key(|(_, is_decisive)| !is_decisive);
     let Some(&(_, is_decisive)) = gaps.first() else { return (code, reason) };
     let gaps = gaps.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>().join("; ");
@@ -266,6 +280,7 @@ fn network(kind: NetworkKind, faults: &[Fault], scans: &Scans) -> CheckResult {
     let (carrier, it) = match kind {
         NetworkKind::Proxies => ("proxies", "them"),
         NetworkKind::Sandbox => ("switch", "it"),
+        NetworkKind::Pipes => ("pipes", "them"),
     };
     let is_doubtful = |fault: &&Fault| fault.evidence.numbers.get(UNEXPLAINED).is_some_and(|count| *count > 0);
     let has_balance = faults.iter().any(|fault| fault.evidence.numbers.contains_key(UNEXPLAINED));

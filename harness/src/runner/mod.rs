@@ -26,6 +26,7 @@ mod shown;
 mod sightings;
 mod test_run;
 mod traces;
+mod traffic;
 mod warnings;
 mod watch;
 

@@ -107,6 +107,10 @@ fn operations(data: DataType, attempt: u64) -> Vec<Invocation> {
         DataType::RwRegister => ("txn", json!([["w", KEY, attempt]])),
         DataType::RegisterGroup => ("write", json!([["w", KEY, attempt]])),
         DataType::SessionCounter => ("open", Value::Null),
+        DataType::Echo => ("echo", json!(KEY)),
+        DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } => ("read", json!([KEY, null])),
+        // The logs of the workload begin at 1.
+        DataType::Log => ("send", json!(["0", attempt])),
     };
     vec![Invocation::new(f, value)]
 }

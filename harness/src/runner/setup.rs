@@ -23,6 +23,9 @@ pub enum NotUp {
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
 pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
+    if cluster.test().is_idle() {
+        return Ok(());
+    }
     if !system.names_leader() {
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();

@@ -17,7 +17,7 @@ use super::{
     watch::{FaultLog, Watchers},
 };
 use crate::{
-    checker::{Aftermath, CheckResult, Results, Verdict, judge::message},
+    checker::{Aftermath, CheckResult, Results, Rounds, Verdict, judge::message},
     client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
     exit::Exit,
@@ -26,7 +26,7 @@ use crate::{
     history::{Fault, Outcome, ProcessId},
     machine::{self, Mend},
     nemesis::{self, PlannedFault, Schedule},
-    net::{ProxyCost, measure_cost},
+    net::{ProxyCost, Traffic, measure_cost},
     span::Span,
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
     system::{self, System},
@@ -48,7 +48,7 @@ use std::{
 use tokio::{
     sync::watch as flag,
     task::{JoinError, spawn_blocking},
-    time::sleep,
+    time::{sleep, timeout},
 };
 
 /// The maximum time that an interrupted run waits for its faults to be healed, and then for the cluster to serve again.
@@ -118,6 +118,9 @@ pub async fn run(
     }
     if system.needs_sandbox() && test.network != NetworkKind::Sandbox {
         return Err(RunError::Refused(format!("{} runs only in a sandbox: use --network sandbox", system.name())));
+    }
+    if system.maelstrom().is_some() != (test.network == NetworkKind::Pipes) {
+        return Err(RunError::Refused("the nodes of Maelstrom, and only they, use the network `pipes`".to_owned()));
     }
     if let Some(missing) = system::missing(system.programs(), &test) {
         return Err(RunError::Refused(missing));
@@ -208,6 +211,7 @@ async fn begin(
     let results = tokio::select! {
         results = Box::pin(life.live(plan)) => results,
         never = cluster.restart_stopped() => match never {},
+        never = cluster.print_logs() => match never {},
         error = cluster.detached(), if system.is_described() => Err(error.into()),
     };
     watchers.phase(Phase::Teardown);
@@ -312,6 +316,7 @@ impl TestRun<'_> {
                 Err(NotUp::System(sentence)) => not_recovered = Some(sentence),
                 Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
             },
+            sentence = self.cluster.await_mistake() => not_recovered = Some(sentence),
             () = told(&self.interrupt) => return never_begun(self.test, self.run),
         }
         let clock = Clock::start().map_err(RunError::Clock)?;
@@ -344,6 +349,7 @@ impl TestRun<'_> {
         }
         self.folders.look()?;
         let exits = self.cluster.unexpected_exits();
+        let traffic = self.traffic(&clients.counts).await;
         let trouble = lived.err().map(|error| error.to_string()).or_else(|| self.disk_trouble());
         let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
 
@@ -373,6 +379,7 @@ impl TestRun<'_> {
             remarks: progress.remarks,
             aftermath: progress.aftermath,
             proxies: self.proxies,
+            traffic,
             interrupted: self.is_interrupted(),
             trouble,
             warnings: self.watchers.warnings(),
@@ -384,7 +391,7 @@ impl TestRun<'_> {
         for (name, result) in &results.checkers {
             self.watchers.tell(&RunEvent::Judged { name: name.clone(), result: result.clone() });
         }
-        if let Err(error) = messages::save(self.run, self.cluster, clock, &results) {
+        if let Err(error) = messages::save(self.run, self.cluster, clock, &results).await {
             self.watchers.warn(format!("the messages between the nodes were not saved: {error}"));
         }
         if let Err(error) = save(self.run.results(), &results) {
@@ -411,6 +418,9 @@ impl TestRun<'_> {
         progress: &mut Progress,
     ) -> Result<(), RunError> {
         let mut worked = self.work((clients, first_clients), plan, log, progress).await?;
+        if self.cluster.mistake().await.is_some() {
+            return Ok(());
+        }
         let served = self.recover(&worked.core).await;
         let mut failures = Vec::from_iter(served.clone().err());
         tokio::select! {
@@ -418,7 +428,8 @@ impl TestRun<'_> {
             () = told(&self.interrupt) => {}
             missing = comeback::await_nodes(self.cluster, &worked.core.names, worked.healing) => failures.extend(missing),
         }
-        if served.is_ok() && !self.is_interrupted() {
+        let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
+        if served.is_ok() && timeout(self.test.wait(), told(&self.interrupt)).await.is_err() {
             let shortfalls = self.read_finally(clients, &mut worked).await?;
             if !self.is_interrupted() {
                 failures.extend(shortfalls.failures);
@@ -427,8 +438,20 @@ impl TestRun<'_> {
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         progress.aftermath = Some(self.aftermath(&worked.core, served.as_ref().ok()));
+        if !self.test.demands_service() && !compares_nodes {
+            progress.remarks.append(&mut failures);
+        }
         progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
         Ok(())
+    }
+
+    /// Returns the record of the pipes, if the nodes are on pipes.
+    async fn traffic(&self, counts: &Counts) -> Option<Traffic> {
+        let (post, (ok, fail, _)) = (self.cluster.post()?, counts.read());
+        if ok + fail == 0 && !self.is_interrupted() {
+            post.end_silent_nodes().await;
+        }
+        Some(post.traffic().await)
     }
 
     /// Runs the system's own check, if it has one. A cluster that has not recovered would fail it for that reason alone.
@@ -513,7 +536,10 @@ impl TestRun<'_> {
     /// Waits until the cluster can serve, and returns the clients of the first processes, ready for their operations.
     async fn come_up(&self) -> Result<Vec<Box<dyn Client>>, NotUp> {
         let (data, concurrency) = (self.workload.data(), self.test.concurrency as u64);
-        await_cluster(self.cluster, data).await?;
+        match await_cluster(self.cluster, data).await {
+            Err(NotUp::System(sentence)) if !self.test.demands_service() => self.watchers.warn(sentence),
+            up => up?,
+        }
         let prepared = (0..concurrency).map(|process| async move {
             let (nodes, homes, reads) = (Arc::clone(&self.nodes), self.nodes.len(), self.reads());
             let spec = ClientSpec { nodes, homes, process, concurrency, data, reads };
@@ -546,6 +572,9 @@ impl TestRun<'_> {
     /// Waits until the healed part of the cluster serves, and returns how long that took.
     async fn recover(&self, core: &Core) -> Result<Duration, String> {
         self.watchers.phase(Phase::Recovery);
+        if self.test.is_idle() {
+            return Ok(Duration::ZERO);
+        }
         let mut limit = Duration::from_millis(self.test.recovery_ms);
         if self.is_interrupted() {
             limit = limit.min(INTERRUPTED_RECOVERY_MAX);

@@ -6,6 +6,7 @@ pub mod described;
 pub mod etcd;
 mod inner_fault;
 mod log_rules;
+pub mod maelstrom;
 mod membership;
 pub mod nats;
 mod program;
@@ -30,7 +31,8 @@ use crate::{
         Client, ClientSpec, DataType, Endpoint,
         resp::{OperationClient, RespMapping},
     },
-    test::{Role, Test},
+    net::Post,
+    test::{Maelstrom, Role, Test},
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
 
@@ -61,9 +63,14 @@ pub trait System: Send + Sync {
     /// Returns whether clients can perform the operations with this function on this type of data.
     fn offers(&self, data: DataType, function: &str) -> bool {
         let _ = function;
-        // RESP has no sessions.
-        data != DataType::SessionCounter
+        data.is_standard()
     }
+    /// Returns the settings for [`Test::maelstrom`], if the nodes speak Maelstrom's protocol.
+    fn maelstrom(&self) -> Option<&Maelstrom> {
+        None
+    }
+    /// Takes the handle with which clients reach such nodes, before the first one starts.
+    fn use_pipes(&self, _post: Post) {}
     /// Returns the commands of a node's other processes, if it consists of several, each with a name.
     fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
         let _ = (test, node);

@@ -84,6 +84,12 @@ pub enum WorldError {
     /// The preparation of the cluster failed, and must not be repeated.
     #[error("the cluster could not be prepared for clients: {0}")]
     Unprepared(io::Error),
+    /// The thread that carries the messages of nodes on pipes could not be started.
+    #[error("cannot start the thread that carries the messages: {}", Mend(.0))]
+    Pipes(io::Error),
+    /// A node on pipes has not kept the protocol at its start.
+    #[error("{0}")]
+    Protocol(String),
     /// A node has no process with this name.
     #[error("{node}: it has no process `{process}` that can be signalled alone")]
     NoProcess { node: String, process: String },

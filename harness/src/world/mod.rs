@@ -2,10 +2,11 @@
 //!
 //! A world runs the commands that it is given as the nodes of a cluster, and applies the faults that need no help of the
 //! system under test. It knows nothing of that system. Nodes are processes of this machine: in [`local`] behind proxies,
-//! and in [`sandbox`] with a network of their own.
+//! in [`sandbox`] with a network of their own, and in [`piped`] with only their standard input and output.
 
 mod error;
 pub mod local;
+pub mod piped;
 mod process;
 mod processes;
 pub mod sandbox;

@@ -155,14 +155,19 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
     let Run { faults, lanes, operations, .. } = run;
     let fail_over = run.test.as_ref().map_or_else(|| Test::example().fail_over(), Test::fail_over);
     let are_nodes_assumed = run.test.as_ref().and_then(|test| test.clients).is_some_and(|it| it.are_nodes_assumed);
-    explain(&Records { nodes: &nodes, faults, lanes, logs: &logs, operations, are_nodes_assumed, fail_over })
+    let needs_majority = run.test.as_ref().is_none_or(|test| match &test.maelstrom {
+        Some(nodes) => nodes.workload == "lin-kv",
+        None => test.workload != "broadcast",
+    });
+    let (nodes, logs) = (&nodes, &logs);
+    explain(&Records { nodes, faults, lanes, logs, operations, are_nodes_assumed, needs_majority, fail_over })
 }
 
 /// Returns the commands that show more about a violation at this time.
 fn commands(run: &Run, name: &str, time: Option<u64>) -> Vec<NextCommand> {
     // The run was started with the same program.
     let started = run.reproduce().unwrap_or_default();
-    let end = [" test ", " replay "].into_iter().filter_map(|command| started.find(command)).min();
+    let end = [" maelstrom test ", " test ", " replay "].into_iter().filter_map(|command| started.find(command)).min();
     let (program, name) = (end.map_or("whitewater", |end| &started[..end]), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
     let state = time.map(|time| {

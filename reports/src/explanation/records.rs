@@ -26,6 +26,8 @@ pub struct Records<'a> {
     pub operations: &'a [Operation],
     /// Whether the operations name the nodes that their clients were to use, which may not have answered.
     pub are_nodes_assumed: bool,
+    /// Whether a node should not answer without a majority. Some workloads ask it to.
+    pub needs_majority: bool,
     /// How long a fail-over may take.
     pub fail_over: Duration,
 }

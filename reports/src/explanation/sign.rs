@@ -61,7 +61,7 @@ pub fn replaced<'a>(records: &Records<'a>, node: &str, time: u64) -> Option<(Sig
 
 /// The node could not reach a majority.
 fn isolated<'a>(records: &Records<'a>, Answer { node, operation, end }: Answer<'a>) -> Option<Sign<'a>> {
-    let fault = records.isolating(node, (operation.start, end))?;
+    let fault = records.isolating(node, (operation.start, end)).filter(|_| records.needs_majority)?;
     let successor = records.last_leader(operation.start).filter(|(leader, _)| *leader != node);
     let why = match successor {
         // Some systems report no terms.

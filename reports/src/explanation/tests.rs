@@ -37,6 +37,7 @@ impl Run {
             logs: &logs,
             operations: &[],
             are_nodes_assumed: false,
+            needs_majority: true,
             fail_over: std::time::Duration::from_secs(3),
         };
         ExplainedViolation::new(&records, "linearizability", violation, None)

@@ -8,6 +8,7 @@ mod evidence;
 mod explanation;
 mod history;
 mod measure;
+mod messages;
 mod moment;
 mod proof;
 mod second;
@@ -94,6 +95,7 @@ fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
                     (masthead(run, &headline))
                     @if has_times { (second::section(run, records)) }
                     (violation::section(run))
+                    (messages::section(run))
                     (evidence::checkers(run))
                     (evidence::faults(run))
                     (proof::section(run))

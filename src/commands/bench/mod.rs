@@ -9,6 +9,7 @@ mod growth;
 mod histories;
 mod options;
 mod pair;
+mod pipes;
 mod place;
 mod restart;
 mod speed;
@@ -30,6 +31,9 @@ use std::time::Duration;
 
 /// Runs the chosen measurement and prints the result.
 pub fn run(options: &BenchOptions) -> Result<Exit, Failure> {
+    if let Some(Experiment::RingNode { own, next, messages }) = options.experiment {
+        return pipes::ring_node(own, next, messages).map(|()| Exit::Valid).map_err(Failure::machine);
+    }
     if cfg!(debug_assertions) {
         eprintln!("warning: this is a development build; for numbers that mean something, use `cargo run --release`");
     }
@@ -52,6 +56,8 @@ pub fn run(options: &BenchOptions) -> Result<Exit, Failure> {
                 Some(Experiment::Proxies(options)) => pair::run(options, Wiring::Proxies).await,
                 Some(Experiment::Switch(options)) => pair::run(options, Wiring::Switch).await,
                 Some(Experiment::Disks(options)) => pair::run(options, Wiring::SwitchAndDisks).await,
+                Some(Experiment::Pipes(options)) => pipes::run(options).await,
+                Some(Experiment::RingNode { .. }) => unreachable!("a node needs no runtime, and has run above"),
             }
         };
         // A signal drops the future, which ends the nodes and removes their data.

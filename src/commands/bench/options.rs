@@ -6,7 +6,7 @@ use crate::{
     plan::within,
 };
 use clap::{Args, Subcommand, ValueEnum};
-use std::{path::PathBuf, time::Duration};
+use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 /// Options of `bench`.
 #[derive(Debug, Args)]
@@ -37,6 +37,25 @@ pub enum Experiment {
     Switch(PairOptions),
     /// Measure how much slower etcd is when Whitewater stores its data, as in tests with `--nemesis power` or `disk`
     Disks(PairOptions),
+    /// Measure how many messages the network of Maelstrom nodes carries, and how exact its latency is
+    Pipes(PipesOptions),
+    /// Run one node of `bench pipes`
+    #[command(hide = true)]
+    RingNode { own: usize, next: usize, messages: usize },
+}
+
+/// Options of `bench pipes`.
+#[derive(Debug, Args)]
+pub struct PipesOptions {
+    /// The duration of each measurement; before it, there is a warm-up of a fifth of this time
+    #[arg(long, value_name = "DURATION", default_value = "2s")]
+    pub duration: Span,
+    /// How often to measure; the result is the median
+    #[arg(long, value_name = "N", default_value = "5")]
+    pub rounds: NonZeroUsize,
+    /// How to print the result
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
+    pub format: Format,
 }
 
 /// Options of every measurement.

@@ -66,7 +66,7 @@ impl Row {
             return Some(found.reproduce.clone());
         };
         let network = match recipe.network() {
-            NetworkKind::Proxies => "",
+            NetworkKind::Proxies | NetworkKind::Pipes => "",
             NetworkKind::Sandbox => " --network sandbox",
         };
         Some(format!("{} bugs --bug {}{network} --seed {} --times 1", plan::start_command(), self.bug, found.seed))

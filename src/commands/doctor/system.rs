@@ -226,7 +226,9 @@ impl Subject<'_> {
             return;
         }
         let first = test.first_nodes().len();
-        if first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1 {
+        if !test.demands_service() {
+            print("note     fail-over: not tried, because the file has no `fail_over`");
+        } else if first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1 {
             let start = Instant::now();
             let failed_over = async {
                 let successor = match &leader {

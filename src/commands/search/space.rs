@@ -173,7 +173,8 @@ impl Space {
         let (fail_over, rate) =
             (profile.fail_over.0.mul_f64(slower), so_far.rate.unwrap_or(f64::MAX) / slower.max(1.0));
         let usual = Load { clients: so_far.concurrency, rate, patience: None };
-        let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, self.usual.system_file.is_some());
+        let has_programs = self.usual.system_file.is_some() && self.usual.maelstrom.is_none();
+        let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
         let length = LENGTH_MIN.max(profile.overhead.0 * LENGTH_PER_OVERHEAD);
         let is_bearable =
             load.is_bearable(Duration::from_millis(so_far.operation_timeout_ms)) && !has_equal_timeouts(&so_far);

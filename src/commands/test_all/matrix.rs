@@ -12,7 +12,7 @@ use harness::{
 };
 use reports::text::plural;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use std::{fmt, str::FromStr};
+use std::{fmt, str::FromStr, time::Duration};
 
 /// A part of the matrix: every `of`-th test, starting with the test `number`. Written as `2/5` or `slice:2/5`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +108,9 @@ fn any_workload(options: &TestOptions) -> Option<String> {
 
 /// Returns the names of all workloads for which the system has the operations.
 fn workloads_of(system: &dyn System) -> Vec<String> {
-    let is_offered = |name: &&str| registry::workload(name).is_some_and(|workload| offered(workload, system).is_ok());
+    let is_offered = |name: &&str| {
+        registry::workload(name, Duration::ZERO).is_some_and(|workload| offered(workload, system).is_ok())
+    };
     registry::WORKLOADS.iter().map(|(name, _)| name).filter(is_offered).map(str::to_owned).collect()
 }
 
@@ -166,8 +168,8 @@ mod tests {
     fn all_names_have_their_turn_with_each_seed() {
         let all = tests("--seed 5 --times 2").expect("a matrix");
         // `upgrade` needs a program that only the user can name, and `file-crash`, `file-damage` and `action` another
-        // system.
-        let pairs = registry::WORKLOADS.iter().count() * (registry::nemeses().iter().count() - 4);
+        // system. Six workloads need a client program or nodes of Maelstrom.
+        let pairs = (registry::WORKLOADS.iter().count() - 6) * (registry::nemeses().iter().count() - 4);
         assert_eq!(all.len(), 2 * pairs);
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "no test comes twice");
         assert!(all[..pairs].iter().all(|(.., seed)| *seed == 5) && all[pairs..].iter().all(|(.., seed)| *seed == 6));

@@ -70,6 +70,11 @@ fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
     let UpOptions { system, variant, binary, nodes, network, bug, out } = options.clone();
     let test =
         plan::test(&TestOptions { system, variant, binary, nodes, network, bug, out, ..TestOptions::default() })?;
+    if test.maelstrom.is_some() {
+        return Err(
+            "`up` cannot start nodes of Maelstrom: they have no address at which a client could reach them".to_owned()
+        );
+    }
     let system = system_file::system(&test)?;
     let can_serve_disks = File::options().read(true).write(true).open(disk::DEVICE).is_ok();
     let nemeses = suitable(&*system).into_iter().map(|family| family.name);

@@ -135,10 +135,7 @@ impl Client for ProgramClient {
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
             let result = self.perform(operation, timeout).await;
-            let is_unavailable = result.as_ref().is_err_and(CallError::is_unavailable);
-            let completion = result.unwrap_or_else(|error| Completion::error(operation.value.clone(), &error));
-            let node = self.answered_by.clone().unwrap_or_else(|| self.home().to_owned());
-            Answer { node, completion, is_unavailable }
+            Answer::of(result, operation, self.answered_by.clone().unwrap_or_else(|| self.home().to_owned()))
         })
     }
 

@@ -9,8 +9,10 @@ mod client;
 mod log;
 mod message;
 mod operation;
+mod piped;
 mod running;
 
 pub use client::{ProgramClient, ProgramCommand};
 pub use log::ClientLog;
 pub use operation::{REQUESTS, request_type};
+pub use piped::PipedClient;

@@ -10,7 +10,7 @@ use crate::{
 use serde_json::{Map, Value, json};
 
 /// The types of requests that a program may support.
-pub const REQUESTS: [&str; 13] = [
+pub const REQUESTS: [&str; 19] = [
     "read",
     "write",
     "cas",
@@ -24,6 +24,12 @@ pub const REQUESTS: [&str; 13] = [
     "transfer",
     "balances",
     "leader",
+    "echo",
+    "broadcast",
+    "send",
+    "poll",
+    "commit_offsets",
+    "list_committed_offsets",
 ];
 
 /// The function of a step that reads. All other steps of a transaction write.
@@ -33,6 +39,9 @@ const READ: &str = "r";
 pub fn request_type(data: DataType, function: &str) -> Option<&str> {
     match data {
         DataType::Register | DataType::Counter | DataType::Set | DataType::Queue | DataType::UniqueIds => {
+            Some(function)
+        }
+        DataType::Echo | DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } | DataType::Log => {
             Some(function)
         }
         DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup => Some("txn"),
@@ -52,6 +61,14 @@ pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
         Some("transfer") => operation.value.clone(),
         Some("txn") => json!({"txn": operation.value}),
         Some("generate") => json!({}),
+        Some("echo") => json!({"echo": operation.value}),
+        Some("broadcast") => json!({"message": argument}),
+        Some("send") => json!({"key": key, "msg": argument}),
+        Some("poll" | "commit_offsets") => json!({"offsets": operation.value}),
+        Some("list_committed_offsets") => json!({"keys": operation.value}),
+        Some("read") if !data.is_standard() => json!({}),
+        Some("add") if data == DataType::GrowingSet => json!({"element": argument}),
+        Some("add") if !data.is_standard() => json!({"delta": argument}),
         Some("read" | "dequeue") => json!({"key": key}),
         Some("cas") => json!({"key": key, "from": argument[0], "to": argument[1]}),
         Some("add") => json!({"key": key, "element": argument}),
@@ -65,6 +82,8 @@ pub(super) fn completion(data: DataType, operation: &Invocation, reply: Reply) -
     let value = &operation.value;
     let fields = match (request_type(data, &operation.f), reply) {
         (_, Reply::Done(fields)) => fields,
+        // These have no keys. A node may pass on an error of its store.
+        (_, Reply::Error(error)) if !data.is_standard() => return Err(error.into()),
         // This is a result. If it counted as a failure, a system that has lost every key would look correct.
         (Some("read" | "dequeue"), Reply::Error(ErrorReply { code: Some(KEY_DOES_NOT_EXIST), .. })) => {
             Map::from_iter([("value".to_owned(), Value::Null)])
@@ -101,12 +120,39 @@ fn result(data: DataType, operation: &Invocation, fields: &Map<String, Value>) -
             let balance = |account: &str| balances.get(account).filter(|it| !it.is_null()).map_or(json!(0), element);
             accounts.iter().map(|account| (*account, balance(account))).collect()
         }
-        (DataType::Set, "read") => json!([key, elements(value()?)]),
+        (DataType::Set | DataType::GrowingSet, "read") => json!([key, elements(value()?)]),
+        (DataType::Broadcast, "read") => json!([key, elements(fields.get("messages")?)]),
+        (DataType::Echo, _) => fields.get("echo")?.clone(),
+        (DataType::Log, function) => of_log(function, &operation.value, fields)?,
         (DataType::Counter, "read") if value()?.is_null() => json!([key, 0]),
         (DataType::Counter, "add-and-get") => json!([key, [argument, element(value().filter(|sum| !sum.is_null())?)]]),
         (_, "read" | "dequeue") => json!([key, element(value()?)]),
         _ => operation.value.clone(),
     })
+}
+
+/// Returns the result of an operation on logs. It has each key that was asked for, and no other.
+fn of_log(function: &str, asked: &Value, fields: &Map<String, Value>) -> Option<Value> {
+    // Go writes an empty map as null, or leaves it out.
+    let table = |name: &str| Some(fields.get(name).unwrap_or(&Value::Null)).filter(|it| it.is_object() || it.is_null());
+    let offset = |offset: &Value| element(offset).as_i64();
+    match function {
+        "send" => Some(json!([asked[0], [offset(fields.get("offset")?)?, asked[1]]])),
+        "poll" => {
+            let pair = |pair: &Value| Some(json!([offset(pair.get(0)?)?, element(pair.get(1)?)]));
+            let pairs =
+                |key: &String| elements(&table("msgs")?[key]).as_array()?.iter().map(pair).collect::<Option<Value>>();
+            asked.as_object()?.keys().map(|key| Some((key.clone(), pairs(key)?))).collect()
+        }
+        "list_committed_offsets" => {
+            let listed = |key: &str| match &table("offsets")?[key] {
+                Value::Null => Some(Value::Null),
+                listed => offset(listed).map(Value::from),
+            };
+            asked.as_array()?.iter().map(|key| Some((key.as_str()?, listed(key.as_str()?)?))).collect()
+        }
+        _ => Some(asked.clone()),
+    }
 }
 
 /// Returns the steps of a transaction with the values that were read.

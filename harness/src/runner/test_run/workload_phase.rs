@@ -3,7 +3,7 @@
 use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked, save};
 use crate::{
     client::Client,
-    generator::{Stagger, TimeLimit},
+    generator::{Idle, Stagger, TimeLimit},
     nemesis::{self, PacedRun, PlannedFault},
     runner::{
         Clients, Counts, Phase,
@@ -71,7 +71,9 @@ impl TestRun<'_> {
         let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
         let limit = if self.test.pacing == Some(Pacing::Open) { UNLIMITED_NS } else { planned };
         let mut generator = self.workload.generator(self.test);
-        if let Some(rate) = self.test.rate {
+        if self.test.is_idle() {
+            generator = Box::new(Idle(generator));
+        } else if let Some(rate) = self.test.rate {
             generator = Box::new(Stagger::new(generator, rate, self.test.seed));
         }
         let generator = Box::new(TimeLimit::new(generator, limit));
@@ -100,6 +102,7 @@ impl TestRun<'_> {
             tokio::select! {
                 _ = async { tokio::join!(time_over, told(&finished)) }, if limit > planned => {}
                 () = told(&self.interrupt) => {}
+                _ = self.cluster.await_mistake() => {}
                 found = self.find_violation(clients) => {
                     let now = clock.now() as f64 / 1e9;
                     self.watchers.warn(format!("the workload was stopped after {now:.1} s because of a violation: {found}"));

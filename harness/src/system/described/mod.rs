@@ -206,8 +206,10 @@ impl System for DescribedSystem {
     fn offers(&self, data: DataType, function: &str) -> bool {
         let client = &self.description.client;
         match &client.operations {
-            // RESP has no sessions.
-            None => data != DataType::SessionCounter,
+            None => data.is_standard(),
+            // Their requests have the names of those of sets, with other fields.
+            Some(_) if matches!(data, DataType::GrowingSet | DataType::Sum { .. }) => false,
+            Some(_) if !data.is_standard() && !matches!(client.access, Access::Program(_)) => false,
             Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
         }
     }

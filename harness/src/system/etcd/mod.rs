@@ -9,7 +9,7 @@ mod status;
 
 use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Program, System};
 use crate::{
-    client::{Client, ClientSpec, ConnectionClient, DataType, resp::RespMapping},
+    client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
     test::{MEMBERSHIP, Test},
 };
 use client::EtcdConnection;
@@ -93,10 +93,6 @@ impl System for EtcdSystem {
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<EtcdConnection>::new(spec, mapping))
-    }
-
-    fn offers(&self, data: DataType, _function: &str) -> bool {
-        data != DataType::SessionCounter
     }
 
     fn reads_at_every_node(&self) -> bool {

@@ -68,12 +68,8 @@ impl System for NatsSystem {
 
     fn offers(&self, data: DataType, _function: &str) -> bool {
         // A message has one subject, so an operation can only write one key.
-        match data {
-            DataType::Register | DataType::Counter | DataType::Set | DataType::Queue => true,
-            DataType::UniqueIds | DataType::Lock => true,
-            DataType::Bank(_) | DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup => false,
-            DataType::SessionCounter => false,
-        }
+        use DataType::{Counter, Lock, Queue, Register, Set, UniqueIds};
+        matches!(data, Register | Counter | Set | Queue | UniqueIds | Lock)
     }
 
     fn needs_sandbox(&self) -> bool {

@@ -95,8 +95,8 @@ impl System for RaftSystem {
         Box::new(OperationClient::new(spec, Arc::new(mapping)))
     }
 
-    fn offers(&self, _data: DataType, _function: &str) -> bool {
-        true
+    fn offers(&self, data: DataType, _function: &str) -> bool {
+        data.is_standard() || data == DataType::SessionCounter
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {

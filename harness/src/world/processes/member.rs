@@ -1,7 +1,7 @@
 //! The processes of a node. The main one stands for the node: its ID, its state and its end are the node's. Signals
 //! reach all of them.
 
-use super::{launcher::Launcher, node_process::NodeProcess};
+use super::{Connect, launcher::Launcher, node_process::NodeProcess};
 use crate::{
     store::RunDir,
     test::{MAIN_PROCESS, NodeSpec},
@@ -27,9 +27,9 @@ pub(super) struct Member {
 }
 
 impl Member {
-    pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher) -> Member {
+    pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher, pipes: Option<Connect>) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
-        let main = Arc::new(NodeProcess::new(spec.name.clone(), output.clone()));
+        let main = Arc::new(NodeProcess::new(spec.name.clone(), output.clone(), pipes));
         Member { spec, main, others: Mutex::default(), killed: Mutex::default(), output, launcher }
     }
 
@@ -50,7 +50,7 @@ impl Member {
             let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
             let process = others.entry(name).or_insert_with_key(|name| {
                 let file = |path: &PathBuf| path.with_file_name(format!("{}-{name}", file_name(path)));
-                Arc::new(NodeProcess::new(self.spec.name.clone(), self.output.each_ref().map(file)))
+                Arc::new(NodeProcess::new(self.spec.name.clone(), self.output.each_ref().map(file), None))
             });
             process.spawn(&self.launcher, command, None)?;
         }

@@ -31,7 +31,7 @@ use std::{
     fs, io,
     net::SocketAddr,
     path::PathBuf,
-    process::Command,
+    process::{ChildStdin, ChildStdout, Command},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -74,7 +74,15 @@ pub(super) trait NodeNetwork: Send + Sync {
 
     /// Makes a command start its process in the node's part of the network.
     fn place(&self, node: &str, command: &mut Command);
+
+    /// Returns the function that takes the standard input and output of a node's main process, if they are its network.
+    fn pipes(&self, _node: &str) -> Option<Connect> {
+        None
+    }
 }
+
+/// A function that gets the ID and the pipes of each new process.
+pub(super) type Connect = Box<dyn Fn(u32, (ChildStdin, ChildStdout)) + Send + Sync>;
 
 /// The parts of nodes that the harness serves itself, so that faults can be injected into them, by node.
 #[derive(Default)]
@@ -131,7 +139,7 @@ impl ProcessWorld {
                 allows_faults: are_observed,
             };
             let launcher = Launcher::start(devices.disks.get(name).map(NodeDisk::interceptor))?;
-            members.push(Member::new(spec, run, launcher));
+            members.push(Member::new(spec, run, launcher, network.pipes(name)));
         }
         Ok(ProcessWorld { nodes, spares, members, network, devices })
     }

@@ -1,7 +1,7 @@
 //! One process of a node, through all of its starts and ends. A signal is sent only while the process is known not to
 //! have been reaped. Otherwise it could reach another process that was given the same ID.
 
-use super::{POLL, last_words::last_words, launcher::Launcher};
+use super::{Connect, POLL, last_words::last_words, launcher::Launcher};
 use crate::{
     program,
     threads::is_stopped,
@@ -31,6 +31,8 @@ pub(super) struct NodeProcess {
     node: String,
     stdout: PathBuf,
     stderr: PathBuf,
+    /// Takes the standard input and output, if they are pipes.
+    pipes: Option<Connect>,
     process: Mutex<Process>,
 }
 
@@ -87,8 +89,8 @@ impl Asked {
 
 impl NodeProcess {
     /// Creates a process that was not started yet. `stdout` and `stderr` are the files for its output.
-    pub fn new(node: String, [stdout, stderr]: [PathBuf; 2]) -> NodeProcess {
-        NodeProcess { node, stdout, stderr, process: Mutex::default() }
+    pub fn new(node: String, [stdout, stderr]: [PathBuf; 2], pipes: Option<Connect>) -> NodeProcess {
+        NodeProcess { node, stdout, stderr, pipes, process: Mutex::default() }
     }
 
     /// Starts the process. `end` is a way in which it may end by itself.
@@ -101,13 +103,19 @@ impl NodeProcess {
         let (stdout, stderr);
         (stdout, process.stdout_from) = self.append(&self.stdout)?;
         (stderr, process.stderr_from) = self.append(&self.stderr)?;
-        command.stdin(Stdio::null()).stdout(stdout).stderr(stderr);
+        match self.pipes {
+            Some(_) => command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr),
+            None => command.stdin(Stdio::null()).stdout(stdout).stderr(stderr),
+        };
         let program = program::readable(&command);
-        let child = launcher.spawn(command).map_err(|source| {
+        let mut child = launcher.spawn(command).map_err(|source| {
             let node = self.node.clone();
             WorldError::Spawn { node, program, source }
         })?;
         let pid = child.id();
+        if let Some((connect, pipes)) = self.pipes.as_ref().zip(child.stdin.take().zip(child.stdout.take())) {
+            connect(pid, pipes);
+        }
         process.child = Some(child);
         process.asked = Asked::by_itself(end);
         Ok(pid)

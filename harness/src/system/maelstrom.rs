@@ -1,0 +1,159 @@
+//! Programs that were written for Maelstrom: nodes that exchange lines of JSON on their standard input and output.
+
+use super::{BoxFuture, NodeSpec, NodeStatus, System};
+use crate::{
+    client::{Client, ClientSpec, DataType, program::PipedClient, resp::RespMapping},
+    net::Post,
+    shell::quote,
+    store::RunDir,
+    test::{Maelstrom, Test},
+};
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{self, Read},
+    net::SocketAddr,
+    os::unix::fs::PermissionsExt,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+/// The time of a fail-over, for the length of faults, if the nodes state none.
+const FAIL_OVER: Duration = Duration::from_secs(5);
+/// How long a single node may take to answer `init`, as in Maelstrom. Each further node needs the processors, too.
+const START_LIMIT: Duration = Duration::from_secs(10);
+const START_LIMIT_PER_NODE: Duration = Duration::from_secs(1);
+
+pub struct MaelstromSystem {
+    name: String,
+    settings: Maelstrom,
+    /// The folder in which the files of the command are looked up.
+    folder: PathBuf,
+    post: Mutex<Option<Post>>,
+}
+
+impl MaelstromSystem {
+    pub fn new(name: impl Into<String>, settings: Maelstrom, folder: impl Into<PathBuf>) -> MaelstromSystem {
+        MaelstromSystem { name: name.into(), settings, folder: folder.into(), post: Mutex::default() }
+    }
+
+    /// Returns why the program of the nodes cannot be started, if it names a file and that shows a reason.
+    pub fn obstacle(&self) -> Option<String> {
+        let program = self.settings.command.first()?;
+        let (path, mut start) = (self.folder.join(program), Vec::new());
+        if let Err(error) = File::open(&path).and_then(|file| file.take(256).read_to_end(&mut start)) {
+            return program.contains('/').then(|| format!("{program} cannot be read: {error}"));
+        }
+        if path.metadata().is_ok_and(|file| file.permissions().mode() & 0o111 == 0) {
+            return Some(format!("{program} is not executable; run `chmod +x {}`", quote(program)));
+        }
+        let start = String::from_utf8_lossy(&start);
+        let line = start.split('\n').next()?;
+        let is_script = path.extension().is_some_and(|kind| ["py", "js", "rb"].iter().any(|script| kind == *script));
+        let reason = match line.strip_prefix("#!").and_then(|rest| rest.split_whitespace().next()) {
+            Some(_) if line.ends_with('\r') => "which has a Windows line end; save the file with LF".to_owned(),
+            Some(interpreter) if !Path::new(interpreter).exists() => format!("but {interpreter} does not exist"),
+            None if is_script => "but a script needs a first line such as `#!/usr/bin/env python3`".to_owned(),
+            _ => return None,
+        };
+        Some(format!("{program} begins with `{}`, {reason}", line.trim_end().escape_debug()))
+    }
+
+    fn post(&self) -> Option<Post> {
+        self.post.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn data(&self) -> DataType {
+        match self.settings.workload.as_str() {
+            "echo" => DataType::Echo,
+            "unique-ids" => DataType::UniqueIds,
+            "broadcast" => DataType::Broadcast,
+            "g-set" => DataType::GrowingSet,
+            "g-counter" => DataType::Sum { may_fall: false },
+            "pn-counter" => DataType::Sum { may_fall: true },
+            "kafka" => DataType::Log,
+            "txn-list-append" => DataType::ListAppend,
+            "txn-rw-register" => DataType::RwRegister,
+            _ => DataType::Register,
+        }
+    }
+}
+
+impl System for MaelstromSystem {
+    fn name(&self) -> &str {
+        &self.name
+    }
+
+    fn summary(&self) -> &'static str {
+        "nodes that speak Maelstrom's protocol"
+    }
+
+    fn maelstrom(&self) -> Option<&Maelstrom> {
+        Some(&self.settings)
+    }
+
+    fn use_pipes(&self, post: Post) {
+        *self.post.lock().unwrap_or_else(PoisonError::into_inner) = Some(post);
+    }
+
+    /// All nodes run in one folder, as in Maelstrom. It is new in each run, so words that name files become absolute paths.
+    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+        let mut words = self.settings.command.iter().map(|word| {
+            let file = Some(self.folder.join(word)).filter(|file| file.is_file());
+            test.binaries.get(word).cloned().or(file).unwrap_or_else(|| word.into())
+        });
+        let mut command = Command::new(words.next().unwrap_or_default());
+        command.args(words).current_dir(RunDir::of_node_data(&node.data).node_data(&test.node_names()[0]));
+        command
+    }
+
+    fn program_names(&self) -> BTreeSet<String> {
+        self.settings.command.iter().filter(|word| !word.starts_with('-')).cloned().collect()
+    }
+
+    fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        let post = self.post();
+        Box::pin(async move {
+            let delay = post.ok_or(io::ErrorKind::NotConnected)?.delay(client.port().into()).await;
+            delay.map_or_else(|| Ok(NodeStatus::default()), |reason| Err(io::Error::other(reason)))
+        })
+    }
+
+    fn client(&self, spec: ClientSpec, _: Arc<dyn RespMapping>) -> Box<dyn Client> {
+        Box::new(PipedClient { post: self.post().expect("clients use a cluster that was started"), spec })
+    }
+
+    fn offers(&self, data: DataType, _: &str) -> bool {
+        data == self.data()
+    }
+
+    fn start_limit(&self, test: &Test) -> Duration {
+        self.stated_start_limit().unwrap_or(START_LIMIT + START_LIMIT_PER_NODE * (test.nodes as u32 - 1))
+    }
+
+    fn stated_start_limit(&self) -> Option<Duration> {
+        self.settings.start_limit.map(|limit| limit.0)
+    }
+
+    fn fail_over(&self, _: &Test) -> Duration {
+        self.settings.fail_over.map_or(FAIL_OVER, |limit| limit.0)
+    }
+
+    fn states_fail_over(&self) -> bool {
+        self.settings.fail_over.is_some()
+    }
+
+    fn short_timeout(&self, test: &Test) -> Duration {
+        Duration::from_millis(test.operation_timeout_ms)
+    }
+
+    fn names_leader(&self) -> bool {
+        false
+    }
+
+    fn has_trace(&self) -> bool {
+        false
+    }
+}

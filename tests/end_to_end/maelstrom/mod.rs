@@ -1,0 +1,206 @@
+//! Nodes that speak Maelstrom's protocol, and `whitewater maelstrom`.
+
+use super::{Folder, bad_input::refused, results, stderr, stdout, whitewater};
+use std::{
+    fs,
+    os::unix::fs::{PermissionsExt, symlink},
+    process::Command,
+    thread,
+};
+
+const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/maelstrom/node.py");
+const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/maelstrom");
+
+/// Runs the program in a folder, checks its exit code, and returns its output with single spaces.
+fn run(folder: &Folder, words: &str, code: i32) -> String {
+    finish(whitewater().args(harness::shell::split(words)), folder, code)
+}
+
+fn finish(command: &mut Command, folder: &Folder, code: i32) -> String {
+    let output = command.current_dir(folder.path()).output().expect("the program starts");
+    let said = stderr(&output) + &stdout(&output);
+    assert_eq!(output.status.code(), Some(code), "{command:?}\n{said}");
+    said.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Tests the node with a workload and a flaw, and checks that the output has these texts.
+fn test(workload: &str, flaw: &str, options: &str, code: i32, texts: &[&str]) -> Folder {
+    let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+    let usual = "--node-count 3 --time-limit 3 --rate 40 --nemesis-interval 1 --seed 1";
+    let said =
+        run(&folder, &format!("maelstrom test -w {workload} --bin {node} {workload} {flaw} {usual} {options}"), code);
+    assert!(texts.iter().all(|text| said.contains(text)), "{texts:?}: {said}");
+    folder
+}
+
+/// Each workload passes with the right node, and fails with each of these flaws. The wrong nodes mostly wait, so all run
+/// at the same time.
+fn right_and_wrong(workload: &str, options: &str, flaws: &[(&str, &str)]) {
+    thread::scope(|scope| {
+        scope.spawn(|| test(workload, "", options, 0, &["Everything looks good!"]));
+        for (flaw, text) in flaws {
+            scope.spawn(move || test(workload, flaw, options, 1, &[text, "Analysis invalid!"]));
+        }
+    });
+}
+
+const CUT: &str = "--nemesis partition --wait 0";
+
+#[test]
+#[ignore = "needs Python"]
+fn each_workload_without_final_wait_has_a_right_node_and_a_wrong_one() {
+    right_and_wrong("echo", "", &[("loud", "got \"TEXT NUMBER 1\" back")]);
+    right_and_wrong("unique-ids", "--nemesis partition --availability total", &[("local", "Unique Ids violated")]);
+    right_and_wrong("lin-kv", "--concurrency 2n", &[("sequential", "Linearizability violated")]);
+    right_and_wrong("txn-list-append", "--rate 100", &[("blind", "✗ transactions")]);
+    right_and_wrong("txn-rw-register", "--rate 100", &[("blind", "✗ transactions")]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn every_node_has_to_end_with_every_element_and_addition() {
+    thread::scope(|scope| {
+        scope.spawn(|| right_and_wrong("broadcast", CUT, &[]));
+        scope.spawn(|| {
+            let folder = test("broadcast", "no-retries", CUT, 1, &["Undelivered Element is stricter than Maelstrom"]);
+            let said = run(&folder, "explain store/latest", 0);
+            assert!(said.contains("Later, it was missing.") && !said.contains("maelstrom replay"), "{said}");
+        });
+        scope.spawn(|| right_and_wrong("g-set", CUT, &[("twice", "Duplicated Element violated")]));
+        scope.spawn(|| right_and_wrong("g-counter", CUT, &[("no-retries", "Lost Addition violated")]));
+        scope.spawn(|| right_and_wrong("pn-counter", CUT, &[("unsigned", "✗ eventual-consistency")]));
+    });
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn offsets_and_write_cycles_are_checked() {
+    let flaws = [("blind", "Inconsistent Offset violated"), ("ahead", "Committed Offset is stricter than Maelstrom")];
+    right_and_wrong("kafka", "--rate 100 --concurrency 2n --wait 0", &flaws);
+    let weak = "--node-count 1 --concurrency 4 --rate 100 --consistency-models read-uncommitted";
+    right_and_wrong("txn-rw-register", weak, &[("unlocked", "Write Cycle (G0) is stricter than Maelstrom")]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn each_mistake_of_a_beginner_gets_a_sentence() {
+    let mistakes = [
+        ("debug", 1, "printed `got a request`, which is no message"),
+        ("no-reply-to", 1, "\"echo\": \"whitewater:probe\"}}`, but its body needs `in_reply_to`"),
+        ("wrong-dest", 1, "but its `dest` `n9` is no node, client or service"),
+        ("unflushed", 255, "\"in_reply_to\": 1}}`, but only when its input was closed; flush standard output"),
+    ];
+    thread::scope(|scope| {
+        for (flaw, code, text) in mistakes {
+            scope.spawn(move || test("echo", flaw, "--node-count 1", code, &[text]));
+        }
+    });
+    // The limit is met during the start or after it.
+    let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+    let words = format!("maelstrom test -w echo --node-count 2 --time-limit 60 --bin {node} echo flood");
+    let output =
+        whitewater().args(harness::shell::split(&words)).current_dir(folder.path()).output().expect("it starts");
+    let said = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(!output.status.success() && said.contains("has over 64 MiB of unread messages"), "{said}");
+}
+
+#[test]
+fn wrong_options_and_programs_are_refused_before_anything_starts() {
+    let folder = crate::folder();
+    let scripts = [
+        ("#!/bin/sh\n", 0o644, "./node.py is not executable; run `chmod +x ./node.py`"),
+        ("#!/bin/sh\r\n", 0o755, "begins with `#!/bin/sh`, which has a Windows line end"),
+        ("import sys\n", 0o755, "begins with `import sys`, but a script needs a first line"),
+    ];
+    for (text, mode, sentence) in scripts {
+        let path = folder.path().join("node.py");
+        fs::write(&path, text)
+            .and_then(|()| fs::set_permissions(&path, fs::Permissions::from_mode(mode)))
+            .expect("a file");
+        assert!(run(&folder, "maelstrom test --bin node.py", 254).contains(sentence), "{sentence}");
+    }
+    let wrong = [
+        ("-w brodcast", "did you mean `broadcast`?"),
+        ("--nodes a,../b", "may have only letters"),
+        ("--concurrency twice", "such as 2n"),
+        ("-w echo --max-latency 1s", "only the workloads broadcast and g-set"),
+        ("-w txn-rw-register --consistency-models repeatable-read,snapshot-isolation", "none of these implies"),
+        ("--nemesis power", "cannot have the fault"),
+    ];
+    for (options, sentence) in wrong {
+        assert!(run(&folder, &format!("maelstrom test --bin /bin/cat {options}"), 254).contains(sentence), "{options}");
+    }
+    refused(&["maelstrom", "demo"], 254, &["`maelstrom demo` is not offered"]);
+    refused(&["test", "--workload", "kafka"], 254, &["which raft does not offer"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_link_runs_a_challenge_with_its_limits_and_names_idle_options() {
+    let folder = crate::folder();
+    symlink(env!("CARGO_BIN_EXE_whitewater"), folder.path().join("maelstrom")).expect("a link");
+    let mut command = Command::new(folder.path().join("maelstrom"));
+    let options =
+        "--challenge 3d --node-count 4 --topology line --latency 200 --time-limit 3 --wait 2 --no-ssh –-nemesis";
+    command.args(["test", "--bin", &format!("{EXAMPLE}/broadcast.py")]).args(options.split(' '));
+    let said = finish(command.env("PATH", "/usr/bin"), &folder, 1);
+    for text in ["--no-ssh has no effect", "begins with a long dash", "(limit: under 600ms)", "Analysis invalid!"] {
+        assert!(said.contains(text), "{text}: {said}");
+    }
+    let checkers = &results(&folder.path().join("store/latest"))["checkers"];
+    assert_eq!(
+        (&checkers["broadcast"]["verdict"], &checkers["limits"]["verdict"]),
+        (&"valid".into(), &"invalid".into())
+    );
+    assert!(checkers["network"]["counts"]["messages_of_servers"].as_u64() > Some(50), "{checkers}");
+    assert!(folder.path().join("store/latest/node-logs/n0.log").is_file());
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn each_fault_of_links_hits_single_messages_of_a_described_node() {
+    let (folder, file) = (crate::folder(), harness::shell::quote(format!("{EXAMPLE}/broadcast.toml")));
+    for nemeses in ["partition,delay,duplicate,reorder,reset,pause", "loss,corrupt,rate,flap,clients"] {
+        let options = "--nodes 4 --time-limit 6s --nemesis-interval 1s --seed 3 --recovery 30s";
+        run(&folder, &format!("test --system {file} --nemesis {nemeses} {options}"), 0);
+        let results = results(&folder.path().join("runs/latest"));
+        let felt =
+            results["faults"].as_array().expect("faults").iter().filter(|it| it["evidence"]["effect"] == "installed");
+        let felt: Vec<_> = felt.map(|fault| &fault["nemesis"]).collect();
+        assert!(nemeses.split(',').all(|name| name == "rate" || felt.iter().any(|it| **it == name)), "{felt:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn a_restarted_node_gets_init_again_and_its_loss_is_drawn_explained_and_replayed() {
+    // The script does not replace itself, so a kill has to reach its child.
+    let folder = crate::folder();
+    fs::write(folder.path().join("start.sh"), format!("{} broadcast no-retries\n", harness::shell::quote(NODE)))
+        .expect("a file");
+    fs::write(folder.path().join("node.toml"), "[maelstrom]\ncommand = ['sh', 'start.sh']\nworkload = 'broadcast'")
+        .expect("a file");
+    let kill = "version = 1\n[[faults]]\nnemesis = 'kill'\nnodes = ['n0']\nstart = '1s'\nduration = '200ms'";
+    fs::write(folder.path().join("kill.toml"), kill).expect("a file");
+    run(&folder, "test --system node.toml --nodes 2 --rate 30 --time-limit 2s --recovery 2s --schedule kill.toml", 1);
+    let read = |name: &str| fs::read_to_string(folder.path().join("runs/latest").join(name)).expect(name);
+    assert_eq!(read("nodes/n0/stderr"), "this is n0\nthis is n0\n");
+    assert!(read("report.html").contains("&quot;type&quot;: &quot;gossip&quot;"));
+    assert!(run(&folder, "explain latest", 0).contains("It was missing after a fault that killed n0"));
+    assert!(run(&folder, "check latest", 1).contains("the last read at n0 does not have it"));
+    assert!(run(&folder, "replay latest", 1).contains("came back in 1 of 1"));
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn logs_and_messages_can_be_printed_without_any_request() {
+    let texts =
+        ["n0: this is n0", "send {\"id\":0,\"src\":\"c0\",\"dest\":\"n0\"", "recv {\"id\":1,", "No node crashed."];
+    test("lin-kv", "", "--node-count 1 --rate 0 --time-limit 1 --log-stderr --log-net-send --log-net-recv", 0, &texts);
+}
+
+#[test]
+fn the_benchmark_measures_rates_and_lateness() {
+    let said = run(&crate::folder(), "bench pipes --duration 1s --rounds 1", 0);
+    assert!(said.contains("bare relay") && said.contains("ms late") && !said.contains(" 0 messages"), "{said}");
+}

@@ -1,0 +1,73 @@
+//! The workloads `broadcast` and `g-set`: clients add elements to one set at any node, and read the whole set. Every node
+//! has to end with every element. The two differ only in the names of their requests.
+
+use harness::{
+    checker::{self, Checker},
+    client::DataType,
+    generator::{Generator, Invocation, Next},
+    history::{Event, ProcessId},
+    seed::rng,
+    test::Test,
+    workload::Workload,
+};
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::time::Duration;
+
+const KEY: &str = "set";
+/// Up to this number of elements, half of the operations are reads. Then reads become rare, because each returns them all.
+const ELEMENTS_FEW: f64 = 2000.0;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Broadcast {
+    /// [`DataType::Broadcast`] or [`DataType::GrowingSet`].
+    pub data: DataType,
+    /// How long the nodes may differ, from the first final read on.
+    pub recovery: Duration,
+}
+
+impl Workload for Broadcast {
+    fn name(&self) -> &'static str {
+        if self.data == DataType::Broadcast { "broadcast" } else { "g-set" }
+    }
+
+    fn data(&self) -> DataType {
+        self.data
+    }
+
+    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+        let add = if self.data == DataType::Broadcast { "broadcast" } else { "add" };
+        Box::new(Elements { rng: rng(test.seed, "broadcast"), add, added: 0 })
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(checker::Broadcast { recovery: self.recovery })]
+    }
+}
+
+struct Elements {
+    rng: Xoshiro256PlusPlus,
+    /// The function of an addition.
+    add: &'static str,
+    added: u64,
+}
+
+fn read() -> Invocation {
+    Invocation::new("read", json!([KEY, null]))
+}
+
+impl Generator for Elements {
+    fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
+        if self.rng.random_bool((ELEMENTS_FEW / ELEMENTS_FEW.max(self.added as f64)).powi(2) / 2.0) {
+            return Next::Invoke(read());
+        }
+        self.added += 1;
+        Next::Invoke(Invocation::new(self.add, json!([KEY, self.added - 1])))
+    }
+
+    fn complete(&mut self, _completion: &Event) {}
+
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        vec![read()]
+    }
+}

@@ -1,0 +1,67 @@
+//! The workloads `g-counter` and `pn-counter`: clients add small numbers to one counter at any node, and read it. Every
+//! node has to end with the same sum.
+
+use harness::{
+    checker::{Checker, objects::ObjectKind, promise::Eventual},
+    client::DataType,
+    generator::{Generator, Invocation, Next},
+    history::{Event, ProcessId},
+    seed::rng,
+    test::Test,
+    workload::Workload,
+};
+use rand::{RngExt, rngs::Xoshiro256PlusPlus};
+use serde_json::json;
+use std::{ops::Range, time::Duration};
+
+const KEY: &str = "counter";
+
+#[derive(Clone, Copy, Debug)]
+pub struct Sum {
+    /// Whether clients also add negative numbers.
+    pub may_fall: bool,
+    /// How long the nodes may differ, from the first final read on.
+    pub recovery: Duration,
+}
+
+impl Workload for Sum {
+    fn name(&self) -> &'static str {
+        if self.may_fall { "pn-counter" } else { "g-counter" }
+    }
+
+    fn data(&self) -> DataType {
+        DataType::Sum { may_fall: self.may_fall }
+    }
+
+    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+        Box::new(Deltas { rng: rng(test.seed, "sum"), range: if self.may_fall { -5..5 } else { 0..5 } })
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(Eventual { kind: ObjectKind::Counter, recovery: self.recovery, ..Eventual::default() })]
+    }
+}
+
+struct Deltas {
+    rng: Xoshiro256PlusPlus,
+    range: Range<i64>,
+}
+
+fn read() -> Invocation {
+    Invocation::new("read", json!([KEY, null]))
+}
+
+impl Generator for Deltas {
+    fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
+        Next::Invoke(match self.rng.random_bool(0.5) {
+            true => Invocation::new("add", json!([KEY, self.rng.random_range(self.range.clone())])),
+            false => read(),
+        })
+    }
+
+    fn complete(&mut self, _completion: &Event) {}
+
+    fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
+        vec![read()]
+    }
+}
