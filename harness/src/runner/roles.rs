@@ -39,7 +39,8 @@ impl<'a> RoleRecord<'a> {
     ) -> io::Result<()> {
         for (node, status) in statuses {
             let kind = match (cluster.state(node), status) {
-                (ProcessState::Dead, _) => Some(TraceEventKind::Stop {}),
+                // Only a role ends a stop, so a node without roles would seem to stay down.
+                (ProcessState::Dead, _) => self.known.contains_key(node).then_some(TraceEventKind::Stop {}),
                 (_, Ok(status)) => role(status),
                 _ => None,
             };

@@ -186,7 +186,8 @@ fn a_restarted_node_gets_init_again_and_its_loss_is_drawn_explained_and_replayed
     let read = |name: &str| fs::read_to_string(folder.path().join("runs/latest").join(name)).expect(name);
     assert_eq!(read("nodes/n0/stderr"), "this is n0\nthis is n0\n");
     assert!(read("report.html").contains("&quot;type&quot;: &quot;gossip&quot;"));
-    assert!(run(&folder, "explain latest", 0).contains("It was missing after a fault that killed n0"));
+    let said = run(&folder, "explain latest", 0);
+    assert!(said.contains("a fault that killed n0") && !said.contains(", down"), "{said}");
     assert!(run(&folder, "check latest", 1).contains("the last read at n0 does not have it"));
     assert!(run(&folder, "replay latest", 1).contains("came back in 1 of 1"));
 }
