@@ -32,7 +32,7 @@ impl Ring {
         for node in 0..nodes {
             let mut command = Command::new(plan::program().map_err(io::Error::other)?);
             command.args(["bench", "ring-node"]).args([node, (node + 1) % nodes, messages].map(|it| it.to_string()));
-            ring.0.push(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+            ring.0.push(command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?);
         }
         Ok(ring)
     }

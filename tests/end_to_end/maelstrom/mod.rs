@@ -1,6 +1,6 @@
 //! Nodes that speak Maelstrom's protocol, and `whitewater maelstrom`.
 
-use super::{Folder, bad_input::refused, results, stderr, stdout, whitewater};
+use super::{Folder, bad_input::refused, results, small_system::SmallSystem, stderr, stdout, whitewater};
 use std::{
     fs,
     os::unix::fs::{PermissionsExt, symlink},
@@ -198,6 +198,22 @@ fn logs_and_messages_can_be_printed_without_any_request() {
     let texts =
         ["n0: this is n0", "send {\"id\":0,\"src\":\"c0\",\"dest\":\"n0\"", "recv {\"id\":1,", "No node crashed."];
     test("lin-kv", "", "--node-count 1 --rate 0 --time-limit 1 --log-stderr --log-net-send --log-net-recv", 0, &texts);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn client_programs_run_broadcast_and_kafka() {
+    let operations = r#""read", "broadcast", "send", "poll", "commit_offsets", "list_committed_offsets""#;
+    for (lost, code) in [("None", 0), ("5", 1)] {
+        let system = SmallSystem::new(&format!("from hub import *\nserve(hub({lost}))"))
+            .file("hub.py", include_str!("hub.py"))
+            .replace("system.toml", r#""read", "write", "cas", "add""#, operations);
+        for (workload, checker) in [("broadcast", "broadcast"), ("kafka", "message-log")] {
+            let said =
+                system.test(&format!("--workload {workload} --nemesis none --time-limit 2s --recovery 2s"), code);
+            assert!(said.contains(&format!("{} {checker}", ["✓", "✗"][code as usize])), "{said}");
+        }
+    }
 }
 
 #[test]
