@@ -15,20 +15,21 @@ impl<O: Object> Conflict<'_, O> {
 
 impl Texts<'_> {
     fn accusation(&self, accused: usize) -> String {
-        let (name, object, end) = (self.name(accused), self.object(), self.ended(accused));
+        let (process, object, end) = (self.operations[accused].process, self.object(), self.ended(accused));
         if let Some(stray) = &self.stray {
-            let (process, text) = (self.operations[accused].process, &stray.text);
+            let text = &stray.text;
             return format!("process {process} saw {text} in {object} at {end} although {}", self.objection_to(stray));
         }
+        let got = format!("process {process} got an impossible answer from {object} at {end}: {}", self.parts[accused]);
         let accusation = match self.entries.len() {
-            1 => format!("{name}, over at {end}, is impossible, whatever else happened to {object}"),
+            1 => got,
             2 if self.precedes(1 - accused, accused) => {
                 let (other, over) = (self.name(1 - accused), self.ended(1 - accused));
-                format!("{name}, over at {end}, is impossible on {object} after {other}, which ended at {over}")
+                format!("{got}, although {other} had ended at {over}")
             }
             _ => {
                 let others = self.others(accused);
-                format!("{name}, over at {end}, has no place in any order with {others} on {object}")
+                format!("{got}, which fits no order with {others}")
             }
         };
         accusation + &self.exoneration()

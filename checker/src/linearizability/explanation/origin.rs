@@ -270,9 +270,17 @@ impl<'a> Texts<'a> {
 /// Returns the most likely reason why operations took effect although they were reported as failed.
 fn likely(attempts: &[Described]) -> &'static str {
     let is_mismatch = |attempt: &Described| attempt.operation.error.as_deref() == Some(MISMATCH);
+    let may_be_timeout = |attempt: &Described| {
+        attempt.operation.error.as_deref().is_none_or(|error| {
+            let error = error.to_lowercase();
+            ["timeout", "timed out", "deadline"].iter().any(|word| error.contains(word))
+        })
+    };
     if attempts.iter().all(is_mismatch) {
         "the client tried again after a first attempt that had succeeded"
-    } else {
+    } else if attempts.iter().any(may_be_timeout) {
         "the client reports `fail` for a timeout"
+    } else {
+        "this error does not prove that the operation had no effect"
     }
 }

@@ -101,7 +101,7 @@ fn two_processes_do_not_hold_a_lock() {
     let never = lock.lines().filter(|line| !line.contains("release")).collect::<Vec<_>>().join("\n");
     let result = check(ObjectKind::Mutex, Value::Null, &never);
     assert_eq!(result.verdict, Verdict::Invalid);
-    assert!(result.summary.contains("on the lock"), "{}", result.summary);
+    assert!(result.summary.contains("from the lock"), "{}", result.summary);
     let words = &result.violations[0].explanation;
     assert!(words.iter().any(|sentence| sentence == "The lock is free at first."), "{words:#?}");
 }
@@ -158,6 +158,6 @@ fn a_lost_element_is_told_without_the_others() {
     assert_eq!(result.verdict, Verdict::Invalid);
     assert_eq!(
         result.violations[0].summary,
-        "process 2000's read without 77, over at event 4001, is impossible on the set after process 77's add 77, which ended at event 155"
+        "process 2000 got an impossible answer from the set at event 4001: read without 77, although process 77's add 77 had ended at event 155"
     );
 }

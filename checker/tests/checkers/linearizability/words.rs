@@ -167,7 +167,7 @@ fn failed_operations_are_named_where_what_is_seen_is_made_up_of_many() {
     let told = violation(ObjectKind::Kv, NIL, &operations);
     assert_eq!(
         told.summary,
-        "process 1's get → \"ab\", over at event 5, is impossible on the text after process 1's put \"a\", which ended at \
+        "process 1 got an impossible answer from the text at event 5: get → \"ab\", although process 1's put \"a\" had ended at \
          event 1; process 0's append \"b\", which failed, would account for it"
     );
     assert_eq!(context(&told), [("append \"b\"", "fail")]);
@@ -265,8 +265,8 @@ fn long_evidence_is_summarised() {
     operations.extend([operation(50, "read", json!(20), 40, 41), operation(50, "read", json!(19), 42, 43)]);
     says(
         &violation(ObjectKind::Counter, NIL, &operations),
-        "process 50's read → 19, over at event 43, has no place in any order with `add 1` (30 times) and `read → 20` on the \
-         counter",
+        "process 50 got an impossible answer from the counter at event 43: read → 19, which fits no order with `add 1` \
+         (30 times) and `read → 20`",
         &[
             "Process 50's read → 19 ran from event 42 to event 43.",
             "Over before it began: `read → 20`.",
@@ -299,7 +299,7 @@ fn long_evidence_is_summarised() {
 fn objects_go_by_their_names() {
     let lost = |name: &str, add: &str| {
         format!(
-            "process 1's read without 1, over at event 3, is impossible on the {name} after process 0's {add} 1, which ended at event 1"
+            "process 1 got an impossible answer from the {name} at event 3: read without 1, although process 0's {add} 1 had ended at event 1"
         )
     };
     for (kind, add, name) in [(ObjectKind::Set, "add", "set"), (ObjectKind::AppendList, "append", "list")] {
@@ -308,7 +308,7 @@ fn objects_go_by_their_names() {
     }
     says(
         &violation(ObjectKind::Mutex, NIL, &in_turn(&[("acquire", NIL), ("acquire", NIL)])),
-        "process 1's acquire, over at event 3, is impossible on the lock after process 0's acquire, which ended at event 1",
+        "process 1 got an impossible answer from the lock at event 3: acquire, although process 0's acquire had ended at event 1",
         &[
             "Process 0's acquire ended at event 1, before process 1's acquire began at event 2.",
             "The lock is free at first.",
@@ -321,7 +321,7 @@ fn objects_go_by_their_names() {
     operations.iter_mut().for_each(without_key);
     says(
         &violation(ObjectKind::MultiRegister, json!({"x": 0, "y": 0}), &operations),
-        "process 1's read x → 0, over at event 3, is impossible on the registers after process 0's write x = 1, which ended at \
+        "process 1 got an impossible answer from the registers at event 3: read x → 0, although process 0's write x = 1 had ended at \
          event 1",
         &[
             "Process 0's write x = 1 ended at event 1, before process 1's read x → 0 began at event 2.",
