@@ -254,12 +254,16 @@ fn counts(progress: &Progress) -> String {
 }
 
 /// Returns the leader and its term, such as ` · leader n3 · term 4`, or nothing if the nodes have never named a leader.
+/// A system without terms reports 0.
 fn leader(progress: &Progress) -> String {
     if progress.leader.is_none() && progress.term == 0 {
         return String::new();
     }
     let leader = progress.leader.as_ref().map_or_else(|| "no leader".to_owned(), |leader| format!("leader {leader}"));
-    format!(" · {leader} · term {}", progress.term)
+    match progress.term {
+        0 => format!(" · {leader}"),
+        term => format!(" · {leader} · term {term}"),
+    }
 }
 
 fn chosen(fault: &Fault) -> String {
@@ -372,6 +376,12 @@ mod tests {
         assert!(text.contains("   0.0 s  workload  clients"), "the time of faults begins here: {text}");
         assert!(text.contains("   0.0 s  ✓         linearizability:"), "{text}");
         assert!(text.contains("   0.0 s  –         availability: not judged: nothing was demanded"), "{text}");
+    }
+
+    #[test]
+    fn a_system_without_terms_shows_none() {
+        let shown = |term| leader(&Progress { leader: Some("n3".into()), term, ..Progress::default() });
+        assert_eq!([shown(0), shown(4)], [" · leader n3", " · leader n3 · term 4"]);
     }
 
     #[test]

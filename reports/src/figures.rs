@@ -73,7 +73,7 @@ pub fn coverage(situations: &[Situation]) -> (String, String) {
     // There are many situations for each kind of fault. Those that occurred are listed only in the report.
     let is_short = |situation: &&&Situation| !situation.name.contains(" under ") && !situation.name.contains(" edge ");
     let seen = seen.iter().filter(is_short).map(|situation| format!("{} {}×", situation.name, count(situation.count)));
-    let unseen = unseen.iter().map(|situation| situation.name.clone());
+    let unseen = unseen.iter().map(|situation| crate::glossary::situation(&situation.name));
     let list = |items: Vec<String>| {
         let items: Vec<String> = items.iter().map(|item| item.replace(' ', &NO_BREAK.to_string())).collect();
         items.join(" · ")

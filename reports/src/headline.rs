@@ -1,8 +1,12 @@
 //! The verdict of a run as a word, a sign and a reason. All reports begin with it.
 
-use crate::paint::Ink;
+use crate::{paint::Ink, text::duration};
 use harness::checker::{CheckResult, Results, Verdict, judge::is_judged};
 use harness::exit::Exit;
+
+pub const GATE_FAILED: &str = "GATE FAILED";
+/// The line of a valid run names its outages if they fill one part in so many of the workload.
+const OUTAGE_SHARE: u64 = 4;
 
 /// The kind of a headline, which determines its colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +39,7 @@ impl Headline {
             (Verdict::Invalid, _) | (_, Exit::Violation) => ("INVALID", "✗", Tone::Bad),
             (_, Exit::Interrupted) => ("INTERRUPTED", "‖", Tone::Doubt),
             (_, Exit::BadInput | Exit::Trouble) => ("NOT JUDGED", "!", Tone::Bad),
-            (_, Exit::Gate) => ("GATE FAILED", "!", Tone::Doubt),
+            (_, Exit::Gate) => (GATE_FAILED, "!", Tone::Doubt),
             (_, Exit::Nothing) => ("PROVED NOTHING", "∅", Tone::Doubt),
             (Verdict::Unknown, _) | (_, Exit::Unknown) => ("UNKNOWN", "?", Tone::Doubt),
             (Verdict::Valid, _) => ("VALID", "✓", Tone::Good),
@@ -45,6 +49,12 @@ impl Headline {
             ("", Verdict::Unknown) => "a checker could not decide".to_owned(),
             ("", Verdict::Invalid) => "a property was violated".to_owned(),
             (reason, _) => reason.to_owned(),
+        };
+        let unserved: u64 = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start)).sum();
+        let whole = results.stats.duration;
+        let reason = match tone == Tone::Good && whole > 0 && unserved >= whole / OUTAGE_SHARE {
+            true => format!("{reason}; out of service for {} of {}", duration(unserved), duration(whole)),
+            false => reason,
         };
         Headline { word, sign, tone, reason }
     }
@@ -92,6 +102,18 @@ pub fn found(result: &CheckResult) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_line_of_a_valid_run_names_long_outages() {
+        let reason = |seconds: u64| {
+            let mut results = Results { verdict: Verdict::Valid, reason: "fine".into(), ..Results::default() };
+            results.stats.duration = 30_000_000_000;
+            let gap = |start| harness::checker::Gap { start, end: start + seconds * 1_000_000_000, majority: 0 };
+            results.availability.gaps = vec![gap(0), gap(15_000_000_000)];
+            Headline::new(&results).reason
+        };
+        assert_eq!([reason(10), reason(1)], ["fine; out of service for 20 s of 30 s", "fine"]);
+    }
 
     #[test]
     fn a_valid_history_that_proved_nothing_is_not_announced_as_valid() {

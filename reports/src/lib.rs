@@ -10,6 +10,7 @@ mod console;
 mod explanation;
 mod fault_row;
 mod figures;
+pub mod glossary;
 mod headline;
 mod html;
 mod junit;

@@ -128,6 +128,11 @@ impl Run {
         results.filter(|command| !command.is_empty()).or(test).filter(|command| !command.is_empty())
     }
 
+    /// Returns whether a node has reported a term. A system without terms reports 0.
+    pub fn has_terms(&self) -> bool {
+        self.lanes.iter().flat_map(|lane| &lane.spans).any(|span| span.term > 0)
+    }
+
     /// Returns whether a checker found a violation.
     pub fn is_invalid(&self) -> bool {
         self.results.as_ref().is_some_and(|results| results.verdict == Verdict::Invalid)

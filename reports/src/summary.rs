@@ -4,6 +4,7 @@
 use crate::{
     fault_row::FaultSummary,
     figures::{availability, coverage, latencies, left_broken, operations, proxies, recovery},
+    glossary,
     headline::{Headline, found, sign},
     outage::Outages,
     text::{at, clip, from_here, plural},
@@ -41,6 +42,7 @@ pub fn summary(results: &Results, directory: &Path) -> String {
     text.figures(results);
     text.checkers(results);
     text.violations(results);
+    text.terms(results);
     let report = from_here(directory).join("report.html").display().to_string();
     let gap = if "report  ".len() + report.chars().count() > COLUMNS { "\n" } else { "  " };
     text.line(&format!("report{gap}{report}"));
@@ -108,14 +110,27 @@ impl Text {
 
     fn checkers(&mut self, results: &Results) {
         let violations = violations(results);
-        let is_told = |name: &str| violations.iter().take(VIOLATIONS_TOLD).any(|(checker, _)| *checker == name);
         let width = results.checkers.keys().map(|name| name.chars().count()).max().unwrap_or(0).min(COLUMNS / 3);
         for (name, result) in &results.checkers {
             let (start, found) = (format!("{} {:<width$}  ", sign(result), clip(name, width)), found(result));
-            let text = if is_told(name) { clip(&found, COLUMNS - width - 4) } else { found };
+            let told = violations.iter().take(VIOLATIONS_TOLD).filter(|(checker, _)| checker == name);
+            let told = told.map(|(_, violation)| violation).filter(|violation| !violation.summary.is_empty());
+            let text = told.fold(found, |text, violation| {
+                text.replacen(&violation.summary, &format!("{} (see below)", accusation(violation)), 1)
+            });
             self.beside(&start, &text);
         }
         if !results.checkers.is_empty() {
+            self.line("");
+        }
+    }
+
+    fn terms(&mut self, results: &Results) {
+        let terms = glossary::of_run(results);
+        for (position, term) in terms.iter().enumerate() {
+            self.row(if position == 0 { "terms" } else { "" }, term);
+        }
+        if !terms.is_empty() {
             self.line("");
         }
     }

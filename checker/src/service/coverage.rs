@@ -116,13 +116,14 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
                 *if is_read(operation) { &mut reads } else { &mut writes } += 1;
             }
         }
-        let (start, begun) = (format!("under {family}"), format!("began and ended while a {family} was in force"));
+        let (start, begun) =
+            (format!("under {family}"), format!("began and ended while a {family} fault was in force"));
         add(situations, format!("read served {start}"), format!("a read that succeeded {begun}"), reads);
         add(situations, format!("write served {start}"), format!("a write that succeeded {begun}"), writes);
         add(
             situations,
             format!("operation across the edge of a {family}"),
-            format!("an operation was under way when a {family} began or was healed"),
+            format!("an operation was under way when a {family} fault began or was healed"),
             across,
         );
     }

@@ -30,7 +30,7 @@ impl Proof {
                 counts.push(format!("{} {what}s", count(situation.count)));
                 *sum += situation.count;
             } else if situation.count == 0 {
-                missing.push(situation.name.clone());
+                missing.push(crate::glossary::situation(&situation.name));
             }
         }
         let idle: Vec<String> =

@@ -33,7 +33,7 @@ pub fn checkers(run: &Run) -> Markup {
                         td class={ "verdict " (tone(result)) } { (sign(result)) " " (word(result)) }
                         td { code { (name) } }
                         td { (found(result)) }
-                        td.counts { @for (name, number) in result.counts.iter().filter(|(name, _)| *name != NOT_JUDGED) { span { (words(name)) " " b { (count(*number)) } } " " } }
+                        td.counts { @for (name, number) in result.counts.iter().filter(|(name, _)| *name != NOT_JUDGED) { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " } }
                     } }
                     @if results.checkers.is_empty() { tr { td colspan="4" { "No checker was selected." } } }
                 }

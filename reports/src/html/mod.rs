@@ -124,6 +124,7 @@ fn masthead(run: &Run, headline: &Headline) -> Markup {
         Tone::Bad => "bad",
     };
     let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string());
+    let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());
     html! {
         header class={ "masthead " (tone) } {
@@ -132,6 +133,10 @@ fn masthead(run: &Run, headline: &Headline) -> Markup {
             p.line { (run.summary_line()) }
             dl {
                 @if let Ok(explanation) = &explanation { (explanation::rows(explanation)) }
+                @if !terms.is_empty() {
+                    dt { "Terms" }
+                    dd { @for term in &terms { div { (term) } } }
+                }
                 @if let Some(test) = &run.test {
                     dt { "Seed" }
                     dd { code { (test.seed) } }
@@ -178,7 +183,7 @@ fn charts(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
             (moment::table(run, records, lines))
             noscript { p { "The charts need JavaScript; latency.png, throughput.png and roles.png beside this page show the same." } }
             @if !run.faults.is_empty() { (chart("faults", "Faults", "a row for each kind")) }
-            @if !run.lanes.is_empty() { (chart("roles", "Roles", "what each node was; numbers are terms")) }
+            @if !run.lanes.is_empty() { (chart("roles", "Roles", if run.has_terms() { "what each node was; numbers are terms" } else { "what each node was" })) }
             (chart("latency", "Latency", "every operation that matches the search, by the time of its invocation"))
             (chart("throughput", "Throughput", "completed operations a second; the strip shows when operations succeeded"))
         }

@@ -35,7 +35,7 @@ pub fn table(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
                         @let state = records.state(&lane.node, time);
                         th scope="row" { (lane.node) }
                         td { @match &state { Some(state) => { (state.role.name()) @if state.is_paused { ", stopped" } }, None => "–" } }
-                        td.number { (known(state.map(|state| state.term))) }
+                        td.number { (known(state.map(|state| state.term).filter(|term| *term > 0))) }
                         td.number { (known(state.and_then(|state| state.commit))) }
                         td.number { (known(state.and_then(|state| state.last))) }
                         @if has_messages { td.log { (last(recent(&lines.sent, time), time)) } }

@@ -12,7 +12,8 @@ const UNFOLDED: usize = 12;
 /// Returns the section.
 pub fn section(run: &Run) -> Markup {
     let Some(results) = run.results.as_ref().filter(|results| !results.coverage.is_empty()) else { return html! {} };
-    let never: Vec<&str> = results.coverage.iter().filter(|one| one.count == 0).map(|one| one.name.as_str()).collect();
+    let never = results.coverage.iter().filter(|one| one.count == 0);
+    let never: Vec<String> = never.map(|one| crate::glossary::situation(&one.name)).collect();
     let previous = Previous::find(run);
     html! {
         section #coverage {
@@ -75,7 +76,7 @@ fn situations(results: &Results, previous: Option<&Previous>) -> Markup {
         div.scroll { table {
             thead { tr { th { "Situation" } th.number { "How often" } @if previous.is_some() { th.number { "Last valid run" } } th { "Counted" } } }
             tbody { @for situation in &results.coverage { tr {
-                td { (situation.name) }
+                td { (crate::glossary::situation(&situation.name)) }
                 (times(situation.count))
                 @if let Some(previous) = previous { (times(before(situation, previous))) }
                 td { (situation.summary) }

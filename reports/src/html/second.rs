@@ -65,7 +65,7 @@ pub fn section(run: &Run, records: &Records) -> Markup {
                 @let axis = TimeAxis::new(start, end, left, width - 8.0);
                 (Drawing { run, records, marks: &marks, axis }.draw(class, width, time))
             }
-            p.hint { "From top to bottom: the faults, and for each node its role and term"
+            p.hint { "From top to bottom: the faults, and for each node its role" @if run.has_terms() { " and term" }
                 @if matches!(violation.witness, Witness::Nodes { .. }) { ", its commit index, and the steps that prove the violation. " }
                 @else if records.are_nodes_assumed { ". The clients do not say which node answered. " }
                 @else { ", its commit index, and the operations that it answered. Those that prove the violation have names; grey are others of the same key. " }
@@ -192,8 +192,8 @@ impl Drawing<'_> {
                 @let (from, to) = (self.axis.x(span.start), self.axis.x(span.end));
                 @let (role, term) = (span.state.name(), span.term);
                 g.role.{ (role) } {
-                    rect x=(round(from)) y=(top) width=(round((to - from).max(1.5))) height=(ROW - 2.0) { title { (role) " in term " (term) } }
-                    @if span.state == State::Down { (fitting(&[role.to_owned()], from, to, top + 12.0)) }
+                    rect x=(round(from)) y=(top) width=(round((to - from).max(1.5))) height=(ROW - 2.0) { title { (role) @if term > 0 { " in term " (term) } } }
+                    @if term == 0 { (fitting(&[role.to_owned()], from, to, top + 12.0)) }
                     @else { (fitting(&[format!("{role} in term {term}"), format!("{role} {term}"), term.to_string()], from, to, top + 12.0)) }
                 }
             }

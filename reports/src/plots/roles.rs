@@ -25,7 +25,8 @@ pub fn draw(run: &Run, path: &Path) -> Result<bool, PictureError> {
     let height = frame.top + 8.0 + run.lanes.len() as f64 * LANE + 52.0;
     paint(path, WIDTH, height.ceil() as u32, |canvas| {
         let bottom = frame.top + 8.0 + run.lanes.len() as f64 * LANE;
-        frame.header(canvas, run, "Roles of the nodes; numbers are terms", &legend(run))?;
+        let title = if run.has_terms() { "Roles of the nodes; numbers are terms" } else { "Roles of the nodes" };
+        frame.header(canvas, run, title, &legend(run))?;
         frame.guides(canvas, bottom)?;
         frame.faults(canvas)?;
         for (position, lane) in run.lanes.iter().enumerate() {
@@ -84,7 +85,7 @@ fn terms(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Result<(), Pi
         }
         Ok(false)
     };
-    for span in lane.spans.iter().filter(|span| span.state == State::Leader) {
+    for span in lane.spans.iter().filter(|span| span.state == State::Leader && span.term > 0) {
         let (from, to) = (frame.axis.x(span.start), frame.axis.x(span.end));
         write(from, to - from, span.term, true, true)?;
     }
@@ -92,7 +93,7 @@ fn terms(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Result<(), Pi
     for span in &lane.spans {
         let (from, to) = (frame.axis.x(span.start), frame.axis.x(span.end));
         let is_quiet = matches!(span.state, State::Leader | State::Down);
-        if !is_quiet && span.term != known && write(from, to - from, span.term, false, false)? {
+        if !is_quiet && span.term > 0 && span.term != known && write(from, to - from, span.term, false, false)? {
             known = span.term;
         }
         if is_quiet && span.term > 0 {

@@ -148,6 +148,9 @@ fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Result<(), PictureErr
         canvas.frame((bar.left, top), (bar.right, bottom), BAD, 1.5)?;
     }
     for text in &bar.texts {
+        // An arrow may pass behind the text.
+        let (middle, width) = (lanes_top + text.middle, canvas.text_width(&text.text, LABEL));
+        canvas.rect((text.left - 1.0, middle - 6.5), (text.left + width + 1.0, middle + 6.5), PAPER, 1.0)?;
         canvas.text(&text.text, (text.left, lanes_top + text.middle), LABEL, ink, Align::Left)?;
     }
     Ok(())

@@ -52,6 +52,15 @@ whitewater test --workload register --nemesis partition,kill,pause --seed 4211
 }
 
 #[test]
+fn the_line_of_a_checker_is_not_cut_off() {
+    let mut results = of_invalid();
+    let result = results.checkers.get_mut("linearizability").expect("a checker");
+    result.summary = format!("1 of 9 keys not linearizable: {}; 2 keys were too large", stale_read().summary);
+    let words = printed(&results).split_whitespace().collect::<Vec<_>>().join(" ");
+    contains_all(&words, &["not linearizable: Linearizability violated at 3.407 s (see below); 2 keys were too large"]);
+}
+
+#[test]
 fn figures_are_rounded_and_count_only_faults_with_an_outage() {
     let text = printed(&of_invalid());
     let begin = "\

@@ -28,6 +28,10 @@ pub fn human(judged: &[Judged], on_terminal: bool) -> String {
             }
         }
     }
+    if on_terminal {
+        let terms = reports::glossary::of_checkers(judged.iter().filter_map(|judged| judged.result.as_ref().ok()));
+        terms.iter().for_each(|term| text += &format!("\n{}", line("  ", term)));
+    }
     if judged.len() > 1 {
         text.push_str(&sum(judged));
     }

@@ -306,8 +306,8 @@ const charts = {
       let known = 0;
       for (const [start, end, state, term] of lane.spans) {
         const from = Math.max(this.x(start), LEFT), room = Math.min(this.x(end), this.width - RIGHT) - from;
-        const leads = data.states[state].name === 'leader', down = data.states[state].name === 'down';
-        if (down || term === known && !leads || room < 0) continue;
+        const leads = data.states[state].name === 'leader';
+        if (!term || term === known && !leads || room < 0) continue;
         const text = leads && room > 56 ? 'term ' + term : String(term);
         if (ctx.measureText(text).width + 8 > room) continue;
         ctx.fillStyle = leads ? '#fff' : data.states[state].name === 'follower' ? theme.ink : '#1f252b';
@@ -323,7 +323,7 @@ const charts = {
       if (state === undefined) return;
       const paused = lane.paused.some(span => time >= span[0] && time < span[1]) ? ', paused' : '';
       const name = data.states[state].name;
-      return `${lane.node}: ${name}${name === 'down' ? '' : ` in term ${term}`}${paused}\n${seconds(start)} to ${seconds(end)} (${length(end - start)})`;
+      return `${lane.node}: ${name}${!term ? '' : ` in term ${term}`}${paused}\n${seconds(start)} to ${seconds(end)} (${length(end - start)})`;
     },
   },
 };

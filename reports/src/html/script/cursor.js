@@ -55,7 +55,7 @@ function stateAt({ spans, paused, log, lines, sent }, time) {
   const i = firstFrom(log.time, time + 1) - 1;
   const last = lines => lines.filter(([at]) => at <= time).slice(-3).map(([at, text]) => `${seconds(at)} ${text}`).join('\n') || '–';
   return [
-    state === undefined ? '–' : data.states[state].name + stopped, state === undefined ? '–' : term,
+    state === undefined ? '–' : data.states[state].name + stopped, term || '–',
     i < 0 ? '–' : log.commit[i], i < 0 ? '–' : `${log.index[i]}@${log.term[i]}`,
     ...(hasMessages ? [last(sent.filter(([at]) => at + RECENT >= time))] : []), last(lines),
   ];
