@@ -180,6 +180,10 @@ pub struct TestOptions {
     /// [default: the strongest one]
     #[arg(long, value_name = "NAME")]
     pub consistency: Option<String>,
+    /// The system promises no durability: acknowledged commits that the final reads lack are counted, and are no violation
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
+    pub may_lose_commits: bool,
     /// The faults to inject together, separated by commas; also `none`, `all`, or `swarm` for a random selection
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     #[serde(deserialize_with = "config::name_list")]

@@ -176,6 +176,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         keep_data: settings.keep_data.expect(BUILT_IN),
         workload: workload.to_owned(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
+        may_lose_commits: settings.may_lose_commits,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
@@ -398,6 +399,7 @@ fn reproduce_over(test: &Test, faults: &str, mut of_files: Table) -> String {
         ("max_elections", test.elections_max.map(|most| most.to_string()).unwrap_or_default()),
         ("keep_data", test.keep_data.name().to_owned()),
         ("seed", test.seed.to_string()),
+        ("may_lose_commits", test.may_lose_commits.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),
         ("fail_fast", test.fail_fast.to_string()),
@@ -486,7 +488,7 @@ mod tests {
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
              --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
-             --consistency eventual --keep-data failed --process main",
+             --consistency eventual --may-lose-commits --keep-data failed --process main",
         );
         let folder = tempfile::tempdir().expect("a folder");
         let described = options(&format!(

@@ -3,7 +3,7 @@
 use crate::registry;
 use harness::{
     checker::{
-        AtLeastOnce, Bank, BankTotal, Checker, WriteCycles,
+        AtLeastOnce, Bank, BankTotal, Checker, Durability, WriteCycles, WriteOrder,
         objects::ObjectKind,
         promise::{Eventual, Promise, Sequential},
         transactions::{Isolation, KeyType, models::Model},
@@ -14,7 +14,7 @@ use harness::{
 };
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};
-use workloads::{Promised, WeakRwRegister};
+use workloads::{AlsoChecked, Promised, WeakRwRegister};
 
 /// The kinds of data that have a choice of promises.
 #[derive(Clone, Copy)]
@@ -82,6 +82,25 @@ impl Data {
             _ => return None,
         })
     }
+
+    /// Returns the checker of durability for a run, unless the checkers of the promise demand that already.
+    fn durability(self, promise: Option<Promise>, recovery: Duration, may_lose: bool) -> Option<Durability> {
+        let order = match (self, promise) {
+            (_, Some(Promise::Sequential)) => WriteOrder::Sessions,
+            (Data::Object(_), _) => return None,
+            // Any node answers its reads, and each key is written once.
+            (Data::LongFork, _) => WriteOrder::Dependencies,
+            (_, Some(Promise::Isolation(model))) if !model.implies(Model::StrongSessionSnapshotIsolation) => {
+                WriteOrder::Dependencies
+            }
+            (_, Some(Promise::Isolation(model))) if !model.implies(Model::StrongSnapshotIsolation) => {
+                WriteOrder::Sessions
+            }
+            _ => WriteOrder::RealTime,
+        };
+        let recovery = if order == WriteOrder::RealTime { Duration::ZERO } else { recovery };
+        Some(Durability { recovery, order, may_lose })
+    }
 }
 
 /// Returns the promise with this name.
@@ -120,6 +139,18 @@ pub fn chosen(workload: &str, name: &str) -> Result<String, String> {
 /// Returns the workload of a test, with the checkers of its promise. Returns `None` if either is unknown, or if they do
 /// not fit.
 pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
+    let workload = isolated(test)?;
+    let promise = test.consistency.as_deref().and_then(|name| named(name).ok());
+    let recovery = Duration::from_millis(test.recovery_ms);
+    let data = Data::of_workload(&test.workload);
+    Some(match data.and_then(|data| data.durability(promise, recovery, test.may_lose_commits)) {
+        Some(durability) => Box::new(AlsoChecked { workload, checker: Arc::new(durability) }),
+        None => workload,
+    })
+}
+
+/// The same, without the checker of durability.
+fn isolated(test: &Test) -> Option<Box<dyn Workload>> {
     let recovery = Duration::from_millis(test.recovery_ms);
     // Maelstrom reads once after its wait, but it polls logs for as long again.
     let left = if test.workload == "kafka" { recovery } else { recovery.saturating_sub(test.wait()) };
@@ -192,5 +223,19 @@ mod tests {
         };
         assert_eq!(checkers("linearizable"), ["linearizability"]);
         assert_eq!(checkers("eventual"), [Eventual::NAME]);
+        assert_eq!(checkers("sequential"), [Sequential::NAME, Durability::NAME]);
+    }
+
+    #[test]
+    fn a_run_demands_durability_under_each_level_of_isolation_and_a_recorded_history_does_not() {
+        for name in ["append", "rw-register", "bank", "long-fork"] {
+            for promise in promises_of(name).split(' ') {
+                let test = Test { workload: name.into(), consistency: Some(promise.into()), ..Test::example() };
+                let checkers = workload(&test).expect("a workload").checkers();
+                assert_eq!(checkers[1..].iter().map(|it| it.name()).collect::<Vec<_>>(), [Durability::NAME]);
+            }
+        }
+        let checker = checker_of("list-append", Value::Null, Promise::Isolation(Model::Serializable));
+        assert_eq!(checker.expect("a checker").name(), "transactions");
     }
 }

@@ -80,6 +80,7 @@ pub const WORKLOADS: Names = names(&[
 pub const CHECKERS: Names = names(&[
     ("linearizability", "each operation takes effect at one moment between its start and its end"),
     ("transactions", "transactions are strictly serializable, or keep the model that --consistency names"),
+    ("durability", "the final reads show every acknowledged commit, unless --may-lose-commits is given"),
     ("sequential-consistency", "the operations on each register have an order that keeps the order of each session"),
     (
         "eventual-consistency",

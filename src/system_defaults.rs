@@ -89,7 +89,9 @@ impl SystemDefaults {
 
 /// Returns the defaults that follow from the table `maelstrom`.
 fn of_maelstrom(nodes: &Maelstrom) -> Table {
-    let settings: [(&str, Option<toml::Value>); 4] = [
+    let settings: [(&str, Option<toml::Value>); 5] = [
+        // Maelstrom demands no durability.
+        ("may_lose_commits", Some(true.into())),
         ("workload", Some(nodes.own_workload().into())),
         ("operation_timeout", Some(Span(nodes.operation_timeout()).to_string().into())),
         ("nodes", (!nodes.names.is_empty()).then(|| (nodes.names.len() as i64).into())),

@@ -45,14 +45,16 @@
 //! - [`history`]: events, the operations that they form, and the traces of Raft nodes.
 //! - `record`: what the checkers judge.
 //! - `witness`, `verdict`: the result of a checker, and the evidence for it.
-//! - `text`, `values`, `keyed`: how operations are read, and how explanations name what is in them.
+//! - `text`, `values`, `keyed`, `access`: how operations are read, and how explanations name what is in them.
 //! - `impossible`: the violation of an answer that no object of its kind can give.
+//! - `remark`, `visibility`: facts that are no violation, but belong in the verdict line.
 //! - `sessions`: the operations of a process that a system must keep in order.
 //! - [`objects`]: sequential specifications, with which histories are compared.
 //! - [`linearizability`]: the search for an order of the operations on each object.
 //! - [`transactions`]: the search for cycles of dependencies between transactions.
 //! - [`promise`]: the consistency that a system may promise, with the checkers of sequential and eventual consistency.
 //! - `invariants`: properties that are checked without a search, such as that no element is lost.
+//! - `durability`: the final reads of a run show every acknowledged commit.
 //! - [`raft_safety`]: the properties of Raft, checked against the traces of the nodes.
 //! - `service`: when and how well clients were served, and what the run exercised.
 //! - `results`: the contents of `results.json`.
@@ -60,6 +62,8 @@
 //! - [`reader`], [`synthetic`]: histories from files, and generated ones.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod access;
+mod durability;
 pub mod history;
 mod impossible;
 mod invariants;
@@ -74,6 +78,7 @@ pub mod promise;
 pub mod raft_safety;
 pub mod reader;
 mod record;
+mod remark;
 mod results;
 pub mod seed;
 mod service;
@@ -84,8 +89,10 @@ mod text;
 pub mod transactions;
 mod values;
 mod verdict;
+mod visibility;
 mod witness;
 
+pub use durability::{Durability, WriteOrder};
 pub use impossible::IMPOSSIBLE_VALUE;
 pub use invariants::{
     AtLeastOnce, Bank, BankTotal, Broadcast, FifoQueue, LongFork, MessageLog, RecordCheck, SessionGuarantees, Sessions,
@@ -95,6 +102,7 @@ pub use judge::judge;
 pub use linearizability::{Call, Linearizability, Specification, check};
 pub use raft_safety::{RaftSafety, parse};
 pub use record::{NodeTrace, Record};
+pub use remark::Remark;
 pub use results::{Aftermath, Results};
 pub use service::{
     Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
@@ -102,6 +110,7 @@ pub use service::{
 };
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};
+pub use visibility::unseen_writes;
 pub use witness::{
     DeadEnd, Impossible, Precedence, Witness, WitnessEdge, WitnessEvent, WitnessOperation, WitnessOrder,
 };
@@ -140,6 +149,10 @@ pub trait Checker: Send + Sync {
     fn further_operations(&self, _record: &Record) -> Vec<history::Invocation> {
         Vec::new()
     }
+    /// Returns what the verdict line has to add if the record is valid.
+    fn remarks(&self, _record: &Record) -> Vec<Remark> {
+        Vec::new()
+    }
 }
 
 /// How often a run reads its data after the faults.
@@ -171,5 +184,9 @@ impl Checker for std::sync::Arc<dyn Checker> {
 
     fn further_operations(&self, record: &Record) -> Vec<history::Invocation> {
         (**self).further_operations(record)
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        (**self).remarks(record)
     }
 }

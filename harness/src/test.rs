@@ -49,6 +49,9 @@ pub struct Test {
     /// The promise by which the history is judged; `None` for the strongest one of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
+    /// Whether the system does not promise that an acknowledged commit stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_lose_commits: bool,
     /// The names of the nemeses; empty for `none`.
     pub nemesis: Vec<String>,
     /// The names of the kinds of faults that the nemeses leave out.
@@ -333,6 +336,7 @@ impl Test {
             keep_data: KeepData::Always,
             workload: "register".to_string(),
             consistency: None,
+            may_lose_commits: false,
             nemesis: vec![],
             skip_faults: vec![],
             network: NetworkKind::Proxies,

@@ -80,7 +80,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
         "Nodes",
         &["variant", "network", "file_system", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"],
     ),
-    ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections"]),
+    ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections", "may_lose_commits"]),
     ("Settings and results", &["config", "out", "keep_data", "format"]),
 ];
 

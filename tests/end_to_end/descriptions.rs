@@ -281,7 +281,7 @@ serve(answer)"
             "'open', 'transfer', 'balances'",
         )
     };
-    assert!(bank(0).test(&format!("--workload bank {BRIEF}"), 0).contains("adds up to 10000"));
+    assert!(bank(0).test(&format!("--workload bank {BRIEF}"), 0).contains("adds up to 1000000"));
     bank(1).test(&format!("--workload bank {BRIEF}"), 1);
 }
 

@@ -90,3 +90,25 @@ fn a_store_that_lags_is_sequential_if_clients_read_their_own_writes() {
     let said = store("replica(False)").test(&format!("{options} --time-limit 10s"), 1);
     assert_says(&said, &["was stopped", "Sequential Consistency"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_commit_may_become_visible_late_and_may_be_lost_only_if_the_settings_say_so() {
+    let store = |delay| system(include_str!("promises/lists.py"), &format!("lists({delay})"), r#""txn""#);
+    let options = "--workload append --consistency serializable --nemesis none --time-limit 3s";
+    assert_says(&store(2).test(&format!("{options} --recovery 20s"), 0), &["the final reads lack none of"]);
+    let store = store(3600);
+    assert_says(&store.test(&format!("{options} --recovery 2s"), 1), &["Lost Commit"]);
+    assert_says(&store.run("check latest", 1), &["acknowledged commits are lost"]);
+    store.run("check runs/latest/history.jsonl --model list-append --consistency serializable", 0);
+    let said = store.test(&format!("{options} --may-lose-commits"), 0);
+    assert_says(&said, &["VALID as serializable", "but the final reads lack"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_store_that_keeps_no_commit_proves_nothing_even_if_it_may_lose_them() {
+    let store = system("", r#"lambda request: {"txn": request["txn"]}"#, r#""txn""#);
+    let options = "--workload rw-register --consistency read-uncommitted --may-lose-commits --nemesis none --time-limit 1s";
+    assert_says(&store.test(options, 4), &["no write was ever seen by another operation"]);
+}

@@ -5,6 +5,9 @@
 //! no balance ever falls below zero, although no transfer checks the balance first. Money of a transfer with an unknown
 //! outcome is not spent again. The accounts stay in use for the whole run, because the cost of checking a read does not
 //! depend on the number of earlier transfers.
+//!
+//! While the first account has money, it only pays, and the last one only receives. Transfers with an unknown outcome can
+//! then change their balances in only one direction, and seldom hide a lost transfer.
 
 use harness::{
     checker::{self, Checker},
@@ -23,7 +26,7 @@ const TRANSFER: &str = "transfer";
 const READ: &str = "read";
 const ACCOUNTS: [&str; 8] = ["a0", "a1", "a2", "a3", "a4", "a5", "a6", "a7"];
 /// The sum of all balances.
-const TOTAL: i64 = 10_000;
+const TOTAL: i64 = 1_000_000;
 /// The greatest amount of one transfer.
 const AMOUNT_MAX: i64 = 20;
 /// The number of reads of all accounts after the cluster has been healed.
@@ -56,11 +59,13 @@ struct Transfers {
     rng: Xoshiro256PlusPlus,
     /// The amount that each account certainly holds. `None` until the first account has been opened.
     available: Option<[i64; ACCOUNTS.len()]>,
+    /// Whether the first account only pays, and the last one only receives.
+    is_one_way: bool,
 }
 
 impl Transfers {
     fn new(test: &Test) -> Transfers {
-        Transfers { seed: test.seed, rng: rng(test.seed, "bank"), available: None }
+        Transfers { seed: test.seed, rng: rng(test.seed, "bank"), available: None, is_one_way: true }
     }
 
     /// Returns the share of reads among the operations of a process. Some processes mostly read, and so stay with a
@@ -78,16 +83,19 @@ fn read() -> Invocation {
 impl Generator for Transfers {
     fn next(&mut self, _now_ns: u64, process: ProcessId) -> Next {
         let is_read = self.rng.random_bool(self.reads(process));
-        let Transfers { rng, available, .. } = self;
+        let Transfers { rng, available, is_one_way, .. } = self;
         let Some(available) = available else {
             return Next::Invoke(Invocation::new(OPEN, json!({ACCOUNTS[0]: TOTAL})));
         };
-        let rich: Vec<usize> = (0..ACCOUNTS.len()).filter(|&account| available[account] > 0).collect();
+        *is_one_way &= available[0] > 0;
+        let left_out = usize::from(*is_one_way);
+        let rich: Vec<usize> = (0..ACCOUNTS.len() - left_out).filter(|&account| available[account] > 0).collect();
         if is_read || rich.is_empty() {
             return Next::Invoke(read());
         }
         let from = rich[rng.random_range(0..rich.len())];
-        let to = (from + rng.random_range(1..ACCOUNTS.len())) % ACCOUNTS.len();
+        let others: Vec<usize> = (left_out..ACCOUNTS.len()).filter(|account| *account != from).collect();
+        let to = others[rng.random_range(0..others.len())];
         let amount = rng.random_range(1..=AMOUNT_MAX.min(available[from]));
         available[from] -= amount;
         let (from, to) = (ACCOUNTS[from], ACCOUNTS[to]);

@@ -35,7 +35,7 @@ pub use follower_reads::FollowerReads;
 pub use kafka::Kafka;
 pub use lock::Lock;
 pub use long_fork::LongFork;
-pub use promised::Promised;
+pub use promised::{AlsoChecked, Promised};
 pub use queue::Queue;
 pub use register::Register;
 pub use rw_register::{RwRegister, WeakRwRegister};

@@ -1,4 +1,4 @@
-//! A workload whose history is judged by a weaker promise than its own.
+//! Workloads whose history is judged by other checkers than their own.
 
 use harness::{
     checker::Checker,
@@ -16,48 +16,64 @@ pub struct Promised {
     pub checker: Arc<dyn Checker>,
 }
 
-impl Workload for Promised {
-    fn name(&self) -> &'static str {
-        self.workload.name()
-    }
-
-    fn summary(&self) -> &'static str {
-        self.workload.summary()
-    }
-
-    fn data(&self) -> DataType {
-        self.workload.data()
-    }
-
-    fn reads(&self) -> ReadConsistency {
-        self.workload.reads()
-    }
-
-    fn functions(&self) -> &'static [&'static str] {
-        self.workload.functions()
-    }
-
-    fn without(&self, function: &str) -> Option<Box<dyn Workload>> {
-        Some(Box::new(Promised { workload: self.workload.without(function)?, checker: Arc::clone(&self.checker) }))
-    }
-
-    fn generator(&self, test: &Test) -> Box<dyn Generator> {
-        self.workload.generator(test)
-    }
-
-    fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(Arc::clone(&self.checker))]
-    }
-
-    fn greeting(&self) -> Option<Command> {
-        self.workload.greeting()
-    }
-
-    fn command(&self, invocation: &Invocation) -> Command {
-        self.workload.command(invocation)
-    }
-
-    fn completion(&self, invocation: &Invocation, reply: &Reply) -> Completion {
-        self.workload.completion(invocation, reply)
-    }
+/// A workload with one more checker.
+pub struct AlsoChecked {
+    pub workload: Box<dyn Workload>,
+    pub checker: Arc<dyn Checker>,
 }
+
+/// Implements [`Workload`] for one of the two types. `$kept` says whether the workload keeps its own checkers.
+macro_rules! with_checker {
+    ($type:ident, $kept:literal) => {
+        impl Workload for $type {
+            fn name(&self) -> &'static str {
+                self.workload.name()
+            }
+
+            fn summary(&self) -> &'static str {
+                self.workload.summary()
+            }
+
+            fn data(&self) -> DataType {
+                self.workload.data()
+            }
+
+            fn reads(&self) -> ReadConsistency {
+                self.workload.reads()
+            }
+
+            fn functions(&self) -> &'static [&'static str] {
+                self.workload.functions()
+            }
+
+            fn without(&self, function: &str) -> Option<Box<dyn Workload>> {
+                Some(Box::new($type { workload: self.workload.without(function)?, checker: Arc::clone(&self.checker) }))
+            }
+
+            fn generator(&self, test: &Test) -> Box<dyn Generator> {
+                self.workload.generator(test)
+            }
+
+            fn checkers(&self) -> Vec<Box<dyn Checker>> {
+                let mut checkers = if $kept { self.workload.checkers() } else { Vec::new() };
+                checkers.push(Box::new(Arc::clone(&self.checker)));
+                checkers
+            }
+
+            fn greeting(&self) -> Option<Command> {
+                self.workload.greeting()
+            }
+
+            fn command(&self, invocation: &Invocation) -> Command {
+                self.workload.command(invocation)
+            }
+
+            fn completion(&self, invocation: &Invocation, reply: &Reply) -> Completion {
+                self.workload.completion(invocation, reply)
+            }
+        }
+    };
+}
+
+with_checker!(Promised, false);
+with_checker!(AlsoChecked, true);

@@ -11,10 +11,13 @@ use super::{
     object_history::{ObjectHistory, Step},
 };
 use crate::{
-    Budget, CheckResult, Checker, Linearizability, Record, Rounds, Verdict, Violation,
-    history::{Invocation, ProcessId},
+    Budget, CheckResult, Checker, Linearizability, Record, Remark, Rounds, Verdict, Violation,
+    access::{Kind, accesses},
+    history::{EventIndex, Invocation, Operation, ProcessId},
     keyed::by_key,
     objects::{CasRegister, Counter, ObjectKind, Set},
+    remark::Survivor,
+    values::value_text,
 };
 use replicated::Replicated;
 use serde_json::{Value, json};
@@ -31,8 +34,9 @@ pub struct Eventual {
 }
 
 /// The state of one key at the end of a history.
-enum Outcome {
-    Converged,
+enum Outcome<'a> {
+    /// The nodes may agree on a value that is older than another acknowledged one.
+    Converged(Option<Survivor<'a>>),
     /// The key has no final read, or the nodes may still catch up. The value is the key.
     Open(Value),
     Violated(Box<Violation>),
@@ -42,7 +46,7 @@ impl Eventual {
     /// The name of this checker in the results.
     pub const NAME: &str = "eventual-consistency";
 
-    fn outcomes(&self, record: &Record) -> Result<Vec<Outcome>, String> {
+    fn outcomes<'a>(&self, record: &'a Record) -> Result<Vec<Outcome<'a>>, String> {
         match self.kind {
             ObjectKind::CasRegister => self.outcomes_of::<CasRegister>(record),
             ObjectKind::Set => self.outcomes_of::<Set>(record),
@@ -51,18 +55,19 @@ impl Eventual {
         }
     }
 
-    fn outcomes_of<O: Replicated>(&self, record: &Record) -> Result<Vec<Outcome>, String> {
+    fn outcomes_of<'a, O: Replicated>(&self, record: &'a Record) -> Result<Vec<Outcome<'a>>, String> {
         let ending = Ending::of(record, self.recovery, |operation| operation.f != "read");
         let keys = by_key(&record.operations, O::FUNCTIONS, &format!("one of {}", O::FUNCTIONS.join(", ")))?;
         let outcomes = keys.iter().map(|(key, operations)| {
             let history = ObjectHistory::<O>::new(key, &self.initial, operations)?;
-            Ok(outcome(&history, ending, &operations[0].input[0]))
+            Ok(outcome(&history, ending, operations))
         });
         outcomes.collect()
     }
 }
 
-fn outcome<O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, key: &Value) -> Outcome {
+fn outcome<'a, O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, all: &[&'a Operation]) -> Outcome<'a> {
+    let key = &all[0].input[0];
     let finals: Vec<_> = history.steps.iter().filter(|step| ending.is_final(step.operation)).collect();
     // Where the node is not known, each process may have read from another one.
     let mut last: BTreeMap<Result<&str, ProcessId>, &Step<'_, O>> = BTreeMap::new();
@@ -81,8 +86,20 @@ fn outcome<O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, key: &
     let Some(newest) = finals.last() else { return Outcome::Open(key.clone()) };
     match shortfall(history, &answers(&|read| read.operation.node.is_some() || read.entry == newest.entry)) {
         Some(_) => Outcome::Open(key.clone()),
-        None => Outcome::Converged,
+        None => Outcome::Converged(survivor(history.name(), all, &newest.operation.output[1])),
     }
+}
+
+/// Returns the write of the last value of a register, if a later write was acknowledged.
+fn survivor<'a>(key: String, operations: &[&'a Operation], last: &Value) -> Option<Survivor<'a>> {
+    let written = |&operation: &&'a Operation| {
+        accesses(operation).into_iter().find(|access| access.kind == Kind::Write).map(|write| (operation, write.value))
+    };
+    let writes = || operations.iter().filter_map(written);
+    let writers = writes().filter(|(_, value)| *value == last).map(|(writer, _)| writer);
+    let kept = writers.max_by_key(|writer| writer.ret.unwrap_or(EventIndex::MAX))?;
+    let (later, value) = writes().find(|(writer, _)| Survivor::is_outdated(kept, writer))?;
+    Some(Survivor { key, kept, kept_value: value_text(last), later, later_value: value_text(value) })
 }
 
 /// Returns the violation that these reads show if they are the last answers: one lacks an update, or two differ.
@@ -114,7 +131,7 @@ impl Checker for Eventual {
         let (keys, mut open, mut violations) = (outcomes.len() as u64, 0, Vec::new());
         for outcome in outcomes {
             match outcome {
-                Outcome::Converged => {}
+                Outcome::Converged(_) => {}
                 Outcome::Open(_) => open += 1,
                 Outcome::Violated(violation) => violations.push(*violation),
             }
@@ -141,5 +158,14 @@ impl Checker for Eventual {
 
     fn rounds(&self) -> Rounds {
         Rounds::UntilNodesAgree
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        let survivor = |outcome| match outcome {
+            Outcome::Converged(survivor) => survivor,
+            _ => None,
+        };
+        let survivors: Vec<_> = self.outcomes(record).unwrap_or_default().into_iter().filter_map(survivor).collect();
+        Vec::from_iter(Survivor::remark(&survivors, "value", record))
     }
 }

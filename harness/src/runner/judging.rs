@@ -14,8 +14,8 @@ use super::{
 };
 use crate::{
     checker::{
-        self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Results,
-        Situation, Verdict, Violation, Witness, raft_safety,
+        self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Remark,
+        Results, Situation, Verdict, Violation, Witness, raft_safety,
     },
     exit::Exit,
     history::{Fault, Link, Outcome},
@@ -98,6 +98,8 @@ pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&R
 pub(super) fn judge(mut facts: Facts) -> Results {
     let (traces, safety) = traces(&facts.sources, facts.has_trace, &mut facts.warnings);
     let mut record = gather(&mut facts, traces);
+    // A node that is only assumed can make a write seem to be seen at another node, but cannot hide that it was.
+    let unseen = checker::unseen_writes(&record);
     if facts.sources.test.clients.is_some_and(|clients| clients.are_nodes_assumed) {
         // No proof may name a node that perhaps did not answer.
         record.operations.iter_mut().for_each(|operation| operation.node = None);
@@ -152,7 +154,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
-    let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, &mut facts);
+    let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, unseen, &mut facts);
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }
@@ -196,6 +198,7 @@ fn qualify(
     (code, reason): (Exit, String),
     record: &Record,
     coverage: &[Situation],
+    unseen: Option<Remark>,
     facts: &mut Facts,
 ) -> (Exit, String) {
     if !record.operations.iter().any(|operation| operation.outcome == Outcome::Ok) {
@@ -207,6 +210,10 @@ fn qualify(
     if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
         return (code, reason);
+    }
+    for remark in unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(record))) {
+        gaps.push((remark.sentence, remark.is_decisive));
+        facts.warnings.push(remark.example);
     }
     let missing =
         fail_over::missing(&facts.sources.test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);

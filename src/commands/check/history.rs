@@ -1,6 +1,6 @@
 //! Checks a history of any system with the chosen model.
 
-use super::{Limits, as_promised, confirmed, fitting::fitting, history_file, is_served, usable};
+use super::{Limits, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
 use crate::{
     cli::CheckOptions,
     promise,
@@ -86,6 +86,7 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, 
     }
     // The user may have recorded a history without reads on purpose.
     result.counts.remove(NOT_JUDGED);
+    let result = with_remarks(result, || checker.remarks(&record));
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);
     Ok(as_promised(confirmed(result, served), model.promise.map(Promise::name)))

@@ -16,7 +16,7 @@ use crate::{
 };
 use harness::{
     checker::{
-        Budget, CheckResult, Verdict,
+        Budget, CheckResult, Remark, Verdict,
         judge::{is_judged, is_trouble},
     },
     history::{Operation, Outcome},
@@ -140,6 +140,20 @@ fn confirmed(result: CheckResult, is_served: bool) -> CheckResult {
         }
         _ => result,
     }
+}
+
+/// Adds the remarks to a valid result. After a decisive one, the result has proved nothing.
+fn with_remarks(mut result: CheckResult, remarks: impl FnOnce() -> Vec<Remark>) -> CheckResult {
+    if result.verdict != Verdict::Valid {
+        return result;
+    }
+    for Remark { sentence, example, is_decisive } in remarks() {
+        if is_decisive {
+            return CheckResult::not_judged(format!("{sentence}: this proves nothing ({example})"));
+        }
+        result.summary += &format!("; but {sentence} ({example})");
+    }
+    result
 }
 
 /// Returns the result with the name of the promise in its summary, if one was stated.

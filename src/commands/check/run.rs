@@ -1,6 +1,6 @@
 //! Checks a run of this program again with the checkers of its workload and its promise.
 
-use super::{Limits, as_promised, confirmed, is_served, usable};
+use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
 use crate::promise;
 use harness::{
     checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
@@ -28,6 +28,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
     let served = is_served(&recorded.operations);
     let (mut record, checkers) = (record_of(&run, &test, recorded).map_err(refuse)?, workload.checkers());
     record.workload_end = workload_end(&run);
+    let unseen = checker::unseen_writes(&record);
     // A node that is only assumed must not end sessions, or the verdict would differ from that of the run. But it does
     // tell the last answers of the nodes apart.
     if test.consistency.is_some()
@@ -42,6 +43,8 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
         Some((sentence, _)) => CheckResult::not_judged(sentence),
         None => confirmed(joined(verdict, results), served),
     };
+    let remarks = || unseen.into_iter().chain(checkers.iter().flat_map(|checker| checker.remarks(&record))).collect();
+    let result = with_remarks(result, remarks);
     Ok(as_promised(result, test.consistency.as_deref()))
 }
 

@@ -166,6 +166,6 @@ fn nobody_spends_what_may_not_be_there() {
 fn an_unanswered_opening_is_tried_again() {
     let mut generator = Transfers::new(&test(1));
     let Next::Invoke(opening) = generator.next(0, 0) else { panic!("something to do") };
-    assert_eq!(opening, Invocation::new(OPEN, json!({"a0": 10_000})));
+    assert_eq!(opening, Invocation::new(OPEN, json!({"a0": 1_000_000})));
     assert_eq!(generator.next(0, 1), Next::Invoke(opening));
 }

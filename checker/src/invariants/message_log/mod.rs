@@ -11,8 +11,12 @@
 mod log;
 mod rules;
 
-use crate::{Budget, CheckResult, Checker, Record, Rounds, Verdict, Violation, history::Invocation, promise::Ending};
-use log::{COMMIT, SEND};
+use crate::{
+    Budget, CheckResult, Checker, Record, Remark, Rounds, Verdict, Violation, history::Invocation, promise::Ending,
+    remark::Survivor,
+};
+use log::{COMMIT, LIST, SEND};
+use serde_json::json;
 use std::time::Duration;
 
 /// The checker for logs. No message is sent twice to one key.
@@ -23,13 +27,17 @@ pub struct MessageLog {
 }
 
 #[derive(Default)]
-struct Judgement {
+struct Judgement<'a> {
     keys: u64,
     messages: u64,
     /// The first violation of each key.
     violations: Vec<Violation>,
     /// The operations whose answers the verdict still needs.
     needed: Vec<Invocation>,
+    /// The last committed offsets that are older than an acknowledged commit.
+    survivors: Vec<Survivor<'a>>,
+    /// The questions for those of them that may still catch up.
+    wanted: Vec<Invocation>,
 }
 
 impl MessageLog {
@@ -37,7 +45,7 @@ impl MessageLog {
     /// The property that a wrong answer to `list_committed_offsets` violates.
     pub const COMMITTED: &str = "Committed Offset";
 
-    fn judge(&self, record: &Record) -> Result<Judgement, String> {
+    fn judge<'a>(&self, record: &'a Record) -> Result<Judgement<'a>, String> {
         let ending = Ending::of(record, self.recovery, |operation| operation.f == SEND || operation.f == COMMIT);
         let mut judgement = Judgement::default();
         for log in log::read(&record.operations)? {
@@ -46,6 +54,10 @@ impl MessageLog {
             match rules::judge(&log, ending) {
                 Ok(needed) => judgement.needed.extend(needed),
                 Err(violation) => judgement.violations.push(*violation),
+            }
+            if let Some((list, survivor)) = log.survivor(ending) {
+                judgement.survivors.push(survivor);
+                judgement.wanted.extend((!ending.is_late(list)).then(|| Invocation::new(LIST, json!([log.key]))));
             }
         }
         Ok(judgement)
@@ -58,7 +70,7 @@ impl Checker for MessageLog {
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
-        let Judgement { keys, messages, violations, needed } = match self.judge(record) {
+        let Judgement { keys, messages, violations, needed, .. } = match self.judge(record) {
             Ok(judgement) => judgement,
             Err(reason) => return CheckResult::unfit(reason),
         };
@@ -80,6 +92,10 @@ impl Checker for MessageLog {
 
     fn further_operations(&self, record: &Record) -> Vec<Invocation> {
         let judgement = self.judge(record).unwrap_or_default();
-        if judgement.violations.is_empty() { judgement.needed } else { Vec::new() }
+        if judgement.violations.is_empty() { [judgement.needed, judgement.wanted].concat() } else { Vec::new() }
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        Vec::from_iter(Survivor::remark(&self.judge(record).unwrap_or_default().survivors, "committed offset", record))
     }
 }

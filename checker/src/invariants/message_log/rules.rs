@@ -8,6 +8,7 @@ use crate::{
     IMPOSSIBLE_VALUE, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     promise::Ending,
+    remark::Survivor,
     text::time,
 };
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -155,6 +156,20 @@ impl<'a> Log<'a> {
             self.accuse(MessageLog::COMMITTED, what, &[commit, list])?;
         }
         Ok(Some(Invocation::new(LIST, json!([self.key]))))
+    }
+
+    /// Returns the commit of the highest offset that is listed in the end, and the last question for it, if a later commit
+    /// of a higher offset was acknowledged.
+    pub fn survivor(&self, ending: Ending) -> Option<(&'a Operation, Survivor<'a>)> {
+        let finals = || self.lists.iter().filter(|(list, _)| ending.is_final(list));
+        let listed = finals().map(|(_, listed)| listed.unwrap_or(0)).max()?;
+        let covered = self.commits.iter().filter(|(_, offset)| *offset <= listed);
+        let &(kept, _) = covered.max_by_key(|(commit, offset)| (*offset, commit.ret.unwrap_or(u64::MAX)))?;
+        let is_later = |(commit, offset): &&(&Operation, i64)| *offset > listed && Survivor::is_outdated(kept, commit);
+        let &(later, offset) = self.commits.iter().find(is_later)?;
+        let (kept_value, later_value) = (format!("offset {listed}"), format!("offset {offset}"));
+        let key = format!("the log `{}`", self.key);
+        Some((finals().next_back()?.0, Survivor { key, kept, kept_value, later, later_value }))
     }
 
     /// Always returns a violation.

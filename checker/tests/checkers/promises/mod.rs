@@ -2,6 +2,7 @@
 
 mod at_least_once;
 mod broadcast;
+mod durability;
 mod eventual;
 mod message_log;
 mod sequential;

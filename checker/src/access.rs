@@ -1,0 +1,69 @@
+//! Lists what an operation reads and writes, for the rules that hold for several kinds of data.
+
+use crate::{
+    history::{Operation, Outcome},
+    keyed::keyed,
+};
+use serde_json::Value;
+
+/// What an operation does to one key.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Access<'a> {
+    pub kind: Kind,
+    pub key: &'a Value,
+    pub value: &'a Value,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Read,
+    /// Replaces the value.
+    Write,
+    /// Adds to a list, a set or a counter.
+    Add,
+}
+
+/// Returns the accesses of an operation in their order. One that failed has none, and one with an unknown outcome has no
+/// reads.
+pub(crate) fn accesses(operation: &Operation) -> Vec<Access<'_>> {
+    let value: &Value = match operation.outcome {
+        Outcome::Fail => return Vec::new(),
+        Outcome::Ok if operation.f == "read" || operation.f == "txn" => &operation.output,
+        _ => &operation.input,
+    };
+    let mut all: Vec<Access<'_>> = if has_steps(operation) {
+        value.as_array().into_iter().flatten().filter_map(step).collect()
+    } else {
+        let Some((key, value)) = keyed(value) else { return Vec::new() };
+        let access = |kind, value| Access { kind, key, value };
+        match operation.f.as_str() {
+            "read" => vec![access(Kind::Read, value)],
+            "write" => vec![access(Kind::Write, value)],
+            "cas" => vec![access(Kind::Read, &value[0]), access(Kind::Write, &value[1])],
+            "add" | "add-and-get" => vec![access(Kind::Add, value)],
+            _ => Vec::new(),
+        }
+    };
+    all.retain(|access| access.kind != Kind::Read || operation.outcome == Outcome::Ok);
+    all
+}
+
+/// Returns whether the value of an operation is a list of steps such as `["r", key, value]`.
+pub(crate) fn has_steps(operation: &Operation) -> bool {
+    step(&operation.input[0]).is_some()
+}
+
+fn step(step: &Value) -> Option<Access<'_>> {
+    let kind = match step[0].as_str()? {
+        "r" => Kind::Read,
+        "w" => Kind::Write,
+        "append" => Kind::Add,
+        _ => return None,
+    };
+    Some(Access { kind, key: step.get(1)?, value: step.get(2)? })
+}
+
+/// Returns a key without quotes.
+pub(crate) fn key_text(key: &Value) -> String {
+    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
+}

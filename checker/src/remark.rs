@@ -1,0 +1,67 @@
+//! What the verdict line of a valid history must not leave out.
+
+use crate::{
+    Record,
+    history::{Fault, Operation, Outcome},
+    text::time,
+};
+
+/// A fact that no promise forbids, but that a reader of the verdict has to know.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Remark {
+    /// A clause for the verdict line.
+    pub sentence: String,
+    /// An example from the history.
+    pub example: String,
+    /// Whether the history has proved nothing because of it.
+    pub is_decisive: bool,
+}
+
+/// An update whose value a final read shows, although an update that began after its end was acknowledged, too.
+pub(crate) struct Survivor<'a> {
+    pub key: String,
+    pub kept: &'a Operation,
+    pub kept_value: String,
+    pub later: &'a Operation,
+    pub later_value: String,
+}
+
+impl Survivor<'_> {
+    /// Returns whether `later` was acknowledged, and began after `kept` was.
+    pub fn is_outdated(kept: &Operation, later: &Operation) -> bool {
+        later.outcome == Outcome::Ok && kept.ret.is_some_and(|ret| ret < later.call)
+    }
+
+    /// Returns the faults that had not ended when the kept update began.
+    pub fn faults<'r>(&self, record: &'r Record) -> impl Iterator<Item = &'r Fault> {
+        let since = self.kept.call_time;
+        record.faults.iter().filter(move |fault| fault.started.is_some() && fault.healed.is_none_or(|end| end >= since))
+    }
+
+    pub fn example(&self) -> String {
+        format!(
+            "{} ends with {}, which was acknowledged at {}; the update to {} began at {}, and was acknowledged, too",
+            self.key,
+            self.kept_value,
+            time(self.kept.end_time.unwrap_or_default()),
+            self.later_value,
+            time(self.later.call_time)
+        )
+    }
+
+    /// Returns the remark on the survivors that no fault separates from their later update. `what` is such as `value`.
+    pub fn remark(survivors: &[Survivor<'_>], what: &str, record: &Record) -> Option<Remark> {
+        let is_calm = |it: &&Survivor<'_>| it.faults(record).all(|fault| fault.started > it.later.end_time);
+        let mut calm = survivors.iter().filter(is_calm);
+        let example = format!("an older {what} survives: {}", calm.next()?.example());
+        let keys = match calm.count() {
+            0 => "one key".to_owned(),
+            more => format!("{} keys", more + 1),
+        };
+        let sentence = format!(
+            "in {keys}, the {what} that survives is older than updates that began after it was acknowledged, with no \
+             fault in between"
+        );
+        Some(Remark { sentence, example, is_decisive: false })
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds runs in which no write became visible. A weak promise allows old answers, so a system that stores nothing, or
+//! replicates nothing, violates none of its rules.
+
+use crate::{
+    Record, Remark,
+    access::{Access, Kind, accesses, key_text},
+    history::{Operation, Outcome},
+    text::time,
+};
+use rustc_hash::FxHashMap;
+use serde_json::Value;
+
+/// With fewer reads, each may have shown a concurrent write of its own node by chance.
+const READS_ELSEWHERE_MIN: u64 = 10;
+
+/// The reads that followed an acknowledged write, and showed none of the kind that is looked for.
+#[derive(Default)]
+struct Misses<'a> {
+    count: u64,
+    last: Option<(&'a Operation, &'a Operation, &'a Value)>,
+    is_seen: bool,
+}
+
+impl<'a> Misses<'a> {
+    fn add(&mut self, write: &'a Operation, read: &'a Operation, key: &'a Value) {
+        self.count += 1;
+        self.last = Some((write, read, key));
+    }
+
+    fn remark(&self, reads_min: u64, place: &str) -> Option<Remark> {
+        let (write, read, key) = self.last.filter(|_| !self.is_seen && self.count >= reads_min)?;
+        let at = |operation: &Operation| operation.node.as_ref().map_or_else(String::new, |node| format!(" by {node}"));
+        let example = format!(
+            "{} reads never showed an earlier write {place}: a write of `{}` was acknowledged{} at {}, and the answer{} \
+             at {} lacks it",
+            self.count,
+            key_text(key),
+            at(write),
+            time(write.end_time.unwrap_or_default()),
+            at(read),
+            time(read.call_time),
+        );
+        Some(Remark { sentence: format!("no write was ever seen {place}"), example, is_decisive: true })
+    }
+}
+
+/// Returns a decisive remark if no operation saw the write of another one, or if no node showed a write that another node
+/// had acknowledged. Both need reads that could have shown one.
+pub fn unseen_writes(record: &Record) -> Option<Remark> {
+    let mut writes: FxHashMap<&Value, Vec<&Operation>> = FxHashMap::default();
+    let mut writers: FxHashMap<(&Value, &Value), Vec<&Operation>> = FxHashMap::default();
+    let mut unlisted = record.operations.iter().peekable();
+    let (mut by_others, mut elsewhere) = (Misses::default(), Misses::default());
+    for read in record.operations.iter().filter(|operation| operation.outcome == Outcome::Ok) {
+        while let Some(write) = unlisted.next_if(|write| Some(write.call) < read.ret) {
+            for Access { key, value, .. } in accesses(write).into_iter().filter(|access| access.kind != Kind::Read) {
+                writes.entry(key).or_default().push(write);
+                writers.entry((key, value)).or_default().push(write);
+            }
+        }
+        for Access { key, value, .. } in accesses(read).into_iter().filter(|access| access.kind == Kind::Read) {
+            for element in value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice) {
+                match writers.get(&(key, element)) {
+                    Some(writers) => {
+                        by_others.is_seen |= writers.iter().any(|writer| writer.call != read.call);
+                        elsewhere.is_seen |= writers.iter().any(|writer| are_apart(writer, read));
+                    }
+                    None if element.is_null() || *element == 0 => {}
+                    // The sum of a counter does not name its additions.
+                    None => return None,
+                }
+            }
+            let is_earlier = |write: &&&Operation| write.ret.is_some_and(|ret| ret < read.call);
+            if let Some(write) = writes.get(key).and_then(|writes| writes.iter().rfind(is_earlier)) {
+                by_others.add(write, read, key);
+                if are_apart(write, read) {
+                    elsewhere.add(write, read, key);
+                }
+            }
+        }
+        if elsewhere.is_seen {
+            return None;
+        }
+    }
+    by_others.remark(1, "by another operation").or_else(|| elsewhere.remark(READS_ELSEWHERE_MIN, "at another node"))
+}
+
+fn are_apart(one: &Operation, other: &Operation) -> bool {
+    one.node.is_some() && other.node.is_some() && one.node != other.node
+}
