@@ -1,6 +1,7 @@
 //! The evidence for a violation, with the data that texts and diagrams need.
 
 use crate::history::{Operation, Outcome};
+use crate::objects::WrongAnswer;
 use serde::{Deserialize, Serialize};
 
 /// The evidence for a violation.
@@ -42,7 +43,8 @@ pub struct WitnessOperation {
     pub process: u64,
     /// The position of the invocation in the history.
     pub index: u64,
-    /// The name of the operation in the explanation, if it has one: `T1`.
+    /// The name of the operation in the explanation, if it has one: `T1`. An operation that is no transaction may have
+    /// the name of its [`WrongAnswer`]: `stale`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// The operation as text: `read → 5`, `write 7`, `cas 5 → 7`, `cas 5 → 7 met 6`.
@@ -60,6 +62,11 @@ pub struct WitnessOperation {
 }
 
 impl WitnessOperation {
+    /// Returns whether the operation is a transaction that the explanation calls by its name.
+    pub fn is_transaction(&self) -> bool {
+        self.name.as_deref().is_some_and(|name| WrongAnswer::named(name).is_none())
+    }
+
     /// Creates the evidence for an operation, with `text` as its description.
     pub fn of(operation: &Operation, text: String) -> WitnessOperation {
         let outcome = match operation.outcome {

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::objects::{
     AppendList, CasRegister, Counter, CounterOp, Entry, ListOp, Model, MultiRegister, Mutex, MutexOp, Object, Queue,
-    QueueOp, RegisterOp, Set, SetOp, Text,
+    QueueOp, RegisterOp, Set, SetOp, Text, WrongAnswer,
 };
 
 /// An object whose histories can be checked.
@@ -26,9 +26,18 @@ pub trait Checkable: Object {
     fn proof(_conflict: &Conflict<Self>, _accused: usize) -> Option<Vec<String>> {
         None
     }
+
+    /// Returns the class of the accused answer, if the history shows it.
+    fn class(_conflict: &Conflict<Self>, _accused: usize) -> Option<WrongAnswer> {
+        None
+    }
 }
 
 impl Checkable for CasRegister {
+    fn class(conflict: &Conflict<CasRegister>, accused: usize) -> Option<WrongAnswer> {
+        conflict.register_class(accused)
+    }
+
     fn monitor(&self, entries: &[Entry<RegisterOp>]) -> Option<Answer> {
         unique_values::decide(entries, self.initial())
     }
@@ -39,6 +48,10 @@ impl Checkable for CasRegister {
 }
 
 impl Checkable for Counter {
+    fn class(conflict: &Conflict<Counter>, accused: usize) -> Option<WrongAnswer> {
+        conflict.counter_class(accused)
+    }
+
     fn monitor(&self, entries: &[Entry<CounterOp>]) -> Option<Answer> {
         counter::decide(self, entries)
     }
@@ -53,6 +66,10 @@ impl Checkable for Counter {
 }
 
 impl Checkable for Set {
+    fn class(conflict: &Conflict<Set>, accused: usize) -> Option<WrongAnswer> {
+        conflict.collection_class(accused)
+    }
+
     fn monitor(&self, entries: &[Entry<SetOp>]) -> Option<Answer> {
         set::decide(self, entries)
     }
@@ -65,12 +82,20 @@ impl Checkable for Mutex {
 }
 
 impl Checkable for Queue {
+    fn class(conflict: &Conflict<Queue>, accused: usize) -> Option<WrongAnswer> {
+        Some(conflict.queue_class(accused))
+    }
+
     fn monitor(&self, entries: &[Entry<QueueOp>]) -> Option<Answer> {
         queue::decide(self, entries)
     }
 }
 
 impl Checkable for AppendList {
+    fn class(conflict: &Conflict<AppendList>, accused: usize) -> Option<WrongAnswer> {
+        conflict.collection_class(accused).or(Some(WrongAnswer::Reordered))
+    }
+
     fn monitor(&self, entries: &[Entry<ListOp>]) -> Option<Answer> {
         list::decide(self, entries)
     }

@@ -108,7 +108,11 @@ fn explain<O: Checkable>(history: &mut History<O>, operations: &[&Operation], co
     let attempts = history.attempts(operations);
     let conflict = Conflict::new(history, operations, (core, at), attempts);
     let accused = conflict.accused();
-    conflict.violation(accused, O::accusation(&conflict, accused), O::proof(&conflict, accused))
+    let mut violation = conflict.violation(accused, O::accusation(&conflict, accused), O::proof(&conflict, accused));
+    if let Some(class) = conflict.stray_class().or_else(|| O::class(&conflict, accused)) {
+        class.mark(&mut violation, history.entries[core.members[accused]].call);
+    }
+    violation
 }
 
 /// Judges the operations on one object, which must be in order of invocation.

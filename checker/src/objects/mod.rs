@@ -12,6 +12,7 @@ mod mutex;
 mod object;
 mod queue;
 mod set;
+mod wrong_answer;
 
 pub use append_list::{AppendList, ListOp};
 pub use cas_register::{CasRegister, RegisterOp, ValueId};
@@ -24,6 +25,7 @@ pub use mutex::{Mutex, MutexOp};
 pub use object::{Call, Entry, Item, NEVER, Noun, Object};
 pub use queue::{Queue, QueueOp};
 pub use set::{Set, SetOp};
+pub use wrong_answer::WrongAnswer;
 
 /// The kind of object that the operations act on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

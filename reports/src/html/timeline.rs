@@ -140,7 +140,7 @@ fn svg_bar(bar: &Bar) -> Markup {
                 rect x=(x) y=(y) width=(width) height=(BAR) rx="1.5" {}
             }
             @for (number, text) in bar.texts.iter().enumerate() {
-                text.name[number == 0 && operation.name.is_some()] x=(round(text.left)) y=(round(text.middle + 4.0)) { (text.text) }
+                text.name[number == 0 && operation.is_transaction()] x=(round(text.left)) y=(round(text.middle + 4.0)) { (text.text) }
             }
         }
     }

@@ -95,7 +95,7 @@ fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
 }
 
 fn operation_table(operations: &[WitnessOperation]) -> Markup {
-    let named = operations.iter().any(|operation| operation.name.is_some());
+    let named = operations.iter().any(WitnessOperation::is_transaction);
     html! {
         div.scroll { table {
             thead { tr { @if named { th { "Name" } } th.number { "Event" } th.number { "Process" } th { "Operation" } th { "Outcome" }

@@ -41,9 +41,9 @@ impl<'a> Evidence<'a> {
         }
     }
 
-    /// Returns whether the operations are transactions. Only transactions have names in an explanation.
+    /// Returns whether the operations are transactions.
     fn are_transactions(&self) -> bool {
-        self.operations.iter().any(|operation| operation.name.is_some())
+        self.operations.iter().any(WitnessOperation::is_transaction)
     }
 
     /// Returns the number of operations, such as `4 operations` or `2 transactions`.

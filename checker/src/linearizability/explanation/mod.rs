@@ -3,6 +3,7 @@
 mod accusation;
 mod argument;
 mod beginnings;
+mod class;
 mod counter;
 mod evidence;
 mod origin;

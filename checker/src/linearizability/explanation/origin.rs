@@ -7,7 +7,7 @@ use crate::history::{MISMATCH, Operation};
 use crate::{
     Budget,
     linearizability::search::{Found, search},
-    objects::{Entry, Item, NEVER, Object, OpKind},
+    objects::{Entry, Item, NEVER, Object, OpKind, WrongAnswer},
     text::{capital, listed},
 };
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -79,6 +79,12 @@ impl<'a, O: Object> Conflict<'a, O> {
                 .unwrap_or_else(|| Source::Nothing { is_tried_later: !self.attempts_at(item, NEVER).is_empty() });
             Some(Stray { seen_by, text: model.describe_item(item), form: values.with_form(item.value), source })
         })
+    }
+
+    /// Returns the class of the wrong answer if it has a value that was not written.
+    pub fn stray_class(&self) -> Option<WrongAnswer> {
+        let is_aborted = matches!(self.texts.stray.as_ref()?.source, Source::Failed { .. });
+        Some(if is_aborted { WrongAnswer::Aborted } else { WrongAnswer::Invented })
     }
 
     /// Returns the failed operations that tried to write `item`, and were called before position `by`.
