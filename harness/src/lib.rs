@@ -3,11 +3,13 @@
 pub mod client;
 pub mod clock;
 pub mod cluster;
+mod crash;
 pub mod disk;
 pub mod exit;
 pub mod future;
 pub mod generator;
 pub mod machine;
+mod mask;
 mod nearest;
 pub mod nemesis;
 pub mod net;

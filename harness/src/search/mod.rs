@@ -5,6 +5,7 @@
 
 mod coverage;
 mod episodes;
+mod identity;
 mod load;
 mod moments;
 mod reduction;
@@ -15,6 +16,7 @@ mod strike;
 mod timeline;
 
 pub use coverage::{Coverage, Tally};
+pub use identity::Identity;
 pub use load::Load;
 pub use moments::{Moments, Seen};
 pub use reduction::{Attempt, Reduction, episode_at};

@@ -1,29 +1,11 @@
 //! The meaning of lines in the output of nodes.
 
-use crate::pattern::occurs;
+use crate::{
+    crash::{self, Report},
+    mask::plain,
+    pattern::occurs,
+};
 use serde::Deserialize;
-
-/// The lines with which programs report that they have failed inside.
-const CRASHES: &[&str] = &[
-    // Rust
-    "thread '*panicked at",
-    // Go
-    "panic: ",
-    "fatal error: ",
-    "WARNING: DATA RACE",
-    // C and C++
-    "Assertion *failed",
-    "Check failed: ",
-    "terminate called ",
-    "ERROR: *Sanitizer",
-    "WARNING: *Sanitizer",
-    ": runtime error: ",
-    // Java
-    "Exception in thread ",
-    "java.lang.AssertionError",
-    // Python
-    "Traceback (most recent call last)",
-];
 
 /// Patterns for lines. Each matches a part of a line, and `*` in it stands for any text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -72,14 +54,22 @@ pub enum LogMatch<'a> {
 
 impl LogRules {
     pub fn judge(&self, line: &str) -> Option<LogMatch<'_>> {
-        let crash = || CRASHES.iter().copied().find(|pattern| occurs(pattern, line));
+        self.judge_with(line, || crash::mark(line))
+    }
+
+    /// Judges a line. `mark` returns the pattern by which it begins the report of a crash.
+    pub(crate) fn judge_with(&self, line: &str, mark: impl FnOnce() -> Option<&'static str>) -> Option<LogMatch<'_>> {
         let found = match (first(&self.violations, line), self.crashes) {
             (Some(pattern), _) => LogMatch::Violation(pattern),
-            (None, Crashes::Violation) => LogMatch::Violation(crash()?),
-            (None, Crashes::Show) => LogMatch::Shown(crash()?),
+            (None, Crashes::Violation) => LogMatch::Violation(mark()?),
+            (None, Crashes::Show) => LogMatch::Shown(mark()?),
             (None, Crashes::Allow) => return None,
         };
-        first(&self.allowed, line).is_none().then_some(found)
+        (!self.allows(line)).then_some(found)
+    }
+
+    pub(crate) fn allows(&self, line: &str) -> bool {
+        first(&self.allowed, line).is_some()
     }
 
     /// Returns whether a line can be a violation.
@@ -90,6 +80,16 @@ impl LogRules {
     /// Returns whether the last output of a node announces an intended stop.
     pub fn announces_stop(&self, output: &str) -> bool {
         output.lines().any(|line| first(&self.stops, line).is_some())
+    }
+
+    /// Returns whether the last output of a process that has failed ends with a panic. That is no intended stop, unless its
+    /// own message announces one. An exception before the announcement was caught.
+    pub(crate) fn ends_with_panic(&self, output: &str) -> bool {
+        let lines: Vec<String> = output.lines().map(plain).collect();
+        Report::fatal(&lines).is_some_and(|report| {
+            let is_caught = report.may_be_caught() && lines[report.end..].iter().any(|line| self.announces_stop(line));
+            !is_caught && !self.announces_stop(&report.message) && !self.allows(&report.message)
+        })
     }
 }
 

@@ -14,6 +14,7 @@ mod verdict;
 
 pub use description::Description;
 pub use mistake::Mistake;
+pub(crate) use verdict::UNEXPLAINED_INVALID;
 
 use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, System};
 use crate::{

@@ -6,6 +6,8 @@ use std::{io, process::Output};
 
 /// The property that the command checks.
 const PROPERTY: &str = "Own Check";
+/// The summary of a violation for which the command gives no reason.
+pub(crate) const UNEXPLAINED_INVALID: &str = "the command `check` says invalid";
 
 /// Reads the verdict from the last line of the standard output. The exit code cannot give it, because a script that fails
 /// by its own error ends with the same code as one that finds a violation.
