@@ -5,6 +5,7 @@ use super::{Cluster, POLL, reservation::Reservation};
 use crate::{
     disk::{DiskError, Wound},
     future::join_all,
+    system::LogRules,
     world::{ProcessState, UnexpectedExit},
 };
 use std::{
@@ -169,7 +170,8 @@ impl Cluster {
             if is_known || ends.stops.iter().any(|stop| stop.exit == exit) {
                 continue;
             }
-            let is_announced = self.system.has_announced_stop(&exit.node, &exit.last_output);
+            let is_announced = self.system.has_announced_stop(&exit.node, &exit.last_output)
+                && !is_crash_despite_announcement(&exit, &self.system.log_rules());
             if ends.excused.contains(&exit.node) && (is_announced || !exit.is_crash()) {
                 ends.newly_ended.insert(exit.node.clone());
                 ends.excused_ends.push(exit);
@@ -186,5 +188,39 @@ impl Cluster {
             }
         }
         ends
+    }
+}
+
+/// The exit code alone does not count: a program may stop on purpose with the code of a panic.
+fn is_crash_despite_announcement(exit: &UnexpectedExit, rules: &LogRules) -> bool {
+    exit.has_crash_signal() || !exit.status.success() && rules.ends_with_panic(&exit.last_output)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
+
+    #[test]
+    fn an_announcement_excuses_no_signal_of_a_crash_and_no_panic() {
+        let rules: LogRules = serde_json::from_value(json!({"stops": ["evicted"]})).expect("rules");
+        let is_crash = |status, output: &str| {
+            let (node, status, last_output) = ("n1".to_owned(), ExitStatus::from_raw(status), output.to_owned());
+            is_crash_despite_announcement(
+                &UnexpectedExit { node, status, last_output, noticed: Instant::now() },
+                &rules,
+            )
+        };
+        let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1, in f\nKeyError: 7";
+        for status in [11, 6, 7, 139 << 8, 134 << 8] {
+            assert!(is_crash(status, "evicted"), "{status}");
+        }
+        assert!(is_crash(1 << 8, &format!("evicted\n{traceback}")) && is_crash(2 << 8, "evicted\npanic: no log"));
+        assert!(is_crash(101 << 8, "thread 'a' panicked at a.rs:1:1:\nno log\nevicted"));
+        for status in [0, 1 << 8, 2 << 8, 15, 9] {
+            assert!(!is_crash(status, "evicted") && !is_crash(status, &format!("{traceback}\nevicted")), "{status}");
+        }
+        assert!(!is_crash(2 << 8, "panic: evicted") && !is_crash(0, &format!("evicted\n{traceback}")));
     }
 }

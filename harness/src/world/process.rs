@@ -46,6 +46,10 @@ impl UnexpectedExit {
         is_crash(self.status)
     }
 
+    pub(crate) fn has_crash_signal(&self) -> bool {
+        has_crash_signal(self.status)
+    }
+
     /// Returns whether the process was ended by a signal that comes from the kernel when memory runs out, from another
     /// program, or from a user.
     pub fn is_from_outside(&self) -> bool {
@@ -57,11 +61,14 @@ impl UnexpectedExit {
 /// Returns whether this end is a crash even for a process that was asked to terminate. Many programs answer that request
 /// with an exit code such as 1 or 143.
 pub(super) fn is_crash(status: ExitStatus) -> bool {
+    has_crash_signal(status) || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
+}
+
+fn has_crash_signal(status: ExitStatus) -> bool {
     use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
     // A shell adds 128 to the signal that has ended its command.
     let signal = status.signal().or(status.code().map(|code| code - 128));
     [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP].iter().any(|crash| signal == Some(*crash as i32))
-        || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
 }
 
 #[cfg(test)]

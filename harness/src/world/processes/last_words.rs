@@ -1,5 +1,6 @@
 //! The last output of a node, as far as it explains why the node ended.
 
+use crate::{crash::Report, mask::plain};
 use std::{
     fs::File,
     io::{Read, Seek, SeekFrom},
@@ -27,36 +28,33 @@ pub(super) fn last_words(path: &Path, from: u64) -> String {
     telling(&String::from_utf8_lossy(&bytes), path)
 }
 
-/// Returns the last lines without Rust's backtraces and with the tops of Java's. If the last panic is further back,
-/// returns the lines from there on.
+/// Returns the last lines without Rust's backtraces and with the tops of Java's. If the report of a crash is further back,
+/// returns the lines from there on. The lines that tell this crash from others are always among them.
 fn telling(text: &str, path: &Path) -> String {
+    let all: Vec<&str> = text.lines().collect();
+    let report = Report::fatal(&all.iter().map(|line| plain(&shortened(line))).collect::<Vec<_>>());
+    let mut chosen = report.map(|report| report.lines).unwrap_or_default();
     let (mut has_backtrace, mut java_frames) = (false, 0);
-    let lines: Vec<&str> = text
-        .lines()
-        .filter(|line| {
-            if line.starts_with("\tat ") || line.starts_with("\t... ") {
-                java_frames += 1;
-                return java_frames <= JAVA_FRAMES_SHOWN;
-            }
-            java_frames = 0;
-            let begins = *line == "stack backtrace:";
-            has_backtrace |= begins;
-            !(begins || has_backtrace && is_frame(line) || is_hint(line))
-        })
-        .collect();
+    let is_telling = |at: &usize| {
+        let line = all[*at];
+        if line.starts_with("\tat ") || line.starts_with("\t... ") {
+            java_frames += 1;
+            return java_frames <= JAVA_FRAMES_SHOWN;
+        }
+        java_frames = 0;
+        let begins = line == "stack backtrace:";
+        has_backtrace |= begins;
+        !(begins || has_backtrace && is_frame(line) || is_hint(line))
+    };
+    let lines: Vec<usize> = (0..all.len()).filter(is_telling).collect();
     let tail = lines.len().saturating_sub(LINES_SHOWN);
-    let from = lines.iter().rposition(|line| is_panic(line)).unwrap_or(tail).min(tail);
-    let mut shown: Vec<String> = lines[from..].iter().take(PANIC_LINES_SHOWN).map(|line| shortened(line)).collect();
+    let from = chosen.first().map_or(tail, |first| lines.partition_point(|at| at < first).min(tail));
+    chosen.extend(lines[from..].iter().take(PANIC_LINES_SHOWN));
+    let mut shown: Vec<String> = chosen.into_iter().map(|at| shortened(all[at])).collect();
     if has_backtrace {
         shown.push(format!("(the backtrace is in {})", path.display()));
     }
     shown.join("\n")
-}
-
-/// Returns whether this is the first line that a Rust, Go or Java program prints when it fails.
-fn is_panic(line: &str) -> bool {
-    let begins = ["panic: ", "fatal error: ", "Exception in thread "];
-    line.starts_with("thread '") && line.contains(" panicked at ") || begins.iter().any(|begin| line.starts_with(begin))
 }
 
 fn shortened(line: &str) -> String {
