@@ -14,7 +14,7 @@ use harness::{
 };
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};
-use workloads::{AlsoChecked, Promised, WeakRwRegister};
+use workloads::{AlsoChecked, AsMaelstrom, Promised, WeakRwRegister};
 
 /// The kinds of data that have a choice of promises.
 #[derive(Clone, Copy)]
@@ -143,10 +143,12 @@ pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
     let promise = test.consistency.as_deref().and_then(|name| named(name).ok());
     let recovery = Duration::from_millis(test.recovery_ms);
     let data = Data::of_workload(&test.workload);
-    Some(match data.and_then(|data| data.durability(promise, recovery, test.may_lose_commits)) {
-        Some(durability) => Box::new(AlsoChecked { workload, checker: Arc::new(durability) }),
-        None => workload,
-    })
+    let workload: Box<dyn Workload> =
+        match data.and_then(|data| data.durability(promise, recovery, test.may_lose_commits)) {
+            Some(durability) => Box::new(AlsoChecked { workload, checker: Arc::new(durability) }),
+            None => workload,
+        };
+    Some(AsMaelstrom::if_asked(workload, test))
 }
 
 /// The same, without the checker of durability.

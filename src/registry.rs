@@ -105,6 +105,7 @@ pub const CHECKERS: Names = names(&[
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
     ("protocol", "each line that a node of Maelstrom prints is a message"),
+    ("answers", "in a run as Maelstrom, each type of request succeeds at least once, and `echo` always"),
     ("limits", "a node of Maelstrom keeps the limits for availability, messages and latency (exit code 3 if not)"),
     ("raft-safety", "the safety properties of the Raft paper (Figure 3), one vote per term, and durability"),
     ("availability", "operations succeed when a majority was healthy for ten election timeouts (exit code 3 if not)"),

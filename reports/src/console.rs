@@ -226,11 +226,11 @@ impl Observer for Console {
 
 fn phase_words(phase: Phase, limit: Duration) -> (&'static str, String) {
     match phase {
-        Phase::Setup => ("setup", "nodes start and elect a leader".into()),
-        Phase::Workload => ("workload", format!("clients work under faults for {}", duration_of(limit))),
+        Phase::Setup => ("setup", "nodes start and get ready".into()),
+        Phase::Workload => ("workload", format!("clients work for {}", duration_of(limit))),
         Phase::Heal => ("heal", "all faults are undone".into()),
-        Phase::Recovery => ("recovery", "waiting for the cluster to serve again".into()),
-        Phase::FinalReads => ("reads", "every key is read once more".into()),
+        Phase::Recovery => ("recovery", "waiting for the cluster to recover".into()),
+        Phase::FinalReads => ("reads", "clients make the final requests".into()),
         Phase::Check => ("check", "judging the record".into()),
         Phase::Teardown => ("teardown", "nodes end".into()),
     }

@@ -109,6 +109,7 @@ fn a_commit_may_become_visible_late_and_may_be_lost_only_if_the_settings_say_so(
 #[ignore = "needs a sandbox and Python"]
 fn a_store_that_keeps_no_commit_proves_nothing_even_if_it_may_lose_them() {
     let store = system("", r#"lambda request: {"txn": request["txn"]}"#, r#""txn""#);
-    let options = "--workload rw-register --consistency read-uncommitted --may-lose-commits --nemesis none --time-limit 1s";
+    let options =
+        "--workload rw-register --consistency read-uncommitted --may-lose-commits --nemesis none --time-limit 1s";
     assert_says(&store.test(options, 4), &["no write was ever seen by another operation"]);
 }

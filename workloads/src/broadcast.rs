@@ -17,6 +17,8 @@ use std::time::Duration;
 const KEY: &str = "set";
 /// Up to this number of elements, half of the operations are reads. Then reads become rare, because each returns them all.
 const ELEMENTS_FEW: f64 = 2000.0;
+/// The same for a run as Maelstrom, whose messages per operation depend on the share of reads.
+const ELEMENTS_FEW_AS_MAELSTROM: f64 = 4000.0;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Broadcast {
@@ -37,7 +39,8 @@ impl Workload for Broadcast {
 
     fn generator(&self, test: &Test) -> Box<dyn Generator> {
         let add = if self.data == DataType::Broadcast { "broadcast" } else { "add" };
-        Box::new(Elements { rng: rng(test.seed, "broadcast"), add, added: 0 })
+        let few = if test.is_as_maelstrom() { ELEMENTS_FEW_AS_MAELSTROM } else { ELEMENTS_FEW };
+        Box::new(Elements { rng: rng(test.seed, "broadcast"), add, added: 0, few })
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -50,6 +53,7 @@ struct Elements {
     /// The function of an addition.
     add: &'static str,
     added: u64,
+    few: f64,
 }
 
 fn read() -> Invocation {
@@ -58,7 +62,7 @@ fn read() -> Invocation {
 
 impl Generator for Elements {
     fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
-        if self.rng.random_bool((ELEMENTS_FEW / ELEMENTS_FEW.max(self.added as f64)).powi(2) / 2.0) {
+        if self.rng.random_bool((self.few / self.few.max(self.added as f64)).powi(2) / 2.0) {
             return Next::Invoke(read());
         }
         self.added += 1;

@@ -1,4 +1,4 @@
-//! The keys in use: a window that slides over `k1`, `k2`, …
+//! The keys in use: a window that slides over `k1`, `k2`, … Nodes of Maelstrom get numbers, so their keys have no `k`.
 
 use harness::test::Test;
 use serde_json::Value;
@@ -15,6 +15,8 @@ const SEEN_MAX: usize = 4;
 pub(crate) const RECENT_MAX: usize = 1_000;
 /// The greatest number of older keys that get a final read. They show whether an early fault has lost data.
 pub(crate) const OLDER_MAX: usize = 500;
+/// The default of Maelstrom's `--key-count`.
+const KEYS_OF_MAELSTROM: usize = 10;
 
 /// The keys in use, and the retired ones that get a final read.
 pub(crate) struct Keys {
@@ -22,6 +24,7 @@ pub(crate) struct Keys {
     /// The latest retired keys, oldest first.
     recent: VecDeque<String>,
     older: Sample,
+    prefix: &'static str,
     /// The number of the newest key.
     newest: u64,
     /// The number of operations after which a key is retired.
@@ -37,8 +40,8 @@ struct Key {
 }
 
 impl Key {
-    fn new(number: u64) -> Key {
-        Key { name: format!("k{number}"), operations: 0, lost: 0, seen: Vec::new() }
+    fn new(prefix: &str, number: u64) -> Key {
+        Key { name: format!("{prefix}{number}"), operations: 0, lost: 0, seen: Vec::new() }
     }
 }
 
@@ -65,19 +68,35 @@ impl Sample {
 impl Keys {
     /// Creates a window of `active` keys.
     pub(crate) fn new(active: usize) -> Keys {
-        let active: Vec<_> = (1..=active as u64).map(Key::new).collect();
+        Keys::named("k", 1, active)
+    }
+
+    /// Creates a window of `active` keys, named as the nodes of this test see them.
+    pub(crate) fn of(test: &Test, active: usize) -> Keys {
+        // The probes of the harness use the key 0.
+        test.maelstrom
+            .as_ref()
+            .map_or_else(|| Keys::new(active), |nodes| Keys::named("", u64::from(!nodes.as_maelstrom), active))
+    }
+
+    fn named(prefix: &'static str, first: u64, active: usize) -> Keys {
+        let newest = (first + active as u64).saturating_sub(1);
+        let active: Vec<_> = (first..).take(active).map(|number| Key::new(prefix, number)).collect();
         let older = Sample { keys: Vec::new(), offered: 0, stride: 1 };
-        Keys { newest: active.len() as u64, active, recent: VecDeque::new(), older, operations_max: OPERATIONS_MAX }
+        Keys { prefix, newest, active, recent: VecDeque::new(), older, operations_max: OPERATIONS_MAX }
+    }
+
+    pub(crate) fn retiring_after(self, operations_max: u32) -> Keys {
+        Keys { operations_max, ..self }
     }
 
     /// Creates the window of a workload with transactions or logs, as the settings of Maelstrom nodes shape it.
     pub(crate) fn shaped(test: &Test) -> Keys {
         let usual = (test.concurrency / 3).max(2);
         let Some(shape) = &test.maelstrom else { return Keys::new(usual) };
-        Keys {
-            operations_max: shape.max_writes_per_key.get(),
-            ..Keys::new(shape.key_count.map_or(usual, |keys| keys.get().into()))
-        }
+        let usual = if shape.as_maelstrom { KEYS_OF_MAELSTROM } else { usual };
+        Keys::of(test, shape.key_count.map_or(usual, |keys| keys.get().into()))
+            .retiring_after(shape.max_writes_per_key.get())
     }
 
     /// Returns the name of the key at position `slot`.
@@ -88,7 +107,7 @@ impl Keys {
     /// Returns a new key that is retired at once.
     pub(crate) fn spare(&mut self) -> String {
         self.newest += 1;
-        let name = Key::new(self.newest).name;
+        let name = Key::new(self.prefix, self.newest).name;
         self.remember(name.clone());
         name
     }
@@ -96,6 +115,11 @@ impl Keys {
     /// Returns the number of keys in use.
     pub(crate) fn active(&self) -> usize {
         self.active.len()
+    }
+
+    /// Returns the number of operations so far on the key at position `slot`.
+    pub(crate) fn operations(&self, slot: usize) -> u32 {
+        self.active[slot].operations
     }
 
     /// Returns the values that were lately seen in the key at position `slot`, newest last.
@@ -156,7 +180,7 @@ impl Keys {
 
     fn retire(&mut self, slot: usize) {
         self.newest += 1;
-        let key = std::mem::replace(&mut self.active[slot], Key::new(self.newest));
+        let key = std::mem::replace(&mut self.active[slot], Key::new(self.prefix, self.newest));
         self.remember(key.name);
     }
 

@@ -101,7 +101,7 @@ impl RegisterGenerator {
         RegisterGenerator {
             seed: test.seed,
             rng: rng(test.seed, "register"),
-            keys: Keys::new(active),
+            keys: Keys::of(test, active),
             value: 0,
             last_ns: vec![0; test.concurrency.max(1)],
             has_cas: true,

@@ -53,7 +53,9 @@ fn read() -> Invocation {
 
 impl Generator for Deltas {
     fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
-        Next::Invoke(match self.rng.random_bool(0.5) {
+        // Maelstrom's `g-counter` is its `pn-counter` without the negative half of the additions.
+        let additions = if self.range.start < 0 { 0.5 } else { 1.0 / 3.0 };
+        Next::Invoke(match self.rng.random_bool(additions) {
             true => Invocation::new("add", json!([KEY, self.rng.random_range(self.range.clone())])),
             false => read(),
         })

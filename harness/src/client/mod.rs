@@ -35,6 +35,10 @@ pub trait Client: Send {
     fn moves_on(&self) -> bool {
         true
     }
+    /// Returns whether the client that replaces this one after an unknown outcome has to use the same node.
+    fn keeps_home(&self) -> bool {
+        false
+    }
     /// Returns whether the node in the last [`Answer`] is known to have answered. If not, it is the client's home.
     fn knows_node(&self) -> bool {
         true

@@ -18,9 +18,9 @@ impl Cluster {
         self.post.as_ref()
     }
 
-    /// Returns the first violation of the protocol by a node.
+    /// Returns the first violation of the protocol by a node, or the failure of the pipes.
     pub(crate) async fn mistake(&self) -> Option<String> {
-        Some(self.post()?.traffic().await.mistakes.first()?.sentence.clone())
+        self.post()?.mistake().await
     }
 
     /// Waits until a node has violated the protocol.
@@ -40,7 +40,11 @@ impl Cluster {
         post.end_silent_nodes().await;
         match (self.mistake().await, error) {
             (Some(sentence), _) => WorldError::Protocol(sentence),
-            (None, WorldError::NotAnswering { node, limit, error, stderr, .. }) => {
+            (
+                None,
+                WorldError::NotAnswering { node, limit, error, stderr, .. }
+                | WorldError::NotReady { node, limit, error, stderr, .. },
+            ) => {
                 WorldError::Protocol(format!("{node}: not ready within {limit:?}: {error}; its last words:\n{stderr}"))
             }
             (None, error) => error,

@@ -155,6 +155,7 @@ impl Clients {
     ) -> io::Result<ProcessId> {
         let homes = self.homes as u64;
         let stays = !self.system.redirects_clients() && homes <= self.concurrency && process % self.concurrency < homes;
+        let stays = stays || client.keeps_home();
         // The home moves on by one node with each successor, so it is the same again after as many as there are homes.
         let step = self.concurrency * if stays { homes } else { 1 };
         // The function of the first refusal since the last success of that function. A follower may serve only reads.

@@ -51,7 +51,9 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
             WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. } => error.to_string(),
             _ => format!("it is {}", cluster.state(node)),
         };
-        Some(format!("node {node} did not come back within {} after the faults (--recovery): {why}", Span(limit)))
+        // The command `maelstrom` has no such option.
+        let option = if cluster.test().is_as_maelstrom() { "" } else { " (--recovery)" };
+        Some(format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit)))
     });
     join_all(missing).await.into_iter().flatten().collect()
 }

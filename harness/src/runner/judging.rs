@@ -121,7 +121,8 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     results.extend(facts.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
     results.insert(NETWORK.to_string(), network);
     if let Some((traffic, nodes)) = facts.traffic.as_ref().zip(facts.sources.test.maelstrom.as_ref()) {
-        traffic::judge(traffic, &nodes.limits, (&record, facts.clock), &mut results);
+        let is_whole = !facts.interrupted && facts.trouble.is_none() && facts.exits.is_empty();
+        traffic::judge((traffic, is_whole), nodes, (&record, facts.clock), &mut results);
     }
     let verdict = if is_fit { checker::judge::safety(&results) } else { Verdict::Unknown };
     let half = if facts.trouble.is_some() { Verdict::Unknown } else { Verdict::Valid };

@@ -23,7 +23,7 @@ pub enum NotUp {
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
 pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
-    if cluster.test().is_idle() {
+    if !cluster.test().has_probes() {
         return Ok(());
     }
     if !system.names_leader() {

@@ -350,7 +350,8 @@ impl TestRun<'_> {
         self.folders.look()?;
         let exits = self.cluster.unexpected_exits();
         let traffic = self.traffic(&clients.counts).await;
-        let trouble = lived.err().map(|error| error.to_string()).or_else(|| self.disk_trouble());
+        let trouble = lived.err().map(|error| error.to_string()).or_else(|| traffic.as_ref()?.failure.clone());
+        let trouble = trouble.or_else(|| self.disk_trouble());
         let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
 
         self.watchers.phase(Phase::Check);
@@ -445,13 +446,16 @@ impl TestRun<'_> {
         Ok(())
     }
 
-    /// Returns the record of the pipes, if the nodes are on pipes.
+    /// Returns the record of the pipes, if the nodes are on pipes. Then ends these nodes: many go on sending for ever, and
+    /// would take the processors from the checkers.
     async fn traffic(&self, counts: &Counts) -> Option<Traffic> {
         let (post, (ok, fail, _)) = (self.cluster.post()?, counts.read());
         if ok + fail == 0 && !self.is_interrupted() {
             post.end_silent_nodes().await;
         }
-        Some(post.traffic().await)
+        let traffic = post.traffic().await;
+        self.cluster.stop().await;
+        Some(traffic)
     }
 
     /// Runs the system's own check, if it has one. A cluster that has not recovered would fail it for that reason alone.
@@ -571,8 +575,10 @@ impl TestRun<'_> {
 
     /// Waits until the healed part of the cluster serves, and returns how long that took.
     async fn recover(&self, core: &Core) -> Result<Duration, String> {
-        self.watchers.phase(Phase::Recovery);
-        if self.test.is_idle() {
+        if self.test.has_probes() || !self.test.wait().is_zero() {
+            self.watchers.phase(Phase::Recovery);
+        }
+        if !self.test.has_probes() {
             return Ok(Duration::ZERO);
         }
         let mut limit = Duration::from_millis(self.test.recovery_ms);
@@ -604,8 +610,10 @@ impl TestRun<'_> {
 
     /// Runs the final reads with new processes. They show whether operations with an unknown outcome took effect.
     async fn read_finally(&self, clients: &Clients, worked: &mut Worked) -> Result<Shortfalls, RunError> {
-        self.watchers.phase(Phase::FinalReads);
         let reads = worked.generator.final_operations(clients.clock.now());
+        if !reads.is_empty() {
+            self.watchers.phase(Phase::FinalReads);
+        }
         let clients = Clients {
             system: Arc::clone(&clients.system),
             nodes: Arc::clone(&worked.core.nodes),

@@ -99,9 +99,11 @@ impl System for MaelstromSystem {
     }
 
     /// All nodes run in one folder, as in Maelstrom. It is new in each run, so words that name files become absolute paths.
+    /// Maelstrom does that only to the program.
     fn command(&self, test: &Test, node: &NodeSpec) -> Command {
-        let mut words = self.settings.command.iter().map(|word| {
-            let file = Some(self.folder.join(word)).filter(|file| file.is_file());
+        let mut words = self.settings.command.iter().enumerate().map(|(position, word)| {
+            let may_be_file = position == 0 || !self.settings.as_maelstrom;
+            let file = Some(self.folder.join(word)).filter(|file| may_be_file && file.is_file());
             test.binaries.get(word).cloned().or(file).unwrap_or_else(|| word.into())
         });
         let mut command = Command::new(words.next().unwrap_or_default());

@@ -1,6 +1,7 @@
 //! The settings of nodes that speak Maelstrom's protocol on their standard input and output: the table `maelstrom` of a
 //! system file.
 
+use super::Test;
 use crate::{nearest, span::Span};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -40,6 +41,10 @@ pub struct Maelstrom {
     /// How long a fail-over may take; `None` if the nodes promise no service after a fault.
     pub fail_over: Option<Span>,
     pub start_limit: Option<Span>,
+    /// Whether the run is one of Maelstrom: with its requests and no others, its demands on answers, and its arguments.
+    pub as_maelstrom: bool,
+    /// The anomalies of transactions that fail such a run although its promise allows them, by Elle's names.
+    pub forbidden_anomalies: Vec<String>,
     pub limits: Limits,
     #[serde(skip)]
     pub printed: Printed,
@@ -105,9 +110,23 @@ impl Default for Maelstrom {
             max_writes_per_key: const { NonZeroU32::new(16).unwrap() },
             fail_over: None,
             start_limit: None,
+            as_maelstrom: false,
+            forbidden_anomalies: Vec::new(),
             limits: Limits::default(),
             printed: Printed::default(),
         }
+    }
+}
+
+impl Test {
+    /// See [`Maelstrom::as_maelstrom`].
+    pub fn is_as_maelstrom(&self) -> bool {
+        self.maelstrom.as_ref().is_some_and(|nodes| nodes.as_maelstrom)
+    }
+
+    /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
+    pub(crate) fn has_probes(&self) -> bool {
+        !self.is_idle() && !self.is_as_maelstrom()
     }
 }
 

@@ -1,7 +1,9 @@
 //! `whitewater maelstrom`: the command line of Maelstrom, translated into a system file and a test.
 
 mod challenge;
+mod models;
 mod options;
+mod stricter;
 mod translation;
 
 pub use options::MaelstromOptions;
@@ -19,10 +21,10 @@ use crate::{
 };
 use clap::{Args as _, FromArgMatches as _};
 use harness::{
-    checker::{Broadcast, IMPOSSIBLE_VALUE, MessageLog, Results, WriteCycles, promise::Eventual},
+    checker::Verdict,
     series::Host as _,
     shell::quote,
-    store::RunDir,
+    store::{RunDir, read_history},
     test::Printed,
 };
 use options::{MaelstromCommand, NodeTestOptions};
@@ -31,22 +33,6 @@ use std::{fs, io, os::unix::fs::symlink};
 
 /// The name of this command, and that of a link through which the program behaves as if it were given.
 pub const NAME: &str = "maelstrom";
-
-/// The checkers and properties that Maelstrom's documents demand, each with the reason why its checker may pass them.
-const STRICTER: [(&str, &str, &str); 8] = [
-    (Broadcast::NAME, Broadcast::UNDELIVERED, "it looks only at the read that starts last"),
-    (Broadcast::NAME, Broadcast::DUPLICATED, "it allows a read to have an element twice"),
-    (Broadcast::NAME, IMPOSSIBLE_VALUE, "it allows elements that no client has added"),
-    (Eventual::NAME, IMPOSSIBLE_VALUE, "it looks only at the final reads"),
-    (Eventual::NAME, "Convergence", "it does not compare the nodes"),
-    (MessageLog::NAME, MessageLog::COMMITTED, "it never looks at committed offsets"),
-    (
-        MessageLog::NAME,
-        "Skipped Message",
-        "it does not compare the first offset of a poll with the one that was asked for",
-    ),
-    (WriteCycles::NAME, WriteCycles::PROPERTY, "it finds no write cycles in registers"),
-];
 
 /// Runs the command, and returns Maelstrom's exit code.
 pub fn run(options: MaelstromOptions) -> Result<Exit, Failure> {
@@ -75,7 +61,8 @@ fn test(mut options: NodeTestOptions) -> Result<Exit, Failure> {
         let parsed = matches.and_then(|matches| NodeTestOptions::from_arg_matches(&matches));
         options = parsed.map_err(|error| Failure::bad_input(error.to_string()))?;
     }
-    options.idle().iter().for_each(|sentence| eprintln!("warning: {sentence}"));
+    let demand = options.demand().map_err(Failure::bad_input)?;
+    options.idle().iter().chain(&demand.warnings).for_each(|sentence| eprintln!("warning: {sentence}"));
     for number in 0..options.test_count.get() {
         let exit = test_once(&options, &words, options.own.seed.map(|seed| seed.wrapping_add(number.into())))?;
         if exit != Exit::Valid {
@@ -101,39 +88,32 @@ fn test_once(options: &NodeTestOptions, words: &[String], seed: Option<u64>) -> 
     // The line of progress would be mixed with the logs.
     let program =
         Program { shows_tests: test.maelstrom.as_ref().is_none_or(|nodes| nodes.printed == Printed::default()) };
-    let (nodes, is_idle) = (test.node_names(), test.is_idle());
+    let (planned, demand) = (test.clone(), options.demand().map_err(Failure::bad_input)?);
+    // Without requests, Maelstrom's checkers of sets and of lists do not decide.
+    let is_idle = test.is_idle() && !["broadcast", "g-set", "txn-list-append"].contains(&options.workload.as_str());
     let ended = interruptible(async |interrupt| Ok(program.run(test, faults, interrupt).await))?;
     let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
-    print(&(reports::summary(&results, run.path()) + &stricter(&results)));
+    let operations = || read_history(&run.history(), u64::MAX).operations;
+    let notes = stricter::Run { test: &planned, demand: &demand, results: &results, operations: &operations }.notes();
+    let notes: String = notes.iter().map(|note| format!("\n{}", beside("note: ", note))).collect();
+    print(&(reports::summary(&results, run.path()) + &notes));
+    let has_missed_limit = results.checkers.values().any(|result| result.verdict == Verdict::Invalid);
     // Scripts look for Maelstrom's last line.
     let (exit, last_line) = match Exit::of(&results) {
         Exit::Valid => (Exit::Valid, "Everything looks good!"),
         Exit::Violation | Exit::Gate => (Exit::Violation, "Analysis invalid!"),
+        Exit::Unknown if has_missed_limit => (Exit::Violation, "Analysis invalid!"),
         Exit::Nothing if is_idle => (Exit::Valid, "No node crashed."),
         Exit::Nothing | Exit::Unknown => (Exit::Unknown, "The analysis is not decided."),
         other => (other, ""),
     };
     print(&format!("\n{last_line}"));
     remember_violation(exit);
-    if let Err(error) = link_logs(&run, &nodes) {
+    if let Err(error) = link_logs(&run, &planned.node_names()) {
         eprintln!("warning: the folder node-logs was not made: {error}");
     }
     render(&run);
     Ok(exit_of(exit))
-}
-
-/// Returns a note for each kind of violation in these results that Maelstrom may not report.
-fn stricter(results: &Results) -> String {
-    let is_violated = |(checker, property, _): &&(&str, &str, &str)| {
-        results.checkers.get(*checker).is_some_and(|result| result.violations.iter().any(|it| it.property == *property))
-    };
-    let note = |(_, property, reason): &(&str, &str, &str)| {
-        let text = format!(
-            "{property} is stricter than Maelstrom. Its documents demand this, but its checker may pass it: {reason}."
-        );
-        format!("\n{}", beside("note: ", &text))
-    };
-    STRICTER.iter().filter(is_violated).map(note).collect()
 }
 
 /// Lets the logs of the nodes appear where Maelstrom has them.

@@ -6,7 +6,7 @@ use harness::test::{Spread, Topology};
 use serde::de::{DeserializeOwned, IntoDeserializer, value::Error};
 use std::{
     num::{NonZeroU16, NonZeroU32},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 /// Options of `maelstrom`.
@@ -40,10 +40,10 @@ pub enum MaelstromCommand {
 #[derive(Clone, Debug, Args)]
 #[command(args_override_self = true)]
 pub struct NodeTestOptions {
-    /// The program of a node
+    /// The path of a node's program
     #[arg(long, value_name = "FILE")]
     pub bin: String,
-    /// The arguments of that program. Write `--` before them if one begins with a dash
+    /// The arguments of that program, which gets them unchanged. Write `--` before them if one begins with a dash
     #[arg(value_name = "ARGUMENT")]
     pub arguments: Vec<String>,
     /// Use the options and limits of one of Fly.io's Gossip Glomers. Other options take precedence
@@ -59,7 +59,7 @@ pub struct NodeTestOptions {
     #[arg(short, long, value_name = "NAME")]
     pub node: Vec<String>,
     /// The names of the nodes, separated by commas
-    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', action = clap::ArgAction::Set)]
     pub nodes: Vec<String>,
     /// A file with the name of a node on each line
     #[arg(long, value_name = "FILE")]
@@ -94,10 +94,10 @@ pub struct NodeTestOptions {
     /// For broadcast, the neighbours of the nodes: grid, line, total, tree, tree2, tree3 or tree4 [default: grid]
     #[arg(long, value_name = "NAME", value_parser = named::<Topology>)]
     pub topology: Option<Topology>,
-    /// For transactions, the promises, separated by commas, such as read-committed [default: strict-serializable]
+    /// For transactions, the models of Elle, separated by commas, such as read-committed [default: strict-serializable]
     #[arg(long, value_name = "NAMES", value_delimiter = ',', action = clap::ArgAction::Set)]
     pub consistency_models: Vec<String>,
-    /// For transactions and kafka, the number of keys in use at a time [default: a third of the clients, and at least 2]
+    /// For transactions and kafka, the number of keys in use at a time [default: 10]
     #[arg(long, value_name = "N")]
     pub key_count: Option<NonZeroU16>,
     /// The greatest number of steps in a transaction [default: 4]
@@ -175,7 +175,7 @@ impl NodeTestOptions {
         ["broadcast", "g-set", "g-counter", "pn-counter", "kafka"].contains(&self.workload.as_str())
     }
 
-    /// Returns a sentence for each option that is given, and has no effect.
+    /// Returns a sentence for each option that has no effect, and for each argument that may be a mistake.
     pub fn idle(&self) -> Vec<String> {
         let (remote, has_keys) = (&self.remote, self.has_transactions() || self.workload == "kafka");
         let of_jepsen = [
@@ -195,11 +195,6 @@ impl NodeTestOptions {
             ("--max-writes-per-key", self.max_writes_per_key.is_some() && !has_keys),
             ("--wait", self.own.wait.is_some() && !self.has_wait()),
         ];
-        let with_count = [
-            ("--node", !self.node.is_empty()),
-            ("--nodes", !self.nodes.is_empty()),
-            ("--nodes-file", self.nodes_file.is_some()),
-        ];
         let mut sentences = Vec::new();
         let mut name = |options: &[(&str, bool)], place: &str| {
             let given = options.iter().filter(|(_, is_given)| *is_given);
@@ -207,7 +202,11 @@ impl NodeTestOptions {
         };
         name(&of_jepsen, "here");
         name(&of_others, &format!("in the workload {}", self.workload));
-        name(if self.node_count.is_some() { &with_count } else { &[] }, "beside --node-count");
+        name(&[("--nodes", self.node_count.is_some() && !self.nodes.is_empty())], "beside --node-count");
+        let files = self.arguments.iter().filter(|word| Path::new(word).is_relative() && Path::new(word).is_file());
+        sentences.extend(files.map(|word| {
+            format!("the nodes run in another folder, as in Maelstrom; if the argument `{word}` means the file, write its full path")
+        }));
         let mistyped = self.arguments.iter().filter(|word| word.starts_with(['–', '—', '−']));
         sentences.extend(
             mistyped.map(|word| {
@@ -223,6 +222,7 @@ fn named<T: DeserializeOwned>(name: &str) -> Result<T, Error> {
 }
 
 fn share(text: &str) -> Result<f64, &'static str> {
-    let share = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    let (part, whole) = if text == "total" { ("1", "1") } else { text.split_once('/').unwrap_or((text, "1")) };
+    let share = part.parse::<f64>().ok().zip(whole.parse::<f64>().ok()).map(|(part, whole)| part / whole);
     share.filter(|share| (0.0..=1.0).contains(share)).ok_or("it is neither `total` nor a number from 0 to 1")
 }

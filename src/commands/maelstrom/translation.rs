@@ -1,14 +1,8 @@
 //! Turns the options of Maelstrom into a system file, and into a test of that system.
 
-use super::options::NodeTestOptions;
-use crate::{
-    cli::TestOptions,
-    config::Span,
-    plan::{self, absolute},
-    promise, registry,
-};
+use super::{models::Demand, options::NodeTestOptions};
+use crate::{cli::TestOptions, config::Span, plan, registry};
 use harness::{
-    checker::promise::Promise,
     nemesis::{Aim, PlannedFault},
     net::grudge::Shape,
     seed,
@@ -18,8 +12,8 @@ use harness::{
 };
 use std::{
     collections::BTreeMap,
-    fs,
-    io::{self, Write},
+    fs::{self, File},
+    io::{self, Read, Write},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -27,6 +21,8 @@ use std::{
 const WAIT: Span = Span(Duration::from_secs(10));
 /// The shapes of Maelstrom's partitions. A run begins with one of the first two, which leave no way between their sides.
 const SHAPES: [Shape; 3] = [Shape::Halves, Shape::One, Shape::MajoritiesRing];
+const NO_COMMAND: &str = "; as in Maelstrom, --bin is the path of one file, and no command. Begin a script with a line such as \
+                          `#!/usr/bin/env python3`, make it executable with `chmod +x`, and give its path to --bin";
 
 impl NodeTestOptions {
     /// Returns the test with this seed, and its faults.
@@ -35,13 +31,16 @@ impl NodeTestOptions {
     /// If an option is invalid. The error is a sentence that names it.
     pub fn plan(&self, seed: Option<u64>) -> Result<(Test, Vec<PlannedFault>), String> {
         let settings = self.settings()?;
-        let nodes = self.node_count.map_or(settings.names.len(), usize::from);
+        let nodes =
+            if settings.names.is_empty() { self.node_count.map_or(0, usize::from) } else { settings.names.len() };
         let file = self.save(&settings).map_err(|error| format!("--out {}: {error}", self.own.out.display()))?;
+        let has_models = self.has_transactions() && !self.consistency_models.is_empty();
+        let nemesis = Vec::from_iter(self.nemesis.iter().map(|name| name.trim().to_owned()));
         let none = || vec![registry::NONE.to_owned()];
         let (mut test, mut faults) = plan::plan(&TestOptions {
             system: Some(file.display().to_string()),
-            consistency: self.consistency()?,
-            nemesis: Some(if self.nemesis.is_empty() { none() } else { self.nemesis.clone() }),
+            consistency: has_models.then_some(self.demand()?.promise.name().to_owned()),
+            nemesis: Some(if nemesis.is_empty() { none() } else { nemesis }),
             nodes: Some(nodes),
             concurrency: Some(self.clients(nodes)?),
             rate: Some(self.rate),
@@ -74,6 +73,8 @@ impl NodeTestOptions {
             key_count: self.key_count,
             max_txn_length: self.max_txn_length.unwrap_or(usual.max_txn_length),
             max_writes_per_key: self.max_writes_per_key.unwrap_or(usual.max_writes_per_key),
+            as_maelstrom: true,
+            forbidden_anomalies: self.demand()?.forbidden,
             limits: Limits {
                 availability: self.availability,
                 messages_per_operation: own.max_msgs_per_op,
@@ -84,23 +85,24 @@ impl NodeTestOptions {
             ..usual
         };
         settings.check().map_err(|(_, sentence)| sentence)?;
-        if let Some(obstacle) = MaelstromSystem::new("", settings.clone(), ".").obstacle() {
-            return Err(format!("--bin: {obstacle}"));
-        }
-        // The system file is in another folder.
-        let files = settings.command.iter_mut().filter(|word| Path::new(word).is_file());
-        files.for_each(|word| *word = absolute(Path::new(word)).display().to_string());
+        let program = self.program(&settings)?;
+        settings.command.splice(..1, program);
         Ok(settings)
     }
 
     fn names(&self) -> Result<Vec<String>, String> {
-        if self.node_count.is_some() {
+        if self.node_count.is_some() && self.node.is_empty() && self.nodes_file.is_none() {
             return Ok(Vec::new());
         }
         let read =
             |path: &PathBuf| read_text(path).map_err(|error| format!("--nodes-file {}: {error}", path.display()));
         let listed = self.nodes_file.as_ref().map(read).transpose()?.unwrap_or_default();
-        let names = listed.lines().chain(self.nodes.iter().chain(&self.node).map(String::as_str)).map(str::trim);
+        // `--node-count` replaces only `--nodes`.
+        let counted = self.node_count.map(|count| Vec::from_iter((0..count).map(|number| format!("n{number}"))));
+        let names = listed
+            .lines()
+            .chain(counted.as_ref().unwrap_or(&self.nodes).iter().chain(&self.node).map(String::as_str))
+            .map(str::trim);
         let names: Vec<String> = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
         plan::within("the number of node names", names.len(), 0, plan::PIPED_NODES_MAX)?;
         Ok(if names.is_empty() { (1..=5).map(|number| format!("n{number}")).collect() } else { names })
@@ -115,23 +117,26 @@ impl NodeTestOptions {
         Ok(number.parse::<usize>().map_err(wrong)?.saturating_mul(factor))
     }
 
-    /// Returns the one of the models that implies all others.
-    fn consistency(&self) -> Result<Option<String>, String> {
-        if self.consistency_models.is_empty() || !self.has_transactions() {
-            return Ok(None);
+    /// Returns how transactions are checked. Other workloads ignore the models.
+    ///
+    /// # Errors
+    /// If a model is unknown.
+    pub fn demand(&self) -> Result<Demand, String> {
+        Demand::of(if self.has_transactions() { &self.consistency_models } else { &[] })
+    }
+
+    /// Returns the words that start `--bin`. As in Maelstrom, it is a path from the current folder, and its links are followed.
+    fn program(&self, settings: &Maelstrom) -> Result<Vec<String>, String> {
+        let path = Path::new(&settings.command[0]);
+        if let Some(obstacle) = MaelstromSystem::new("", settings.clone(), ".").obstacle() {
+            let is_command = !path.exists() && (!self.bin.contains('/') || self.bin.contains(' '));
+            return Err(format!("--bin: {obstacle}{}", if is_command { NO_COMMAND } else { "" }));
         }
-        let model = |name: &String| match promise::named(&name.replace("strong-serializable", "strict-serializable")) {
-            Ok(Promise::Isolation(model)) => Ok(model),
-            Ok(_) => Err(format!("--consistency-models: {name} is no model of transactions")),
-            Err(error) => Err(format!("--consistency-models: {error}")),
-        };
-        let models = self.consistency_models.iter().map(model).collect::<Result<Vec<_>, _>>()?;
-        match models.iter().find(|model| models.iter().all(|other| model.implies(*other))) {
-            Some(strongest) => Ok(Some(strongest.name().to_owned())),
-            None => {
-                Err("--consistency-models: none of these implies all others; test them one after the other".to_owned())
-            }
-        }
+        let (mut start, refuse) = (Vec::new(), |error| format!("--bin {}: {error}", self.bin));
+        File::open(path).and_then(|file| file.take(256).read_to_end(&mut start)).map_err(refuse)?;
+        // Java hands a text without `#!` to the shell.
+        let shell = (!start.starts_with(b"#!") && !start.contains(&0)).then(|| "/bin/sh".to_owned());
+        Ok(shell.into_iter().chain([fs::canonicalize(path).map_err(refuse)?.display().to_string()]).collect())
     }
 
     /// Writes the system file, and returns its path. Other settings get another folder, so that earlier runs keep theirs.

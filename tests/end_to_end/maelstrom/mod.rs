@@ -49,7 +49,7 @@ const CUT: &str = "--nemesis partition --wait 0";
 #[test]
 #[ignore = "needs Python"]
 fn each_workload_without_final_wait_has_a_right_node_and_a_wrong_one() {
-    right_and_wrong("echo", "", &[("loud", "got \"TEXT NUMBER 1\" back")]);
+    right_and_wrong("echo", "", &[("loud", "got \"PLEASE ECHO"), ("refusing", "`echo` requests did not succeed")]);
     right_and_wrong("unique-ids", "--nemesis partition --availability total", &[("local", "Unique Ids violated")]);
     right_and_wrong("lin-kv", "--concurrency 2n", &[("sequential", "Linearizability violated")]);
     right_and_wrong("txn-list-append", "--rate 100", &[("blind", "✗ transactions")]);
@@ -83,10 +83,52 @@ fn offsets_and_write_cycles_are_checked() {
 
 #[test]
 #[ignore = "needs Python"]
+fn what_maelstrom_fails_fails_without_a_note_and_what_it_passes_has_one() {
+    let table = [
+        ("broadcast", "wordy", "--wait 0", "`broadcast_ok` may not have the field `message`", false),
+        ("lin-kv", "sequential", "--concurrency 2n --rate 200", "Linearizability violated", false),
+        ("lin-kv", "conflicts", "--concurrency 2n --rate 200", "Linearizability violated", true),
+        ("txn-rw-register", "zero", "--consistency-models monotonic-view", "such as 0 for a missing key", true),
+    ];
+    thread::scope(|scope| {
+        for (workload, flaw, options, text, is_stricter) in table {
+            scope.spawn(move || {
+                let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+                let usual = "--node-count 3 --time-limit 3 --rate 40 --seed 1";
+                let said = run(
+                    &folder,
+                    &format!("maelstrom test -w {workload} --bin {node} {workload} {flaw} {usual} {options}"),
+                    1,
+                );
+                assert!(said.contains(text) && said.contains("stricter than Maelstrom") == is_stricter, "{said}");
+            });
+        }
+        scope.spawn(|| test("broadcast", "texts", "--wait 0", 1, &["as a text"]));
+        scope.spawn(|| test("kafka", "exact", "--wait 0", 1, &["Lost Message violated"]));
+    });
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_nodes_get_no_request_and_no_path_that_maelstrom_would_not_send() {
+    thread::scope(|scope| {
+        scope.spawn(|| test("unique-ids", "numbered", "", 0, &[]));
+        // Of ten nodes, some have had no read since the last addition.
+        scope.spawn(|| test("g-counter", "behind", "--node-count 10 --time-limit 2", 1, &["Lost Addition violated"]));
+        let (folder, node) = (crate::folder(), harness::shell::quote(NODE));
+        fs::write(folder.path().join("lin-kv"), "").expect("a file");
+        let said =
+            run(&folder, &format!("maelstrom test --bin {node} lin-kv --node-count 1 --time-limit 2 --rate 100"), 0);
+        assert!(said.contains("write its full path") && !said.contains("leader"), "{said}");
+    });
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn each_mistake_of_a_beginner_gets_a_sentence() {
     let mistakes = [
         ("debug", 1, "printed `got a request`, which is no message"),
-        ("no-reply-to", 1, "\"echo\": \"whitewater:probe\"}}`, but its body needs `in_reply_to`"),
+        ("no-reply-to", 1, "}}`, but its body needs `in_reply_to`"),
         ("wrong-dest", 1, "but its `dest` `n9` is no node, client or service"),
         ("unflushed", 255, "\"in_reply_to\": 1}}`, but only when its input was closed; flush standard output"),
     ];
@@ -124,7 +166,8 @@ fn wrong_options_and_programs_are_refused_before_anything_starts() {
         ("--nodes a,../b", "may have only letters"),
         ("--concurrency twice", "such as 2n"),
         ("-w echo --max-latency 1s", "only the workloads broadcast and g-set"),
-        ("-w txn-rw-register --consistency-models repeatable-read,snapshot-isolation", "none of these implies"),
+        ("-w txn-rw-register --consistency-models read-comitted", "did you mean `read-committed`?"),
+        ("--bin python3 node.py", "--bin is the path of one file, and no command"),
         ("--nemesis power", "cannot have the fault"),
     ];
     for (options, sentence) in wrong {
@@ -140,11 +183,10 @@ fn a_link_runs_a_challenge_with_its_limits_and_names_idle_options() {
     let folder = crate::folder();
     symlink(env!("CARGO_BIN_EXE_whitewater"), folder.path().join("maelstrom")).expect("a link");
     let mut command = Command::new(folder.path().join("maelstrom"));
-    let options =
-        "--challenge 3d --node-count 4 --topology line --latency 200 --time-limit 3 --wait 2 --no-ssh –-nemesis";
+    let options = "--challenge 3d --node-count 4 --topology line --latency 200 --time-limit 3 --max-msgs-per-op 0.1 --wait 2 --no-ssh –-nemesis";
     command.args(["test", "--bin", &format!("{EXAMPLE}/broadcast.py")]).args(options.split(' '));
     let said = finish(command.env("PATH", "/usr/bin"), &folder, 1);
-    for text in ["--no-ssh has no effect", "begins with a long dash", "(limit: under 600ms)", "Analysis invalid!"] {
+    for text in ["--no-ssh has no effect", "begins with a long dash", "--max-latency 600ms", "(limit: under 0.1)"] {
         assert!(said.contains(text), "{text}: {said}");
     }
     let checkers = &results(&folder.path().join("store/latest"))["checkers"];

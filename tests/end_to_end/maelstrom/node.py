@@ -11,6 +11,7 @@ import time
 WORKLOAD, FLAW = sys.argv[1], "".join(sys.argv[2:3])
 output, numbers, waiting = threading.Lock(), itertools.count(1), {}
 me, peers, elements, registers, commits, hung = None, [], set(), {}, {}, threading.Event()
+sums = [0]
 
 
 def send(dest, body):
@@ -61,7 +62,7 @@ def transact(steps, state):
     for step in steps:
         function, key, value = step[0], str(step[1]), step[2]
         if function == "r":
-            step[2] = json.loads(json.dumps(state.get(key)))
+            step[2] = json.loads(json.dumps(state.get(key, 0 if FLAW == "zero" else None)))
         else:
             state[key] = state.get(key, []) + [value] if function == "append" else value
         time.sleep(0.02 if FLAW == "unlocked" else 0)
@@ -70,6 +71,12 @@ def transact(steps, state):
 
 def answer(body):
     kind = body["type"]
+    if kind == "echo" and FLAW == "refusing" and body["msg_id"] == 2:
+        return {"type": "error", "code": 11}
+    if kind == "cas" and FLAW == "conflicts" and body["msg_id"] % 2:
+        return {"type": "error", "code": 22}
+    if kind == "generate" and FLAW == "numbered":
+        return {"id": f"{me}-{body['msg_id']}"}
     if kind == "echo":
         return {"echo": body["echo"].upper() if FLAW == "loud" else body["echo"]}
     if kind == "generate":
@@ -86,20 +93,25 @@ def answer(body):
     if kind == "poll":
         logs = {key: ask("lin-kv", type="read", key=key).get("value", []) for key in body["offsets"]}
         entries = {key: [[10 * at, message] for at, message in enumerate(log)] for key, log in logs.items()}
+        if FLAW == "exact":
+            return {"msgs": {key: [it for it in entries[key] if it[0] == start] for key, start in body["offsets"].items()}}
         return {"msgs": {key: [it for it in entries[key] if it[0] >= start][:2] for key, start in body["offsets"].items()}}
     if kind == "commit_offsets":
         commits.update({key: offset + (25 if FLAW == "ahead" else 0) for key, offset in body["offsets"].items()})
         return {}
     if kind == "list_committed_offsets":
         return {"offsets": {key: commits[key] for key in body["keys"] if key in commits}}
+    if kind == "broadcast" and FLAW == "wordy":
+        return {**add(body["message"]), "message": body["message"]}
     if kind == "broadcast":
-        return add(body["message"])
+        return add(str(body["message"]) if FLAW == "texts" else body["message"])
     if kind == "add" and WORKLOAD == "g-set":
         return add(body["element"])
     if kind == "add":
         return add(f"{me} {next(numbers)} {abs(body['delta']) if FLAW == 'unsigned' else body['delta']}")
     if kind == "read" and WORKLOAD.endswith("counter"):
-        return {"value": sum(int(element.split()[2]) for element in list(elements))}
+        sums.append(sum(int(element.split()[2]) for element in list(elements)))
+        return {"value": sums[-2 if FLAW == "behind" else -1]}
     if kind == "read":
         return {"messages" if WORKLOAD == "broadcast" else "value": list(elements) * (2 if FLAW == "twice" else 1)}
     return {}

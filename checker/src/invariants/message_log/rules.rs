@@ -29,7 +29,7 @@ pub fn judge(log: &Log<'_>, ending: Ending) -> Judged<Vec<Invocation>> {
     log.polls.iter().try_for_each(|poll| log.check_poll(poll, &entries))?;
     log.check_senders()?;
     log.check_lists(&entries)?;
-    let mut needed = log.check_last_polls(ending)?;
+    let mut needed = log.check_last_polls(&entries, ending)?;
     needed.extend(log.check_last_lists(ending)?);
     Ok(needed)
 }
@@ -121,9 +121,9 @@ impl<'a> Log<'a> {
         Ok(())
     }
 
-    /// A final poll shows each acknowledged message. A poll may return few messages, so only one that begins at the offset
-    /// of a message can prove its loss.
-    fn check_last_polls(&self, ending: Ending) -> Judged<Vec<Invocation>> {
+    /// A final poll shows each acknowledged message. A poll may return few messages, so only one that begins after the
+    /// message before it can prove its loss. A consumer does not know of gaps, so that poll is the one to ask for.
+    fn check_last_polls(&self, entries: &Entries<'_>, ending: Ending) -> Judged<Vec<Invocation>> {
         let finals = || self.polls.iter().filter(|poll| ending.is_final(poll.operation));
         let seen: FxHashSet<i64> = finals().flat_map(|poll| &poll.messages).map(|(offset, _)| *offset).collect();
         let late = finals().filter(|poll| ending.is_late(poll.operation));
@@ -131,11 +131,12 @@ impl<'a> Log<'a> {
         let mut needed = Vec::new();
         for &(send, offset) in &self.sends {
             let Some(offset) = offset.filter(|offset| !seen.contains(offset)) else { continue };
-            if let Some(poll) = late.get(&offset) {
+            let from = entries.range(..offset).next_back().map_or(offset.min(0), |(before, _)| before + 1);
+            if let Some(poll) = late.get(&from).or(late.get(&offset)) {
                 let what = format!("{} was acknowledged at offset {offset}, and no final poll shows it", send.input[1]);
                 self.accuse("Lost Message", &what, &[send, poll])?;
             }
-            needed.push(Invocation::new(POLL, json!({self.key: offset})));
+            needed.push(Invocation::new(POLL, json!({self.key: from})));
         }
         Ok(needed)
     }

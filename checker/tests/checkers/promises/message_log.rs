@@ -117,13 +117,14 @@ fn judged(during: impl Fn(&mut Story), finally: impl Fn(&mut Story)) -> (String,
 }
 
 #[test]
-fn only_a_poll_at_its_offset_proves_that_a_message_is_lost() {
+fn only_a_poll_that_begins_after_the_message_before_proves_a_loss() {
     let first_two = |story: &mut Story| story.poll(1, 0, json!([[2, 1], [4, 2]]));
-    assert_eq!(judged(|_| {}, first_two), ("unknown".into(), vec![json!({"k": 6})]));
-    for (last, expected) in [(json!([[6, 3]]), "valid"), (json!([]), "Lost Message")] {
+    assert_eq!(judged(|_| {}, first_two), ("unknown".into(), vec![json!({"k": 5})]));
+    let answers = [(json!([[6, 3]]), "valid"), (json!([]), "Lost Message")];
+    for (from, (last, expected)) in [5, 6].into_iter().flat_map(|from| answers.clone().map(|it| (from, it))) {
         let finally = |story: &mut Story| {
             first_two(story);
-            story.poll(1, 6, last.clone());
+            story.poll(1, from, last.clone());
         };
         assert_eq!(judged(|_| {}, finally), (expected.into(), Vec::new()));
     }

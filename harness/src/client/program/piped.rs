@@ -32,23 +32,59 @@ fn keys(data: DataType, value: &mut Value) -> Vec<&mut Value> {
     }
 }
 
-/// Returns the number in a key such as `k7`. The workloads begin at 1, so the key of the harness's own probes can be 0.
+/// Returns the number in a key such as `7` or `k7`. In a run with probes, the workloads begin at 1, and the probes use 0.
 fn number(key: &Value) -> Value {
-    key.as_str().and_then(|key| key.get(1..)?.parse::<u64>().ok()).unwrap_or(0).into()
+    key.as_str().and_then(|key| key.trim_start_matches('k').parse::<u64>().ok()).unwrap_or(0).into()
+}
+
+/// Replaces each `"5"` and `5.0` in a value by a text that no client has written. In Maelstrom, they differ from 5.
+fn keep_apart(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(keep_apart),
+        Value::Object(members) => members.values_mut().for_each(keep_apart),
+        Value::String(text) if text.parse::<f64>().is_ok() => *value = format!("{text} as a text").into(),
+        Value::Number(number) if number.is_f64() => *value = format!("{number}, which is no integer").into(),
+        _ => {}
+    }
 }
 
 impl PipedClient {
+    /// Returns the number in the name of this client. In some workloads, a client of Maelstrom keeps its name and the count
+    /// of its requests after an unknown outcome. Final reads need further names, so `txn-rw-register` is left out.
+    fn name(&self) -> u64 {
+        let ClientSpec { process, concurrency, data, .. } = self.spec;
+        let is_reused = matches!(data, DataType::UniqueIds | DataType::Register | DataType::ListAppend);
+        if is_reused && self.post.settings().as_maelstrom { process % concurrency } else { process }
+    }
+
+    /// Reads an answer, in a run as Maelstrom with the demands of its clients.
+    fn reply(&self, line: &[u8], request: &str, msg_id: u64) -> Result<Reply, String> {
+        let mut reply = Reply::parse(line, request, msg_id)?;
+        if let Reply::Done(fields) = &mut reply
+            && self.post.settings().as_maelstrom
+        {
+            let mut body = serde_json::from_slice::<Value>(line).map_err(|error| error.to_string())?["body"].take();
+            self.post.objection(&body).map_or(Ok(()), Err)?;
+            for name in ["value", "messages", "msgs", "txn"] {
+                let Some(field) = fields.get_mut(name) else { continue };
+                *field = body[name].take();
+                keep_apart(field);
+            }
+        }
+        Ok(reply)
+    }
+
     async fn perform(&self, node: &str, operation: &Invocation, limit: Duration) -> Result<Completion, CallError> {
         let (data, mut numbered) = (self.spec.data, operation.clone());
         let replace = |key: &mut Value| std::mem::replace(key, number(key));
         let names: Vec<Value> = keys(data, &mut numbered.value).into_iter().map(replace).collect();
         let (kind, mut body) = (request_type(data, &operation.f).unwrap_or(&operation.f), fields(data, &numbered));
         body["type"] = kind.into();
-        let asked = self.post.request(self.spec.process, self.post.position(node).unwrap_or_default(), body);
+        let asked = self.post.request(self.name(), self.post.position(node).unwrap_or_default(), body);
         let answer = timeout(limit, asked).await.map_err(|_| CallError::Timeout)?;
         let (msg_id, line) =
             answer.ok_or_else(|| CallError::Unavailable("the node is down, or still starts".to_owned()))?;
-        let mut done = completion(data, &numbered, Reply::parse(&line, kind, msg_id).map_err(CallError::Garbled)?)?;
+        let mut done = completion(data, &numbered, self.reply(&line, kind, msg_id).map_err(CallError::Garbled)?)?;
         keys(data, &mut done.value).into_iter().zip(names).for_each(|(key, name)| *key = name);
         Ok(done)
     }
@@ -64,5 +100,9 @@ impl Client for PipedClient {
 
     fn moves_on(&self) -> bool {
         false
+    }
+
+    fn keeps_home(&self) -> bool {
+        self.post.settings().as_maelstrom
     }
 }

@@ -11,11 +11,13 @@ use std::{
     os::fd::AsFd,
     process::{ChildStdin, ChildStdout},
     sync::mpsc::Receiver,
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 /// The number of bytes that are read from one node before the next one has its turn.
 const READ_BYTES: usize = 64 << 10;
+/// The thread wakes at least this often, so that it notices a busy machine even if no message is due.
+const TURN_MAX: Duration = Duration::from_millis(10);
 
 pub(super) type Order = Box<dyn FnOnce(&mut Carrier) + Send>;
 
@@ -49,32 +51,35 @@ impl Carrier {
         silent.map(|(node, input)| (node.is_closed, *input) = (true, None)).count() > 0
     }
 
-    pub fn run(mut self, rung: &PipeReader, orders: &Receiver<Order>) {
+    pub fn run(&mut self, rung: &PipeReader, orders: &Receiver<Order>) {
         let mut buffer = vec![0; READ_BYTES];
+        let mut due = Instant::now();
         while !self.is_over {
-            let next = self.router.release(Instant::now());
+            let now = Instant::now();
+            self.router.journal.note_turn(due, now);
+            due = self.router.release(now).map_or(now + TURN_MAX, |next| next.clamp(now, now + TURN_MAX));
             (0..self.inputs.len()).for_each(|node| self.write(node));
-            let (readable, is_rung) = self.wait(rung, next);
+            let (readable, is_rung) = self.wait(rung, due);
             for node in readable {
                 self.read(node, &mut buffer);
             }
             if is_rung {
                 let _ = (&*rung).read(&mut buffer);
-                orders.try_iter().for_each(|order| order(&mut self));
+                orders.try_iter().for_each(|order| order(self));
             }
         }
     }
 
     /// Waits until a pipe is ready, or until a time. Returns the nodes that have output, and whether there are orders.
-    fn wait(&self, rung: &PipeReader, until: Option<Instant>) -> (Vec<usize>, bool) {
+    fn wait(&self, rung: &PipeReader, until: Instant) -> (Vec<usize>, bool) {
         let open = || self.outputs.iter().enumerate().filter_map(|(node, output)| Some((node, output.as_ref()?)));
         let full = self.inputs.iter().zip(&self.router.nodes).filter(|(_, node)| !node.input.is_empty());
         let mut polls = vec![PollFd::new(rung.as_fd(), PollFlags::POLLIN)];
         polls.extend(open().map(|(_, output)| PollFd::new(output.as_fd(), PollFlags::POLLIN)));
         polls.extend(full.filter_map(|(input, _)| Some(PollFd::new(input.as_ref()?.as_fd(), PollFlags::POLLOUT))));
-        let time = until.map(|until| TimeSpec::from(until.saturating_duration_since(Instant::now())));
+        let time = TimeSpec::from(until.saturating_duration_since(Instant::now()));
         // An error can only be an interruption by a signal. No pipe is then marked as ready.
-        let _ = ppoll(&mut polls, time, None);
+        let _ = ppoll(&mut polls, Some(time), None);
         let is_ready = |poll: &PollFd<'_>| poll.any() == Some(true);
         let readable = open().zip(&polls[1..]).filter(|(_, poll)| is_ready(poll)).map(|((node, _), _)| node);
         (readable.collect(), is_ready(&polls[0]))

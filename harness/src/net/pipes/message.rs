@@ -1,6 +1,6 @@
 //! The lines that nodes print and read.
 
-use serde::Deserialize;
+use serde::{Deserialize, de::IgnoredAny};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 
@@ -34,6 +34,25 @@ impl<'a> Message<'a> {
     }
 }
 
+/// Checks that a message has no fields besides those of Maelstrom.
+///
+/// # Errors
+/// The end of a sentence that names the field.
+pub(super) fn check_fields(line: &[u8]) -> Result<(), String> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    #[expect(dead_code, reason = "only the names and the types count")]
+    struct Fields {
+        src: IgnoredAny,
+        dest: IgnoredAny,
+        body: IgnoredAny,
+        #[serde(default)]
+        id: i128,
+    }
+    let fields = serde_json::from_slice::<Fields>(line);
+    fields.map(drop).map_err(|error| format!("but it may have only `src`, `dest`, `body` and an integer `id`: {error}"))
+}
+
 /// Returns the line that a node reads. The names are known ones, so they need no escapes.
 pub(super) fn line(id: u64, src: &str, dest: &str, body: &str) -> Vec<u8> {
     format!("{{\"id\":{id},\"src\":\"{src}\",\"dest\":\"{dest}\",\"body\":{body}}}\n").into_bytes()
@@ -63,6 +82,16 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
     use serde_json::json;
+
+    #[test]
+    fn maelstrom_allows_only_an_id_beside_the_three_fields() {
+        let check =
+            |more: &str| check_fields(format!(r#"{{"src":"n1","dest":"n2","body":{{"a":1}}{more}}}"#).as_bytes());
+        assert_eq!(
+            ["", r#","id":7"#, r#","id":null"#, r#","more":1"#].map(|more| check(more).is_ok()),
+            [true, true, false, false]
+        );
+    }
 
     proptest! {
         #[test]

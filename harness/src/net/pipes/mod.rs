@@ -6,9 +6,11 @@
 //! services have no link.
 
 mod carrier;
+mod datum;
 mod mailbox;
 mod message;
 mod router;
+mod schema;
 mod services;
 mod traffic;
 mod wire;
@@ -23,8 +25,9 @@ use serde_json::Value;
 use std::{
     io::{self, PipeWriter, Write},
     ops::Deref,
+    panic::{AssertUnwindSafe, catch_unwind},
     process::{ChildStdin, ChildStdout},
-    sync::{Arc, mpsc},
+    sync::{Arc, OnceLock, mpsc},
     thread::{self, JoinHandle},
     time::{Duration, Instant},
 };
@@ -47,6 +50,9 @@ pub struct Post {
     /// Wakes the thread.
     bell: Arc<PipeWriter>,
     names: Arc<[String]>,
+    settings: Arc<Maelstrom>,
+    /// The reason why the thread has ended before its time.
+    failure: Arc<OnceLock<String>>,
 }
 
 impl Pipes {
@@ -58,9 +64,18 @@ impl Pipes {
         let links = LinkTable::between(nodes, seed);
         let ((rung, bell), (orders, inbox)) = (io::pipe()?, mpsc::channel());
         carrier::set_non_blocking(&bell);
-        let carrier = Carrier::new(Router::new(nodes, &links, settings, seed));
-        let thread = thread::Builder::new().name("pipes".to_owned()).spawn(move || carrier.run(&rung, &inbox))?;
-        Ok(Pipes { links, post: Post { orders, bell: Arc::new(bell), names: nodes.into() }, thread: Some(thread) })
+        let mut carrier = Carrier::new(Router::new(nodes, &links, settings, seed));
+        let (names, settings) = (nodes.into(), Arc::new(settings.clone()));
+        let post = Post { orders, bell: Arc::new(bell), names, settings, failure: Arc::default() };
+        let failure = Arc::clone(&post.failure);
+        let carry = move || {
+            // The pipes and the orders stay open until the failure is known, so that no node is blamed for it.
+            if let Err(panic) = catch_unwind(AssertUnwindSafe(|| carrier.run(&rung, &inbox))) {
+                let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref().copied());
+                _ = failure.set(format!("the thread that carries the messages panicked: {}", text.unwrap_or_default()));
+            }
+        };
+        Ok(Pipes { links, post, thread: Some(thread::Builder::new().name("pipes".to_owned()).spawn(carry)?) })
     }
 
     pub fn post(&self) -> &Post {
@@ -77,6 +92,21 @@ impl Pipes {
 impl Post {
     pub fn position(&self, node: &str) -> Option<usize> {
         self.names.iter().position(|name| name == node)
+    }
+
+    pub(crate) fn settings(&self) -> &Maelstrom {
+        &self.settings
+    }
+
+    /// Returns why Maelstrom's clients reject the body of an answer, if they do.
+    pub(crate) fn objection(&self, body: &Value) -> Option<String> {
+        schema::objection(body, &self.settings.workload)
+    }
+
+    /// Returns the reason why the run cannot go on: the first mistake of a node, or the failure of the thread.
+    pub(crate) async fn mistake(&self) -> Option<String> {
+        let first = self.ask(|router| Some(router.journal.traffic.mistakes.first()?.sentence.clone())).await;
+        first.unwrap_or_else(|| self.failure.get().cloned())
     }
 
     /// Connects a new process of a node, and sends it `init`.
@@ -103,7 +133,8 @@ impl Post {
 
     /// Returns the counts and the mistakes so far.
     pub async fn traffic(&self) -> Traffic {
-        self.ask(|router| router.journal.traffic()).await.unwrap_or_default()
+        let traffic = self.ask(|router| router.journal.traffic()).await;
+        traffic.unwrap_or_else(|| Traffic { failure: self.failure.get().cloned(), ..Traffic::default() })
     }
 
     /// Returns the first messages from or to a node in a period, or those of all nodes, as far as they are kept.
@@ -176,5 +207,39 @@ impl Drop for Pipes {
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pipes() -> Pipes {
+        Pipes::start(&["n0".to_owned()], &Maelstrom::default(), 1).expect("a thread")
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_the_thread_ends_the_run_as_a_failure_of_the_harness() {
+        let pipes = pipes();
+        assert_eq!((pipes.post().mistake().await, pipes.post().traffic().await.failure), (None, None));
+        pipes.post().order(|_| panic!("a planted mistake"));
+        let failure = pipes.post().traffic().await.failure;
+        assert!(failure.as_ref().is_some_and(|it| it.ends_with("panicked: a planted mistake")), "{failure:?}");
+        assert_eq!(pipes.post().mistake().await, failure);
+    }
+
+    #[tokio::test]
+    async fn a_thread_that_is_held_up_notes_for_how_long() {
+        let pipes = pipes();
+        pipes.post().order(|_| thread::sleep(Duration::from_millis(100)));
+        let is_long = |(from, to): &(Instant, Instant)| *to - *from >= Duration::from_millis(80);
+        // The stall is noted in the next turn, and a turn may take several questions.
+        for _ in 0..10_000 {
+            if pipes.post().traffic().await.stalls.iter().any(is_long) {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        panic!("no stall was noted");
     }
 }

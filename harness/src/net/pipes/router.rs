@@ -3,6 +3,7 @@
 use super::{
     mailbox::{LINE_BYTES_MAX, Mailbox},
     message::{self, Message, quote},
+    schema::objection,
     services::Services,
     traffic::Journal,
     wire::Wire,
@@ -81,7 +82,7 @@ impl Router {
             flying: BTreeMap::new(),
             flying_bytes: 0,
             requests: BTreeMap::new(),
-            services: Services::new(seed::rng(seed, "services")),
+            services: Services::new(seed::rng(seed, "services"), !settings.as_maelstrom),
             rng: seed::rng(seed, "latency"),
         }
     }
@@ -172,7 +173,11 @@ impl Router {
                 self.journal.blame(node, &said);
             } else if !part.ends_with(b"\n") {
                 break;
-            } else if !partial.trim_ascii().is_empty() {
+            } else if partial.trim_ascii().is_empty() {
+                if self.settings.as_maelstrom {
+                    self.journal.blame(node, "printed an empty line, which is no message; end each with one line end");
+                }
+            } else {
                 if let Err(reason) = self.send(node, &partial, now) {
                     self.journal.blame(node, &format!("printed {}, {reason}", quote(&partial)));
                 }
@@ -192,6 +197,9 @@ impl Router {
             return Err("but only when its input was closed; flush standard output after each message".to_owned());
         }
         let Message { src, dest, body } = Message::parse(line)?;
+        if self.settings.as_maelstrom {
+            message::check_fields(line)?;
+        }
         let place = |field: &str, name: &str| {
             let client = || client_number(name).filter(|client| self.requests.contains_key(client)).map(Place::Client);
             let unknown = || format!("but its `{field}` {} is no node, client or service", quote(name.as_bytes()));
@@ -257,6 +265,10 @@ impl Router {
         }
         match (greeted, request.answer.take()) {
             (Some(node), _) if is_awaited => {
+                let body = serde_json::from_str(body).ok().filter(|_| self.settings.as_maelstrom);
+                if let Some(reason) = body.and_then(|body| objection(&body, &self.settings.workload)) {
+                    return Err(format!("but {reason}"));
+                }
                 self.nodes[node].greetings.pop_front();
                 self.greet(node);
             }
@@ -310,10 +322,14 @@ impl Router {
         }
         self.note(now, ends, passage, line);
         if let [Place::Node(node), Place::Service(service)] = ends {
-            let request: Value = serde_json::from_slice(line).unwrap_or_default();
-            let answer = self.services.answer(service, node, &request["body"]).to_string();
+            let Ok(Message { src, body, .. }) = Message::parse(line) else { return };
+            let Some(answer) = self.services.answer(service, node, body.get()) else {
+                let (service, body) = (SERVICES[service], quote(body.get().as_bytes()));
+                self.journal.traffic.ignored.get_or_insert(format!("{service} does not know the type of {body}"));
+                return;
+            };
             // The answer goes to `src`, which is a client if the node has passed a request on unchanged.
-            let src = request["src"].as_str().unwrap_or_default();
+            let src = &*src;
             let (client, to) =
                 (client_number(src), self.places.get(src).filter(|to| matches!(to, Place::Node(_))).copied());
             let line = self.number(client.is_some(), SERVICES[service], src, &answer);

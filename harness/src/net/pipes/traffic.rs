@@ -13,6 +13,8 @@ const BYTES_KEPT: usize = 320;
 /// The resolution of the times by which messages are late, and the longest that is told apart.
 const LATE_STEP: Duration = Duration::from_micros(100);
 const LATE_STEPS: u32 = 10_000;
+/// An idle machine wakes a thread sooner than this after its time.
+const STALL_MIN: Duration = Duration::from_millis(2);
 
 #[derive(Clone, Debug, Default)]
 pub struct Traffic {
@@ -23,6 +25,12 @@ pub struct Traffic {
     pub late: Option<Duration>,
     /// The first mistake of each node that has made one, the earliest first.
     pub mistakes: Vec<Mistake>,
+    /// A sentence about the first request that a service has not answered.
+    pub(crate) ignored: Option<String>,
+    /// The periods in which the thread of the pipes did not keep up, in their order.
+    pub(crate) stalls: Vec<(Instant, Instant)>,
+    /// The reason why that thread has ended before its time. All other fields are then empty.
+    pub(crate) failure: Option<String>,
 }
 
 /// A node's violation of the protocol, or of a limit of the network.
@@ -83,6 +91,11 @@ impl Journal {
     pub fn note_late(&mut self, time: Duration) {
         let steps = time.as_nanos().div_ceil(LATE_STEP.as_nanos()).min(LATE_STEPS.into());
         *self.late.entry(steps as u32).or_default() += 1;
+    }
+
+    /// Notes that work which was due at one time was done at another.
+    pub fn note_turn(&mut self, due: Instant, done: Instant) {
+        self.traffic.stalls.extend((done > due + STALL_MIN).then_some((due, done)));
     }
 
     pub fn keep(&mut self, moment: Instant, ends: [Place; 2], passage: Passage, line: &[u8]) {
