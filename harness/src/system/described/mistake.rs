@@ -6,6 +6,7 @@ use super::{
     template::Template,
 };
 use crate::{nearest, system::ActionTarget, test::Needs};
+use std::time::Duration;
 
 /// A mistake, with its place in the file.
 #[derive(Debug, PartialEq, Eq)]
@@ -27,6 +28,13 @@ impl Description {
     pub fn check(&self) -> Result<(), Mistake> {
         self.check_roles()?;
         self.check_variants()?;
+        // The time to recover is twice that of a fail-over, and may be a day.
+        let limits = Duration::from_millis(1)..=Duration::from_secs(12 * 3600);
+        for (field, time) in [("fail_over", self.node.fail_over), ("start_limit", self.node.start_limit)] {
+            if let Some(time) = time.filter(|time| !limits.contains(&time.0)) {
+                return mistake(&["node", field], format!("`{field}` {time} is not between 1ms and 12h"));
+            }
+        }
         if self.node.leader.is_some() && self.client.offers("leader") {
             return mistake(&["node", "leader"], "the client has the operation `leader`, too; keep one of the two");
         }
