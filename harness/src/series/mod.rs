@@ -100,7 +100,7 @@ impl Series {
     pub fn run<E>(&mut self, strategy: &mut dyn Strategy<Error = E>) -> Result<Vec<Outcome>, E> {
         let (mut running, mut outcomes, meter) = (JoinSet::new(), Vec::new(), Meter::start());
         let mut has_finding = false;
-        let (_while_observed, observed) = watch::channel(());
+        let (done, is_done) = watch::channel(false);
         loop {
             while running.len() < self.jobs.unwrap_or(1)
                 && !self.is_interrupted()
@@ -108,9 +108,11 @@ impl Series {
                 && let Some(proposal) = strategy.propose()?
             {
                 let position = outcomes.len() + running.len();
-                let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), self.interrupt.clone());
-                let (workers, observed) = (threads().div_ceil(self.jobs.unwrap_or(1)), observed.clone());
-                let run = move || (position, proposal, run_apart(run, workers, observed));
+                let (stop, is_stopped) = watch::channel(false);
+                let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), is_stopped);
+                let signals = Signals { interrupt: self.interrupt.clone(), is_done: is_done.clone(), stop };
+                let workers = threads().div_ceil(self.jobs.unwrap_or(1));
+                let run = move || (position, proposal, run_apart(run, workers, signals));
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
@@ -134,6 +136,9 @@ impl Series {
                 ));
             }
             strategy.observe(&proposal, &outcome)?;
+            if strategy.is_done() {
+                done.send_replace(true);
+            }
             whole.iter().filter(|_| self.is_verbose).for_each(|run| self.host.render(run));
             outcomes.push((position, Outcome { results: None, ..outcome }));
         }
@@ -154,9 +159,30 @@ impl Series {
     }
 }
 
-/// Runs a test with threads of its own, until the sender of `observed` is dropped. A test blocks its thread while it starts a
-/// process or a sandbox, which would delay the clients and the faults of the others.
-fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, mut observed: watch::Receiver<()>) -> Ended {
+/// The reasons for which a test ends early.
+struct Signals {
+    interrupt: watch::Receiver<bool>,
+    /// Whether the strategy is done. Its sender is dropped when the series has ended.
+    is_done: watch::Receiver<bool>,
+    /// Interrupts the test.
+    stop: watch::Sender<bool>,
+}
+
+impl Signals {
+    /// Interrupts the test if the user or the strategy asks for that. Returns when the series has ended.
+    async fn pass_on(mut self) {
+        tokio::select! {
+            Ok(_) = self.interrupt.wait_for(|is_set| *is_set) => {}
+            _ = self.is_done.wait_for(|is_set| *is_set) => {}
+        }
+        self.stop.send_replace(true);
+        while self.is_done.changed().await.is_ok() {}
+    }
+}
+
+/// Runs a test with threads of its own, until the series has ended. A test blocks its thread while it starts a process or a
+/// sandbox, which would delay the clients and the faults of the others.
+fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals) -> Ended {
     let runtime = match workers {
         1 => Builder::new_current_thread().enable_all().build(),
         _ => Builder::new_multi_thread().worker_threads(workers).enable_all().build(),
@@ -164,7 +190,7 @@ fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, mut observed: watch
     runtime.map_err(|error| (Exit::Trouble, format!("the test gets no thread: {error}")))?.block_on(async {
         tokio::select! {
             ended = run => ended,
-            _ = observed.changed() => Err((Exit::Interrupted, "the series has ended".to_owned())),
+            () = signals.pass_on() => Err((Exit::Interrupted, "the series has ended".to_owned())),
         }
     })
 }

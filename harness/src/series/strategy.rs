@@ -18,6 +18,11 @@ pub trait Strategy {
     /// If the series cannot go on.
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Self::Error>;
 
+    /// Returns whether the tests that still run are of no more use. They are then interrupted, and observed as usual.
+    fn is_done(&self) -> bool {
+        false
+    }
+
     /// Returns the number of all tests, if it is known.
     fn planned(&self) -> Option<usize> {
         None

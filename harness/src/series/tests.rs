@@ -19,7 +19,7 @@ struct Pretence {
 }
 
 impl Host for Pretence {
-    fn run(&self, test: Test, _: Vec<PlannedFault>, _: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
+    fn run(&self, test: Test, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
         self.most.fetch_max(self.running.fetch_add(1, SeqCst) + 1, SeqCst);
         let (run, running) = (RunDir::new(self.out.path().join(test.seed.to_string())), self.running.clone());
         fs::create_dir_all(run.node("n1")).unwrap();
@@ -31,7 +31,8 @@ impl Host for Pretence {
             results.checkers.insert("linearizability".to_owned(), result);
         }
         Box::pin(async move {
-            tokio::time::sleep(Duration::from_millis(test.seed / 10)).await;
+            let stopped = async { drop(stop.wait_for(|is_set| *is_set).await) };
+            let _ended = tokio::time::timeout(Duration::from_millis(test.seed / 10), stopped).await;
             running.fetch_sub(1, SeqCst);
             if results.exit_code == 9 { Err((Exit::BadInput, "refused".to_owned())) } else { Ok((results, run)) }
         })
@@ -128,4 +129,28 @@ fn a_strategy_chooses_by_what_it_has_observed() {
     let seeds: Vec<u64> = series.run(&mut UntilFound(Some(8))).unwrap().iter().map(|outcome| outcome.seed).collect();
     assert_eq!(seeds, [8, 9, 10, 11]);
     assert!(series.jobs.is_some(), "the first test was measured");
+}
+
+#[test]
+fn a_strategy_that_is_done_interrupts_its_tests_and_still_observes_them() {
+    struct UntilFirst(Vec<u64>, usize);
+    impl Strategy for UntilFirst {
+        type Error = Infallible;
+
+        fn propose(&mut self) -> Result<Option<Proposal>, Infallible> {
+            Ok(self.0.pop().map(proposal))
+        }
+        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), Infallible> {
+            self.1 += 1;
+            Ok(())
+        }
+        fn is_done(&self) -> bool {
+            self.1 > 0
+        }
+    }
+    let (mut series, _host, _flag) = series(Keep::All);
+    series.jobs = Some(2);
+    let (mut strategy, start) = (UntilFirst(vec![1, 1_200_000], 0), Instant::now());
+    assert_eq!(series.run(&mut strategy).map(|outcomes| outcomes.len()), Ok(2));
+    assert!(strategy.1 == 2 && start.elapsed() < Duration::from_secs(120));
 }
