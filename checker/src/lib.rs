@@ -103,7 +103,7 @@ pub use linearizability::{Call, Linearizability, Specification, check};
 pub use raft_safety::{RaftSafety, parse};
 pub use record::{NodeTrace, Record};
 pub use remark::Remark;
-pub use results::{Aftermath, Results};
+pub use results::{Aftermath, Obstacles, Results};
 pub use service::{
     Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
     Situation, Staleness, Stats, availability, coverage, outlived, performance, standstills, stats,

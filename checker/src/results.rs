@@ -19,6 +19,9 @@ pub struct Results {
     pub exit_code: i32,
     /// The reason for the exit code, in one sentence.
     pub reason: String,
+    /// The reasons for other exit codes than 0 and 1, also those that a worse one hides.
+    #[serde(default, skip_serializing_if = "Obstacles::is_empty")]
+    pub obstacles: Obstacles,
     /// The result of each checker, by its name.
     pub checkers: BTreeMap<String, CheckResult>,
     pub stats: Stats,
@@ -45,6 +48,27 @@ pub struct Results {
     /// The time of the machine's monotonic clock at run time 0, in ns. Node traces contain times of that clock.
     #[serde(default)]
     pub epoch: u64,
+}
+
+/// What keeps a run from being valid, apart from the violations that its checkers list. Each text is a sentence.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Obstacles {
+    pub interrupted: bool,
+    /// The failure of the harness or the machine.
+    pub trouble: Option<String>,
+    /// Why a checker could not decide.
+    pub unknown: Option<String>,
+    /// Why the cluster did not start, or did not come back whole after the faults.
+    pub not_recovered: Option<String>,
+    /// Why the operations prove nothing, whatever the faults did.
+    pub not_judged: Option<String>,
+}
+
+impl Obstacles {
+    fn is_empty(&self) -> bool {
+        *self == Obstacles::default()
+    }
 }
 
 /// The recovery of a cluster after the faults.

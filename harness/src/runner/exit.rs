@@ -2,7 +2,7 @@
 
 use crate::{
     checker::{
-        CheckResult, Verdict, Violation,
+        CheckResult, Obstacles, Verdict, Violation,
         judge::{is_gate, is_judged, is_trouble},
     },
     exit::Exit,
@@ -48,6 +48,27 @@ pub struct Findings<'a> {
 
 /// Returns the documented exit code of a run, and the reason in one sentence. The worst finding decides.
 pub fn exit_code(findings: &Findings<'_>) -> (i32, String) {
+    let worst = reasons(findings).min_by_key(|(exit, _)| Reverse(*exit));
+    let (exit, reason) = worst.unwrap_or_else(|| (Exit::Valid, approval(findings.checkers)));
+    (exit.into(), reason)
+}
+
+/// Returns all that keeps a run from being valid, apart from violations and untested nemeses. `gap` is a reason why its
+/// operations prove nothing, although checkers have judged them.
+pub(super) fn obstacles(findings: &Findings<'_>, gap: Option<String>) -> Obstacles {
+    let findings = Findings { untested: &[], ..*findings };
+    let of = |wanted| reasons(&findings).find(|(exit, _)| *exit == wanted).map(|(_, reason)| reason);
+    Obstacles {
+        interrupted: findings.interrupted,
+        trouble: of(Exit::Trouble),
+        unknown: of(Exit::Unknown),
+        not_recovered: findings.not_recovered.filter(|_| !findings.interrupted).map(str::to_owned),
+        not_judged: of(Exit::Nothing).or(gap),
+    }
+}
+
+/// Returns each reason for another exit code than 0.
+fn reasons(findings: &Findings<'_>) -> impl Iterator<Item = (Exit, String)> {
     let found = |verdict, names: &dyn Fn(&str) -> bool| {
         let mut results = findings.checkers.iter();
         results.find(|(name, result)| result.verdict == verdict && names(name)).map(|(name, result)| said(name, result))
@@ -66,10 +87,7 @@ pub fn exit_code(findings: &Findings<'_>) -> (i32, String) {
         (Exit::Gate, found(Verdict::Invalid, &is_gate)),
         (Exit::Nothing, lack(findings)),
     ];
-    let reasons = reasons.into_iter().filter_map(|(exit, reason)| Some((exit, reason?)));
-    let worst = reasons.min_by_key(|(exit, _)| Reverse(*exit));
-    let (exit, reason) = worst.unwrap_or_else(|| (Exit::Valid, approval(findings.checkers)));
-    (exit.into(), reason)
+    reasons.into_iter().filter_map(|(exit, reason)| Some((exit, reason?)))
 }
 
 /// Returns the reason for exit code 0, with the names of the checkers that had nothing to judge.
@@ -150,6 +168,26 @@ mod tests {
             interrupted: situation.interrupted,
             trouble: situation.trouble.then_some("the disk is full"),
         })
+    }
+
+    #[test]
+    fn a_violation_hides_no_obstacle() {
+        let result = |verdict| CheckResult { verdict, ..CheckResult::default() };
+        let checkers = [("logs".to_owned(), result(Verdict::Invalid)), ("set".to_owned(), result(Verdict::Valid))];
+        let served = Findings {
+            checkers: &checkers.into(),
+            nemeses: 2,
+            are_named: true,
+            untested: &["no kill took effect".to_owned()],
+            served: true,
+            not_recovered: None,
+            interrupted: false,
+            trouble: None,
+        };
+        assert_eq!(obstacles(&served, None), Obstacles::default());
+        let broken = Findings { served: false, not_recovered: Some("down"), trouble: Some("full"), ..served };
+        let Obstacles { trouble, not_recovered, not_judged, .. } = obstacles(&broken, None);
+        assert!(exit_code(&broken).0 == 1 && trouble.is_some() && not_recovered.is_some() && not_judged.is_some());
     }
 
     #[test]

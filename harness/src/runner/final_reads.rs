@@ -102,8 +102,8 @@ impl<'a> FinalReads<'a> {
             let Some(position) = lock(asking).left.reads.pop_front() else { break };
             let read = &self.reads[position];
             self.clients.invoke(process, read)?;
-            let (event, is_unavailable) =
-                self.clients.call(&mut *client, process, read, self.clients.timeouts[0]).await?;
+            let timeout = super::recovery::patient(self.clients.timeouts[0], self.patience);
+            let (event, is_unavailable) = self.clients.call(&mut *client, process, read, timeout).await?;
             if event.kind == EventType::Ok {
                 lock(&self.unread).remove(&position);
                 let mut asking = lock(asking);

@@ -2,7 +2,7 @@
 
 use super::{
     Clock,
-    exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code},
+    exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code, obstacles},
     fail_over::{self, Leaders},
     logs::{self, LOGS},
     roles::ReportedElections,
@@ -15,7 +15,7 @@ use super::{
 use crate::{
     checker::{
         self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Remark,
-        Results, Situation, Verdict, Violation, Witness, raft_safety,
+        Results, Situation, Verdict, Violation, Witness, judge::is_gate, raft_safety,
     },
     exit::Exit,
     history::{Fault, Link, Outcome},
@@ -141,7 +141,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         // Many such nodes need no messages to each other, or only a few of their links.
         facts.remarks.append(&mut untested);
     }
-    let (exit_code, reason) = exit_code(&Findings {
+    let findings = Findings {
         checkers: &results,
         nemeses: facts.sources.test.nemesis.len(),
         are_named,
@@ -150,12 +150,21 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         not_recovered: facts.not_recovered.as_deref(),
         interrupted: facts.interrupted,
         trouble: facts.trouble.as_deref(),
-    });
+    };
+    let (exit_code, reason) = exit_code(&findings);
+    let is_content = |name| is_gate(name) || results.get(name).is_some_and(|result| result.verdict == Verdict::Valid);
+    let (mut remarks, mut gap) = (Vec::new(), None);
+    if is_fit && findings.served && facts.checkers.iter().all(|checker| is_content(checker.name())) {
+        remarks.extend(unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(&record))));
+        let of_remarks = remarks.iter().map(|remark| (remark.sentence.clone(), remark.is_decisive));
+        gap = never_succeeded(&record).into_iter().chain(of_remarks).find(|(_, is_decisive)| *is_decisive);
+    }
+    let obstacles = obstacles(&findings, gap.map(|(sentence, _)| sentence));
     let mut coverage = checker::coverage(&record);
     if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
-    let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, unseen, &mut facts);
+    let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, remarks, &mut facts);
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }
@@ -180,6 +189,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         verdict,
         exit_code: exit.into(),
         reason,
+        obstacles,
         checkers: results,
         stats,
         availability: checker::availability(&record, AVAILABILITY_WINDOW),
@@ -199,7 +209,7 @@ fn qualify(
     (code, reason): (Exit, String),
     record: &Record,
     coverage: &[Situation],
-    unseen: Option<Remark>,
+    of_checkers: Vec<Remark>,
     facts: &mut Facts,
 ) -> (Exit, String) {
     if !record.operations.iter().any(|operation| operation.outcome == Outcome::Ok) {
@@ -212,7 +222,7 @@ fn qualify(
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
         return (code, reason);
     }
-    for remark in unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(record))) {
+    for remark in of_checkers {
         gaps.push((remark.sentence, remark.is_decisive));
         facts.warnings.push(remark.example);
     }

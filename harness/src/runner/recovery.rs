@@ -17,6 +17,14 @@ use tokio::{sync::mpsc, time::sleep};
 const KEY: &str = "whitewater:probe";
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
+/// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
+const PATIENCE: Duration = Duration::from_millis(500);
+
+/// Returns the timeout of an operation that has to succeed within `limit` after the workload. A workload's clients may be
+/// too impatient for a correct system, and that must not look like a cluster that does not come back.
+pub(super) fn patient(timeout: Duration, limit: Duration) -> Duration {
+    timeout.max(PATIENCE.min(limit / 2))
+}
 
 /// Waits until the cluster serves a write and then a read of a register, and returns how long that took. If the system
 /// does not offer these, an operation on the workload's type of `data` has to succeed. A client tries at each of the first
@@ -32,6 +40,7 @@ pub async fn wait_for_service(
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, String> {
+    let timeout = patient(timeout, limit);
     let has_register = ["write", "read"].iter().all(|function| system.offers(DataType::Register, function));
     let data = if has_register { DataType::Register } else { data };
     let (reads, concurrency, start) = (ReadConsistency::Leader, homes as u64, Instant::now());

@@ -239,6 +239,7 @@ pub fn results(events: &[Event], faults: &[Fault], length: u64) -> Results {
         proxies: None,
         performance: None,
         aftermath: None,
+        obstacles: Default::default(),
         version: 1,
         verdict: Verdict::Valid,
         exit_code: 0,
