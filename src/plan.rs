@@ -27,8 +27,8 @@ use toml::Table;
 const NODES_MAX: usize = 15;
 /// The same for nodes on pipes, whose links cost little.
 pub const PIPED_NODES_MAX: usize = 100;
-const CONCURRENCY_MAX: usize = 1000;
-const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
+pub const CONCURRENCY_MAX: usize = 1000;
+pub const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Returns the test that the options and the configuration file describe, and the faults to inject. The faults come
 /// from the schedule if one is given, and are generated for the nemeses otherwise.

@@ -72,6 +72,17 @@ impl SystemDefaults {
         }
     }
 
+    /// Returns the variants from which [`SystemDefaults::variant`] chooses.
+    pub fn choices(&self, named: Option<&str>) -> Vec<String> {
+        let chosen = named.or_else(|| self.test.get(VARIANT)?.as_str());
+        chosen.map_or_else(|| self.variants.keys().cloned().collect(), |name| vec![name.to_owned()])
+    }
+
+    /// Returns the names of the settings in the table `test` of a variant.
+    pub fn set_by(&self, variant: Option<&str>) -> impl Iterator<Item = &String> {
+        variant.and_then(|name| self.variants.get(name)).into_iter().flat_map(|variant| variant.test.keys())
+    }
+
     fn find(&self, name: &str) -> Result<String, String> {
         match self.variants.keys().map(String::as_str) {
             _ if self.variants.contains_key(name) => Ok(name.to_owned()),

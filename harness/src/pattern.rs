@@ -4,7 +4,7 @@
 const PART_MAX: usize = 100;
 
 /// Returns whether a pattern describes a whole text.
-pub(crate) fn matches(pattern: &str, text: &str) -> bool {
+pub fn matches(pattern: &str, text: &str) -> bool {
     let (first, rest) = pattern.split_once('*').unwrap_or((pattern, ""));
     if first.len() == pattern.len() {
         return pattern == text;

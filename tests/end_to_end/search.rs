@@ -48,6 +48,11 @@ fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_a
 #[test]
 fn wrong_options_are_refused_before_anything_starts() {
     refused(&["search", "--budget", "1s"], 254, &["--budget 1s"]);
+    refused(&["search", "--budget", "6s"], 254, &["--budget 6s is too short", "more than 12s"]);
+    refused(&["plan", "--slices", "2", "--search", "6s"], 254, &["--search 6s is too short"]);
+    refused(&["search", "--max-elections", "1000"], 254, &["--budget 10m is too short"]);
+    refused(&["search", "--max-elections", "1000000000"], 254, &["more than the 1000"]);
+    refused(&["search", "--recovery", "1e19"], 254, &["longer than 100 years"]);
     refused(&["search", "--workload", "set,sett"], 254, &["did you mean `set`?"]);
     refused(&["search", "--nemesis", "action"], 254, &["cannot have the fault `action`"]);
     refused(&["search", "--resume", "/nonexistent"], 254, &["--resume /nonexistent", "search.json"]);
@@ -83,11 +88,29 @@ fn a_killed_search_keeps_its_finding_and_an_accepted_one_hides_no_other() {
     let system = system.file("known.toml", "[[accepted]]\nkind = 'wrong answers'\nnemeses = ['kill']");
     let go_on = "--resume runs/search --accept known.toml";
     let said = system.run(&format!("{options} kill {go_on} --budget 15s"), 0);
-    assert!(said.contains("wrong answers under kill (accepted)"), "{said}");
+    assert!(said.contains(") under kill (accepted)") && said.contains("is too wide"), "{said}");
     assert!(state(system.folder())["trials"].as_u64() > before["trials"].as_u64());
 
     let said = system.file("fragile", "").run(&format!("{options} kill,pause {go_on} --fail-fast"), 1);
-    assert!(said.contains("crash (signal: 6") && said.contains("besides 1 accepted"), "{said}");
+    assert!(said.contains("crash (SIGABRT") && said.contains("besides 1 accepted"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_accepted_line_does_not_hide_a_node_that_never_comes_back() {
+    let system = single(
+        "print('ERROR no metrics', flush=True)
+if os.path.exists(DATA + '/lock'): time.sleep(1000)
+open(DATA + '/lock', 'w')
+serve(on_disk())",
+    );
+    let system =
+        system.node("start_limit = '5s'").replace("system.toml", "[test]", "[logs]\nviolations = ['ERROR']\n[test]");
+    let system = system.file("known.toml", "[[accepted]]\nkind = 'forbidden-line'\nline = 'ERROR no *'\nnemeses = []");
+    let options =
+        "--nemesis kill --workload register --time-limit 2s --recovery 500ms --jobs 1 --budget 5m --fail-fast";
+    let said = system.run(&format!("search --system system.toml --accept known.toml {options}"), 3);
+    assert!(said.contains("outage under kill") && said.contains("GATE FAILED 1 finding"), "{said}");
 }
 
 #[test]

@@ -162,6 +162,13 @@ pub fn episode_at(round: &Round, time_ns: u64) -> Round {
     keeping(round, |position| last.is_some_and(|last| episodes[last] == episodes[position]))
 }
 
+/// Returns the faults that can begin before this time.
+pub fn beginning_before(faults: Vec<PlannedFault>, end: Duration) -> Vec<PlannedFault> {
+    let starts = earliest(&faults);
+    let in_time = faults.into_iter().zip(starts).filter(|(_, start)| Duration::from_nanos(*start) < end);
+    PlannedFault::number(in_time.map(|(fault, _)| fault).collect())
+}
+
 fn key(round: &Round) -> Vec<u64> {
     round.faults.iter().map(|fault| fault.random).collect()
 }

@@ -12,6 +12,8 @@ use std::{collections::BTreeSet, fmt};
 
 /// The length of the part of a message that tells crashes apart, in characters.
 const MESSAGE_MAX: usize = 120;
+/// The checker that reports nodes that have ended by themselves.
+pub(super) const PROCESSES: &str = "processes";
 const WRONG_ANSWERS: &str = "wrong answers";
 /// The nemeses that can keep the messages of a link back for a while, as a partition does.
 const STALLING: [&str; 3] = ["delay", "loss", "rate"];
@@ -29,8 +31,7 @@ pub fn cause(nemesis: &str) -> &str {
 /// The kind of a violation, and the nemeses that it needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Signature {
-    /// One cause shows under many names, one for each workload and each property. So all wrong answers are one kind, and
-    /// only crashes and lines of logs are told apart by their text.
+    /// In words. A search compares the [`Identity`](super::Identity) instead.
     pub kind: String,
     pub nemeses: BTreeSet<String>,
 }
@@ -41,9 +42,13 @@ impl Signature {
     pub fn explains(&self, other: &Signature) -> bool {
         let quoted = self.kind.split_once(" (").map(|(_, quoted)| quoted);
         let has_message = quoted.is_some_and(|text| !text.starts_with("exit status") && !text.starts_with("signal"));
-        let has = |name: &str| other.nemeses.contains(name);
-        let is_covered = |name: &String| has(name) || name == "partition" && STALLING.into_iter().any(has);
-        self.kind == other.kind && (has_message || self.nemeses.iter().all(is_covered))
+        self.kind == other.kind && (has_message || other.had(&self.nemeses))
+    }
+
+    /// Returns whether it has all these nemeses, or one that can act as their partition.
+    pub(super) fn had(&self, nemeses: &BTreeSet<String>) -> bool {
+        let has = |name: &str| self.nemeses.contains(name);
+        nemeses.iter().all(|name| has(name) || name == "partition" && STALLING.into_iter().any(has))
     }
 }
 
@@ -58,7 +63,8 @@ impl fmt::Display for Signature {
     }
 }
 
-/// A violation in a trial, with all nemeses that may have caused it.
+/// The first violation of a property in a trial, with all nemeses that may have caused it. [`Observed`](super::Observed)
+/// tells more violations apart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspect {
     pub signature: Signature,
@@ -81,10 +87,7 @@ impl Suspect {
             let violation = violations.into_iter().find(|violation| violation.property == symptom.property);
             let summary = violation.map_or(&results.reason, |violation| &violation.summary).clone();
             let lines = violation.map(|violation| violation.explanation.as_slice()).unwrap_or_default();
-            let is_before =
-                |fault: &&Fault| fault.started.is_some_and(|started| time.is_none_or(|time| started <= time));
-            let nemeses =
-                results.faults.iter().filter(is_before).map(|fault| cause(&fault.nemesis).to_owned()).collect();
+            let nemeses = nemeses_until(results, time);
             Suspect { signature: Signature { kind: kind(&symptom, &summary, lines), nemeses }, symptom, summary, time }
         };
         let mut suspects: Vec<Suspect> = symptoms.into_iter().map(suspect).collect();
@@ -95,9 +98,16 @@ impl Suspect {
     }
 }
 
-fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
+/// Returns the nemeses whose faults had begun at this time, or at all if it is not known.
+pub(super) fn nemeses_until(results: &Results, time: Option<u64>) -> BTreeSet<String> {
+    let is_before = |fault: &&Fault| fault.started.is_some_and(|started| time.is_none_or(|time| started <= time));
+    results.faults.iter().filter(is_before).map(|fault| cause(&fault.nemesis).to_owned()).collect()
+}
+
+/// Returns the kind in the words that accept files of earlier versions have. These words must not change.
+pub(super) fn kind(symptom: &Symptom, summary: &str, explanation: &[String]) -> String {
     match symptom.checker.as_str() {
-        "processes" => {
+        PROCESSES => {
             let message = explanation.iter().find(|line| LogRules::default().judge(line).is_some());
             // Java and Python name an exception.
             let is_exception = |line: &&String| ["Exception: ", "Error: "].iter().any(|end| line.contains(end));

@@ -52,8 +52,7 @@ pub fn run(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             break;
         }
         let first = state.findings.first().filter(|finding| finding.first_s <= budget.0.as_secs_f64());
-        let (finding, time_s) =
-            (first.map(|it| it.signature.to_string()), first.map_or(state.spent_s, |it| it.first_s));
+        let (finding, time_s) = (first.map(|it| it.title()), first.map_or(state.spent_s, |it| it.first_s));
         rows.push(Row { bug: bug.clone(), finding, time_s, trials: state.trials });
     }
     let found = rows.iter().filter(|row| row.finding.is_some()).count();

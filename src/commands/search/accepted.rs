@@ -1,13 +1,26 @@
 //! The file of findings that are known, and that do not fail a search.
 
-use super::state::Finding;
+use super::finding::Finding;
 use crate::{registry, toml_text};
 use harness::{
-    search::{Signature, cause},
+    search::{Identity, Observed, cause, matches},
     store::read_text,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, path::Path};
+
+/// The field that has the kind in a stored [`Identity`].
+const TAG: &str = "symptom";
+/// Kinds in words that all wrong answers, or the crashes of many bugs, have in common.
+const WIDE_KINDS: [&str; 7] = [
+    "wrong answers",
+    "failed own check",
+    "Traceback (most recent call last)",
+    "panicked at",
+    "nil pointer dereference",
+    "NullPointerException",
+    "Exception in thread",
+];
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -15,48 +28,171 @@ pub struct Accepted {
     accepted: Vec<Entry>,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
+    /// The tag of an [`Identity`], whose fields follow. Or a kind in words, as earlier versions wrote it.
     kind: String,
+    class: Option<String>,
+    message: Option<String>,
+    frames: Option<Vec<String>>,
+    status: Option<String>,
+    line: Option<String>,
+    checker: Option<String>,
+    property: Option<String>,
+    /// `None` for all variants.
+    variant: Option<String>,
     nemeses: BTreeSet<String>,
     /// `None` for all symptoms of this kind.
     symptoms: Option<BTreeSet<String>>,
+    #[serde(skip)]
+    identity: Option<Identity>,
+}
+
+impl Entry {
+    fn of(finding: &Finding, variant: &Option<String>) -> Entry {
+        let mut fields = serde_json::json!(finding.first().identity);
+        fields["kind"] = fields.as_object_mut().and_then(|fields| fields.remove(TAG)).unwrap_or_default();
+        fields["nemeses"] = serde_json::json!(finding.first().signature.nemeses);
+        let symptoms = shown(finding).filter(|(observed, _)| observed.variant == *variant).map(|(_, name)| name);
+        let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
+        Entry { variant: variant.clone(), symptoms: Some(symptoms.collect()), ..entry }
+    }
+
+    /// Returns the fields that belong to an identity.
+    fn fields(&self) -> serde_json::Map<String, serde_json::Value> {
+        let mut fields = serde_json::json!(self).as_object().cloned().unwrap_or_default();
+        fields.retain(|name, value| !value.is_null() && !["kind", "variant", "nemeses", "symptoms"].contains(&&**name));
+        fields
+    }
+
+    /// # Errors
+    /// If the entry has fields that do not fit its kind.
+    fn read_identity(&self) -> Result<Option<Identity>, String> {
+        let mut fields = self.fields();
+        let is_in_words = fields.is_empty() && !["forbidden-line", "wrong-answer", "property"].contains(&&*self.kind);
+        fields.insert(TAG.to_owned(), self.kind.as_str().into());
+        let identity: Identity = match serde_json::from_value(fields.clone().into()) {
+            Err(_) if is_in_words => return Ok(None),
+            identity => identity.map_err(|error| error.to_string().replace("unknown variant", "unknown name"))?,
+        };
+        let read = serde_json::json!(identity);
+        let is_empty = |value: &serde_json::Value| *value == "" || value.as_array().is_some_and(Vec::is_empty);
+        match fields.iter().find(|(name, value)| read.get(name).is_none() && !is_empty(value)) {
+            Some((name, _)) => Err(format!("this kind has no `{name}`")),
+            None => Ok(Some(identity)),
+        }
+    }
+
+    /// The faults may include others than the accepted ones, because a search may lack the time to remove them.
+    fn covers(&self, observed: &Observed, symptom: &str) -> bool {
+        let nemeses = self.nemeses.iter().map(|name| cause(name).to_owned()).collect();
+        let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
+            || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
+        has_kind
+            && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
+            && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
+    }
+
+    /// Returns what the entry accepts besides one bug, if it does.
+    fn width(&self, findings: &[Finding], has_variants: bool) -> Option<&'static str> {
+        let is_any = |text: &str| !text.contains(char::is_alphanumeric);
+        let is_wide = match &self.identity {
+            Some(Identity::Crash { message, frames, status }) => {
+                is_any(message) && is_any(status) && frames.iter().all(|frame| is_any(frame))
+            }
+            Some(Identity::ForbiddenLine { line: text } | Identity::OwnCheck { message: text }) => {
+                text.contains('*') && is_any(text)
+            }
+            Some(_) => false,
+            None => {
+                let (name, quoted) = self.kind.split_once(" (").unwrap_or((&self.kind, ""));
+                WIDE_KINDS.iter().any(|wide| quoted.contains(wide) || self.kind == *wide)
+                    || self.kind.contains('*') && (is_any(quoted) || is_any(name))
+            }
+        };
+        let is_covered = |finding: &&Finding| shown(finding).any(|(observed, name)| self.covers(&observed, &name));
+        let identities = BTreeSet::from_iter(findings.iter().filter(is_covered).map(|it| &it.first().identity));
+        if is_wide || self.identity.is_none() && !self.kind.contains('*') && identities.len() > 1 {
+            Some("different bugs")
+        } else {
+            (has_variants && self.variant.is_none()).then_some("its finding in each variant")
+        }
+    }
+}
+
+/// Returns the symptoms of a finding with their names, each under the nemeses that the finding needs.
+fn shown(finding: &Finding) -> impl Iterator<Item = (Observed, String)> {
+    let of_cases = finding.cases.iter().map(|case| {
+        let mut observed = case.observed.clone();
+        observed.signature.nemeses.clone_from(&finding.first().signature.nemeses);
+        (observed, case.observed.symptom.to_string())
+    });
+    of_cases.chain(finding.symptoms_without_case().map(|name| (finding.first().clone(), name.clone())))
 }
 
 impl Accepted {
     /// # Errors
     /// If the file cannot be read, or has a mistake.
     pub fn read(path: &Path) -> Result<Accepted, String> {
-        let file: Accepted = toml_text::parse(&read_text(path).map_err(|error| error.to_string())?)?;
-        for name in file.accepted.iter().flat_map(|entry| &entry.nemeses) {
-            registry::nemeses().find("nemesis", name)?;
+        Accepted::parse(&read_text(path).map_err(|error| error.to_string())?)
+    }
+
+    pub fn parse(text: &str) -> Result<Accepted, String> {
+        let mut file: Accepted = toml_text::parse(text)?;
+        for (number, entry) in (1..).zip(&mut file.accepted) {
+            entry.nemeses.iter().try_for_each(|name| registry::nemeses().find("nemesis", name).map(drop))?;
+            entry.identity =
+                entry.read_identity().map_err(|error| format!("entry {number} ({}): {error}", entry.kind))?;
         }
         Ok(file)
     }
 
     /// Returns the text of a file that accepts these findings.
     pub fn text(findings: &[Finding]) -> String {
-        let entry = |Finding { signature: Signature { kind, nemeses }, symptoms, .. }: &Finding| Entry {
-            kind: kind.clone(),
-            nemeses: nemeses.clone(),
-            symptoms: Some(symptoms.clone()),
-        };
-        let file = Accepted { accepted: findings.iter().map(entry).collect() };
-        "# Copy the entries of known weaknesses into a file for `search --accept`.\n".to_owned()
-            + &toml::to_string(&file).expect("lists of texts can be written as TOML")
+        let entries = findings.iter().flat_map(|finding| {
+            let variants = BTreeSet::from_iter(finding.cases.iter().map(|case| &case.observed.variant));
+            variants.into_iter().map(|variant| Entry::of(finding, variant))
+        });
+        "# Copy the entries of known weaknesses into a file for `search --accept`. A `*` stands for any text.\n"
+            .to_owned()
+            + &toml::to_string(&Accepted { accepted: entries.collect() })
+                .expect("lists of texts can be written as TOML")
     }
 
-    /// Returns whether the file accepts each symptom of a finding. Its faults may include others than the accepted ones,
-    /// because a search may lack the time to remove them.
-    pub fn covers(&self, finding: &Finding) -> bool {
-        let explains = |entry: &&Entry| {
-            let nemeses = entry.nemeses.iter().map(|name| cause(name).to_owned()).collect();
-            Signature { kind: entry.kind.clone(), nemeses }.explains(&finding.signature)
-        };
-        let lists = |symptom| {
-            self.accepted.iter().filter(explains).any(|it| it.symptoms.as_ref().is_none_or(|all| all.contains(symptom)))
-        };
-        finding.symptoms.iter().all(lists)
+    pub fn covers(&self, observed: &Observed) -> bool {
+        self.accepted.iter().any(|entry| entry.covers(observed, &observed.symptom.to_string()))
+    }
+
+    /// Notes which symptoms of a finding are accepted.
+    pub fn mark(&self, finding: &mut Finding) {
+        let is_covered =
+            |(observed, name): (Observed, String)| self.accepted.iter().any(|it| it.covers(&observed, &name));
+        let marks = Vec::from_iter(shown(finding).map(is_covered));
+        finding.is_accepted = !marks.contains(&false);
+        finding.cases.iter_mut().zip(marks).for_each(|(case, is_accepted)| case.is_accepted = is_accepted);
+    }
+
+    fn named(&self) -> impl Iterator<Item = (String, &Entry)> {
+        (1..).zip(&self.accepted).map(|(number, entry)| {
+            let kind = entry.identity.as_ref().map_or(entry.kind.clone(), Identity::to_string);
+            (format!("entry {number} of --accept, `{kind}`,"), entry)
+        })
+    }
+
+    /// Returns a warning for each entry that accepts more than one bug.
+    pub fn too_wide(&self, findings: &[Finding], has_variants: bool) -> Vec<String> {
+        let warnings = self.named().filter_map(|(name, entry)| {
+            let width = entry.width(findings, has_variants)?;
+            Some(format!("{name} is too wide: it accepts {width}; replace it with entries of findings.toml"))
+        });
+        warnings.collect()
+    }
+
+    /// Returns the names of the entries that match no symptom of these findings.
+    pub fn unused(&self, findings: &[Finding]) -> Vec<String> {
+        let all = Vec::from_iter(findings.iter().flat_map(shown));
+        let is_used = |entry: &Entry| all.iter().any(|(observed, name)| entry.covers(observed, name));
+        self.named().filter(|(_, entry)| !is_used(entry)).map(|(name, _)| name).collect()
     }
 }

@@ -1,11 +1,15 @@
 //! Combines the searches of several machines into one.
 
 use super::{
+    saved,
     state::{self, State},
     summary,
 };
 use crate::{Failure, cli::MergeOptions, commands::carry_out::folder, exit::Exit, interrupt::exit_of};
-use std::{fs, io, path::Path};
+use std::{collections::BTreeSet, path::Path};
+
+/// The number of missing slices that are named.
+const MISSING_MAX: usize = 100;
 
 /// Returns whether a folder is that of a search.
 pub fn is_search(folder: &Path) -> bool {
@@ -20,27 +24,20 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
         searches.push((state.map_err(|error| Failure::bad_input(format!("{}: {error}", folder.display())))?, folder));
     }
     let mut whole = State::new(searches[0].0.system.clone(), searches[0].0.seed);
-    let slices: Vec<_> = searches.iter().filter_map(|(state, _)| state.slice).collect();
-    let planned = slices.iter().flat_map(|slice| (1..=slice.of).map(|number| (number, slice.of)));
-    let missing: std::collections::BTreeSet<_> =
-        planned.filter(|planned| !slices.iter().any(|slice| (slice.number, slice.of) == *planned)).collect();
-    missing.iter().for_each(|(number, of)| eprintln!("warning: the slice {number}/{of} is missing"));
-    whole.is_finished = missing.is_empty();
+    let slices = BTreeSet::from_iter(searches.iter().filter_map(|(state, _)| state.slice).map(|it| (it.number, it.of)));
+    let plans = BTreeSet::from_iter(slices.iter().map(|(_, of)| *of));
+    let planned = plans.into_iter().flat_map(|of| (1..=of).map(move |number| (number, of)));
+    for (number, of) in planned.filter(|slice| !slices.contains(slice)).take(MISSING_MAX) {
+        eprintln!("warning: the slice {number}/{of} is missing");
+        whole.is_finished = false;
+    }
 
-    let mut sources = Vec::new();
-    for (state, folder) in searches {
-        let numbers = whole.last_number + 1..;
-        sources.extend(numbers.zip(state.findings.iter().map(|finding| finding.folder(folder))));
-        whole.add(state);
-    }
     let merged = folder(&options.out, "merged")?;
-    for finding in &mut whole.findings {
-        let (_, source) = sources.iter().find(|(number, _)| *number == finding.number).expect("each has a source");
-        let target = finding.folder(&merged);
-        copy(source, &target).map_err(|error| Failure::trouble(format!("{}: {error}", source.display())))?;
-        finding.name_command(&target).map_err(Failure::trouble)?;
-        crate::commands::carry_out::render(&harness::store::RunDir::new(target.join("run")));
+    for (state, folder) in searches {
+        add(&mut whole, &merged, (state, folder))?;
     }
+    saved::name_commands(&mut whole, &merged)?;
+    saved::render_all(&mut whole, &merged);
     whole.save(&merged).map_err(Failure::trouble)?;
     summary::write(&whole, &merged).map_err(Failure::trouble)?;
     summary::write_junit(&whole, &options.junit).map_err(Failure::trouble)?;
@@ -48,16 +45,21 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
     Ok(exit_of(whole.verdict().0))
 }
 
-/// Copies a folder with its regular files.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        match entry.file_type()? {
-            kind if kind.is_dir() => copy(&entry.path(), &to.join(entry.file_name()))?,
-            kind if kind.is_file() => _ = fs::copy(entry.path(), to.join(entry.file_name()))?,
-            _ => {}
+/// Adds a search, with copies of the trials that it has kept.
+pub(super) fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Result<(), Failure> {
+    for (kind, _) in part.account.kinds.iter().filter(|(_, group)| group.reproduce.is_some()) {
+        if !kind.folder(merged).exists() {
+            saved::copy(&kind.folder(folder), &kind.folder(merged))?;
         }
     }
-    Ok(())
+    let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));
+    let of_doubts = Vec::from_iter(part.doubts.iter().map(|doubt| doubt.folder(folder)));
+    let (findings, doubts, last) = (whole.findings.len(), whole.doubts.len(), whole.last_number);
+    whole.add(part);
+    let findings = whole.findings[findings..].iter().map(|finding| finding.folder(merged, 0));
+    let doubts = whole.doubts[doubts..].iter().map(|doubt| doubt.folder(merged));
+    for (source, target) in of_findings.iter().zip(findings).chain(of_doubts.iter().zip(doubts)) {
+        saved::copy(source, &target)?;
+    }
+    (last + 1..=whole.last_number).try_for_each(|number| saved::join(whole, merged, number).map(drop))
 }

@@ -1,121 +1,197 @@
 //! How a missed limit becomes a finding. A busy machine can cause one, so it has to come back: once beside other trials,
-//! and then alone.
+//! and then alone. Until then it is a doubt, and its run is kept.
 
 use super::{
     Search,
-    findings::{SHARE, recorded, trial},
+    account::{Shown, Undecided},
+    saved::{self, trial},
     space::Trial,
+    state::Doubt,
 };
-use crate::{Failure, interrupt::is_interrupted};
+use crate::Failure;
 use harness::{
     nemesis::Round,
-    search::{Suspect, episode_at},
-    series::{Keep, Proposal},
-    shrink::Symptom,
+    search::{Observed, episode_at},
+    shrink::RECOVERY,
     statistics::Rate,
     test::Test,
 };
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    time::Instant,
-};
+use std::{fs, path::Path, time::Duration};
 
 /// The number of replays in which a missed limit has to come back, each with no other trial beside it.
 const ALONE: u32 = 2;
 /// The factor by which replays wait longer for the cluster to recover.
 const MORE_RECOVERY: u64 = 3;
-/// The greatest number of missed limits that wait for their first replay.
+/// The greatest number of doubts in a search that has failed already. Further missed limits are only counted.
 const DOUBTS_MAX: usize = 4;
 
-/// A missed limit that has not come back yet.
-pub(super) struct Doubt {
-    symptom: Symptom,
+/// The replays of a doubt.
+pub(super) struct Replays {
     test: Test,
     /// The faults to try, the next ones last: those of the whole trial, and those around the outage.
     rounds: Vec<Round>,
+    /// How often the last of them has missed the limit.
+    shown: u32,
+    is_running: bool,
 }
 
-/// A missed limit that has come back beside other trials.
-pub(super) struct Outage {
-    suspect: Suspect,
-    run: PathBuf,
-    is_shrunk: bool,
+/// The next replay of a doubt.
+pub(super) struct Replay {
+    pub number: u32,
+    pub trial: Trial,
+    pub is_alone: bool,
 }
 
 impl Search<'_> {
-    /// Notes the missed limits of a trial.
-    pub(super) fn doubt(&mut self, suspects: Vec<Suspect>, run: &Path) -> Result<(), Failure> {
-        let Some(Suspect { symptom, time, .. }) = suspects.iter().find(|suspect| !self.is_known(suspect)).cloned()
-        else {
-            return self.note(suspects, run);
-        };
-        let (mut test, whole) = recorded(run, &self.trials_folder())?;
-        test.recovery_ms *= MORE_RECOVERY;
+    /// Notes the missed limits of a trial. `has_served` says whether its cluster came up.
+    pub(super) fn doubt(
+        &mut self,
+        limits: Vec<Observed>,
+        (is_bearable, has_served): (bool, bool),
+        run: &Path,
+        shown: &mut Shown,
+    ) -> Result<(), Failure> {
+        // No load explains a cluster or a node that does not come back after it.
+        let (limits, excused): (Vec<_>, Vec<_>) =
+            limits.into_iter().partition(|limit| is_bearable || limit.symptom.checker == RECOVERY);
+        shown.limit = excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone()));
+        let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
+        self.add_findings(&known, shown);
+        self.note(known, run)?;
+        let Some(first) = limits.first() else { return Ok(()) };
+        if self.state.doubts.len() >= DOUBTS_MAX && self.has_finding() {
+            shown.limit = Some((Undecided::Unconfirmed, first.summary.clone()));
+            return Ok(());
+        }
+        self.state.last_doubt += 1;
+        let (number, head) = (self.state.last_doubt, format!("{}\n{}", first.signature, first.summary));
+        let is_after_load = has_served && limits.iter().any(|limit| limit.symptom.checker == RECOVERY);
+        let mut doubt = Doubt { number, limits, is_after_load, trials: 0, reproduce: String::new() };
+        let folder = doubt.folder(&self.folder);
+        saved::keep_run(run, &folder)?;
+        let (test, round) = saved::recorded(&folder)?;
+        saved::write_test(&folder, &head, &test, (&round, 1))?;
+        doubt.reproduce = saved::name_command(&folder)?;
+        self.say(&format!("a limit was missed, and replays have to confirm that: {}", doubt.reason()));
+        self.begin_replays(&doubt)?;
+        self.state.doubts.push(doubt);
+        shown.doubt = Some(number);
+        Ok(())
+    }
+
+    pub(super) fn begin_replays(&mut self, doubt: &Doubt) -> Result<(), Failure> {
+        let (mut test, whole) = saved::recorded(&doubt.folder(&self.folder))?;
+        let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
+        let usual_ms = usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms);
+        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(crate::plan::TIME_LIMIT_MAX.as_millis() as u64);
+        let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
-        match self.doubts.len() < DOUBTS_MAX {
-            true => self.doubts.push(Doubt { symptom, test, rounds: [whole].into_iter().chain(episode).collect() }),
-            false => self.state.unconfirmed += 1,
-        }
+        let rounds = [whole].into_iter().chain(episode).collect();
+        self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false });
         Ok(())
     }
 
-    fn is_known(&self, suspect: &Suspect) -> bool {
-        self.state.findings.iter().any(|finding| finding.signature.explains(&suspect.signature))
+    /// Returns whether a missed limit needs no replays, because it is confirmed or accepted.
+    fn is_known(&self, limit: &Observed) -> bool {
+        let mut findings = self.state.findings.iter();
+        self.accepted.covers(limit) || findings.any(|it| it.first().explains(limit) && it.position(limit).is_some())
     }
 
-    /// Returns the next replay of a missed limit, if there is time for it and for those alone.
-    pub(super) fn next_doubt(&mut self) -> Option<(Doubt, Trial)> {
-        let mut doubt = self.doubts.pop()?;
-        let trial = trial(&doubt.test, &doubt.rounds.pop()?, 1);
-        let has_time = !self.is_share_spent() && self.cost(&trial.test) * (1 + ALONE) <= self.left();
-        self.state.unconfirmed += u64::from(!has_time);
-        has_time.then_some((doubt, trial))
+    /// Returns the time that a trial may wait in vain for its cluster to recover, by the doubts so far.
+    pub(super) fn vain_recovery(&self, test: &Test) -> Duration {
+        let is_likely = self.state.doubts.iter().any(|doubt| doubt.is_after_load);
+        Duration::from_millis(if is_likely { test.recovery_ms } else { 0 })
     }
 
-    /// Notes the missed limits in such a replay. The run is moved if it is still needed.
-    pub(super) fn end_doubt(&mut self, doubt: Doubt, suspects: Vec<Suspect>, run: &Path) -> Result<(), Failure> {
-        match suspects.into_iter().find(|suspect| suspect.symptom == doubt.symptom) {
-            Some(suspect) => {
-                let kept = run.with_extension("outage");
-                fs::rename(run, &kept).map_err(Failure::trouble)?;
-                self.outages.push(Outage { suspect, run: kept, is_shrunk: !doubt.rounds.is_empty() });
-            }
-            None if doubt.rounds.is_empty() => self.state.unconfirmed += 1,
-            None => self.doubts.push(doubt),
+    /// Returns the next replay that fits into the rest of the budget. Without a finding, the verdict depends on the
+    /// replays, so they may exceed their share.
+    pub(super) fn next_replay(&self) -> Option<Replay> {
+        let waiting = self.replays.iter().filter(|(_, replays)| !replays.is_running);
+        let replays = waiting.filter_map(|(number, Replays { test, rounds, shown, .. })| {
+            let trial = trial(test, rounds.last()?, 1);
+            (self.cost(&trial.test) <= self.left()).then_some(Replay { number: *number, trial, is_alone: *shown > 0 })
+        });
+        replays.min_by_key(|replay| !replay.is_alone).filter(|_| !(self.has_finding() && self.is_share_spent()))
+    }
+
+    pub(super) fn begin_replay(&mut self, number: u32) {
+        self.replays.entry(number).and_modify(|replays| replays.is_running = true);
+    }
+
+    /// Notes the missed limits in a replay. Returns those that are no concern of its doubt.
+    pub(super) fn end_replay(
+        &mut self,
+        number: u32,
+        limits: Vec<Observed>,
+        run: &Path,
+        shown: &mut Shown,
+    ) -> Result<Vec<Observed>, Failure> {
+        let position = self.state.doubts.iter().position(|doubt| doubt.number == number);
+        let (Some(position), Some(mut replays)) = (position, self.replays.remove(&number)) else { return Ok(limits) };
+        // The doubt stays, without further replays.
+        if shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short()) {
+            return Ok(limits);
         }
-        Ok(())
-    }
-
-    /// Replays a missed limit alone. If the limit is missed each time, that is a finding.
-    pub(super) fn confirm(&mut self, Outage { suspect, run, is_shrunk }: Outage) -> Result<(), Failure> {
-        let (test, round) = recorded(&run, &self.trials_folder())?;
-        let allowance = self.budget.mul_f64(SHARE).saturating_sub(self.refining).min(self.left());
-        let (has_time, is_known) = (self.cost(&test) * ALONE <= allowance, self.is_known(&suspect));
-        let mut shown = 0;
-        while has_time && !is_known && shown < ALONE && self.shows_alone(&test, &round, &suspect.symptom)? {
-            shown += 1;
-        }
-        if is_known || shown == ALONE {
-            let last = self.state.last_number;
-            self.note(vec![suspect], &run)?;
-            for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
-                finding.replays = Some(Rate { shown, trials: ALONE });
-                finding.is_shrunk = is_shrunk || finding.signature.nemeses.len() <= 1;
+        let doubt = &self.state.doubts[position];
+        let is_doubted = |limit: &Observed| doubt.limits.iter().any(|it| it.is_like(limit) && !self.is_known(it));
+        let (again, others): (Vec<_>, Vec<_>) = limits.into_iter().partition(is_doubted);
+        replays.is_running = false;
+        if again.is_empty() {
+            replays.rounds.pop();
+            if replays.rounds.is_empty() || replays.shown > 0 {
+                self.dismiss(position)?;
+                return Ok(others);
             }
+        } else if replays.shown < ALONE {
+            (replays.shown, shown.doubt) = (replays.shown + 1, Some(number));
         } else {
-            self.state.unconfirmed += 1;
+            let last = self.state.last_number;
+            self.add_findings(&again, shown);
+            self.note(again, run)?;
+            for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
+                finding.replays = Some(Rate { shown: ALONE, trials: ALONE });
+                finding.is_shrunk = replays.rounds.len() > 1 || finding.first().signature.nemeses.len() <= 1;
+            }
+            self.settle(Some(number))?;
+            return Ok(others);
         }
-        let _moved = fs::remove_dir_all(run);
-        self.save()
+        self.replays.insert(number, replays);
+        Ok(others)
     }
 
-    fn shows_alone(&mut self, test: &Test, round: &Round, symptom: &Symptom) -> Result<bool, Failure> {
-        let (start, wanted) = (Instant::now(), symptom.clone());
-        (self.series.keep, self.series.wanted) = (Keep::Nothing, Box::new(move |symptom: &Symptom| *symptom == wanted));
-        let replay = Proposal::new("replay", (test.clone(), round.faults.clone()));
-        let outcomes = self.series.run_all(vec![replay], &mut |_| Ok::<(), Failure>(()))?;
-        self.refining += start.elapsed();
-        Ok(!is_interrupted() && outcomes.iter().any(|outcome| outcome.symptom.is_some()))
+    /// Ends a doubt whose limits the replays have kept.
+    fn dismiss(&mut self, position: usize) -> Result<(), Failure> {
+        let doubt = self.state.doubts.remove(position);
+        let kind = if doubt.is_after_load { Undecided::NotRecovered } else { Undecided::NotRepeated };
+        let group = self.state.account.add(kind, doubt.trials, &doubt.reason());
+        if group.reproduce.is_none() {
+            group.reproduce = Some(saved::relocate(&doubt.folder(&self.folder), &kind.folder(&self.folder))?);
+            group.reason = doubt.reason();
+        }
+        self.forget(&[doubt])
+    }
+
+    /// Ends the doubt that is confirmed, and those whose limits are known by now. Their trials have shown findings.
+    pub(super) fn settle(&mut self, confirmed: Option<u32>) -> Result<(), Failure> {
+        let (settled, open): (Vec<_>, Vec<_>) = (self.state.doubts.iter().cloned())
+            .partition(|it| Some(it.number) == confirmed || it.limits.iter().all(|limit| self.is_known(limit)));
+        self.state.doubts = open;
+        for doubt in &settled {
+            self.state.account.with_finding += doubt.trials;
+            let known = doubt.limits.iter().filter(|limit| self.is_known(limit));
+            self.note(known.cloned().collect(), &doubt.folder(&self.folder).join(saved::RUN))?;
+        }
+        self.forget(&settled)
+    }
+
+    fn forget(&mut self, doubts: &[Doubt]) -> Result<(), Failure> {
+        self.save()?;
+        for doubt in doubts {
+            self.replays.remove(&doubt.number);
+            let folder = doubt.folder(&self.folder);
+            fs::remove_dir_all(&folder).map_err(Failure::trouble)?;
+            let _not_empty = folder.parent().map(fs::remove_dir);
+        }
+        Ok(())
     }
 }

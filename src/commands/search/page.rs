@@ -1,14 +1,18 @@
 //! The page of a search. All texts of runs are escaped, and the page loads nothing.
 
 use super::{
-    state::{Finding, State},
-    summary::{doubts, evidence, learned, trend},
+    finding::{Case, Finding},
+    state::State,
+    summary::{accepted, ends, events, evidence, learned, trend, undecided, untested_variants, warnings},
 };
 use crate::{commands::serve::STYLE, exit::Exit};
 use harness::{search::Tally, store::RunDir};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use reports::{Explanation, Question, text::from_here};
-use std::{collections::BTreeMap, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
 
 pub const FILE: &str = "report.html";
 const MORE_STYLE: &str = "h2 { margin-top: 28px; } h3 { font-size: 15px; margin: 0; } svg { margin: 0; max-width: 100%; }
@@ -16,14 +20,15 @@ pre { overflow-x: auto; } section { background: var(--panel); padding: 12px 16px
 section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; flex-wrap: wrap; gap: 0 48px; align-items: start; }
 .columns table { width: auto; } .columns td { min-width: 0; font-weight: normal; }
 .events td { font-weight: normal; white-space: normal; overflow-wrap: anywhere; }";
-/// The size of the chart, in pixels.
+/// The size of the chart, and the room for its scale on the left and on top, in pixels.
 const CHART: (f64, f64) = (600.0, 120.0);
+const MARGIN: (f64, f64) = (44.0, 8.0);
 
 pub fn page(state: &State, folder: &Path) -> String {
     let (exit, reason) = state.verdict();
     let tone = match exit {
         Exit::Valid => "good",
-        Exit::Violation | Exit::Gate => "bad",
+        Exit::Violation | Exit::Gate | Exit::Trouble | Exit::BadInput => "bad",
         _ => "doubt",
     };
     let page = html! {
@@ -43,8 +48,15 @@ pub fn page(state: &State, folder: &Path) -> String {
                     "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
                     @if let Some(profile) = &state.profile { "; " (learned(profile)) } "."
                 }
-                @for doubt in doubts(state) { p.doubt { (doubt) } }
+                p { "Trials: " (ends(&state.account)) "." }
+                @for warning in warnings(state) { p.doubt { (warning) } }
                 @for one in &state.findings { (finding(one, folder)) }
+                @for (kind, group) in state.groups() {
+                    section {
+                        p.doubt { (undecided(kind, &group)) }
+                        @if let Some(reproduce) = &group.reproduce { pre { (reproduce) } }
+                    }
+                }
                 h2 { "New situations over time" }
                 p { (trend(state)) "." }
                 (chart(state))
@@ -52,10 +64,12 @@ pub fn page(state: &State, folder: &Path) -> String {
                 @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
                     p { b { (what) ": " } @if names.is_empty() { "none" } @else { (names.join(", ")) } }
                 }
+                @if !untested_variants(state).is_empty() { p { b { "Variants: " } (untested_variants(state).join(", ")) } }
                 h2 { "Tried" }
                 div.columns {
                     (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
-                    (tallies(["workload", "trials", "with successes"], &state.coverage.workloads))
+                    (tallies(["workload", "trials", "judged"], &state.coverage.workloads))
+                    @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
                 }
                 (moments(state))
             }
@@ -65,19 +79,29 @@ pub fn page(state: &State, folder: &Path) -> String {
 }
 
 fn finding(finding: &Finding, folder: &Path) -> Markup {
-    let (run, link) = (finding.folder(folder).join("run"), finding.folder(Path::new("")).display().to_string());
-    let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
     html! {
         section {
             h3 class=(if finding.is_accepted { "muted" } else { "bad" }) {
-                (finding.number) ". " (finding.signature) @if finding.is_accepted { " (accepted)" }
+                (finding.number) ". " (finding.title()) (accepted(finding.is_accepted))
             }
-            p { (finding.summary) }
-            p.muted { (evidence(finding)) ". Symptoms: " (Vec::from_iter(finding.symptoms.iter().cloned()).join("; ")) "." }
-            pre { (finding.reproduce) }
-            p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
-            @if let Ok(explanation) = explanation { details { summary { "Explanation" } pre { (explanation.text()) } } }
+            p.muted { (evidence(finding)) "." }
+            @for (position, one) in finding.cases.iter().enumerate() {
+                (case(one, folder, &finding.folder(Path::new(""), position)))
+            }
+            @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } }
         }
+    }
+}
+
+/// Shows a case, whose files are at this place in the folder of the search.
+fn case(case: &Case, folder: &Path, place: &Path) -> Markup {
+    let (run, link) = (folder.join(place).join("run"), place.display().to_string());
+    let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
+    html! {
+        p { b { (case.name()) } (accepted(case.is_accepted)) ": " (case.observed.summary) }
+        pre { (case.reproduce) }
+        p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
+        @if let Ok(explanation) = explanation { details { summary { "Explanation" } pre { (explanation.text()) } } }
     }
 }
 
@@ -88,15 +112,20 @@ fn chart(state: &State) -> Markup {
         format!(
             "{:.1},{:.1}",
             time / state.spent_s.max(1.0) * width,
-            height - seen as f64 / times.len().max(1) as f64 * (height - 2.0)
+            height - seen as f64 / times.len().max(1) as f64 * height
         )
     };
     let steps = times.iter().enumerate().flat_map(|(seen, time)| [point(*time, seen), point(*time, seen + 1)]);
     let points: Vec<String> =
         [point(0.0, 0)].into_iter().chain(steps).chain([point(state.spent_s, times.len())]).collect();
+    let whole = (MARGIN.0 + width, MARGIN.1 + height + 20.0);
     html! {
-        svg width=(width) height=(height + 20.0) viewBox={ "0 0 " (width) " " (height + 20.0) } role="img" aria-label=(trend(state)) {
-            line x1="0" x2=(width) y1=(height) y2=(height) stroke="currentColor" opacity="0.3" {}
+        svg width=(whole.0) height=(whole.1) viewBox={ (-MARGIN.0) " " (-MARGIN.1) " " (whole.0) " " (whole.1) } role="img" aria-label=(trend(state)) {
+            @for seen in BTreeSet::from([0, times.len() / 2, times.len()]) {
+                @let y = height - seen as f64 / times.len().max(1) as f64 * height;
+                line x1="0" x2=(width) y1=(y) y2=(y) stroke="currentColor" opacity="0.2" {}
+                text x="-6" y=(y + 4.0) fill="currentColor" font-size="12" text-anchor="end" { (seen) }
+            }
             polyline points=(points.join(" ")) {}
             text x="0" y=(height + 16.0) fill="currentColor" font-size="12" { "0 s" }
             text x=(width) y=(height + 16.0) fill="currentColor" font-size="12" text-anchor="end" { (format!("{:.0} s", state.spent_s)) }
@@ -111,7 +140,7 @@ fn moments(state: &State) -> Markup {
     html! {
         h2 { "Events" }
         details {
-            summary { "Faults began at " (rows.iter().filter(|(_, row)| row.hit > 0).count()) " of " (rows.len()) " events." }
+            summary { "In all trials, " (events(state)) "." }
             table.events {
                 tr { th { "a node" } th { "seen" } th.number { "faults planned" } th.number { "begun" } }
                 @for (event, row) in rows {

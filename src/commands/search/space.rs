@@ -1,4 +1,5 @@
-//! What a search may vary, and the trials that it draws from that. An option that the user has given is never varied.
+//! What a search may vary in one variant of a system, and the trials that it draws from that. An option that the user has
+//! given, or that the variant sets, is never varied.
 
 use super::state::Profile;
 use crate::{
@@ -13,7 +14,7 @@ use harness::{
     disk,
     nemesis::{self, Family, FaultKind, Need, PlannedFault, Targets, suitable},
     runner::offered,
-    search::{Episodes, Load, Moments, Purpose, Rng, cause, multiple},
+    search::{Episodes, Load, Moments, Purpose, Rng, beginning_before, cause, multiple},
     seed,
     system::System,
     test::{ANY_READS, Test},
@@ -30,13 +31,22 @@ const INDEPENDENT: f64 = 0.12;
 const WATCHED: f64 = 0.2;
 /// The share of the trials of the own store in which followers answer reads. Other systems decide that themselves.
 const READING_ANYWHERE: f64 = 0.7;
-/// A trial lasts at least this many times as long as the start and the end of its cluster.
+/// A trial lasts this many times as long as the start and the end of its cluster. A busy machine prolongs these, so the
+/// time that a fail-over may take limits the length.
 const LENGTH_PER_OVERHEAD: u32 = 6;
+const LENGTH_PER_FAIL_OVER: u32 = 4;
 const LENGTH_MIN: Duration = Duration::from_secs(7);
 /// How long the two trials last that learn the system, besides the time that a fail-over may take.
 const LEARNING: Duration = Duration::from_secs(1);
 /// A trial of this length is checked while it runs, so that it ends soon after a violation.
 const LONG: Duration = Duration::from_secs(12);
+/// The share of a time limit that the user has chosen in which episodes begin. The rest is for the last faults.
+const EPISODES_SHARE: f64 = 0.7;
+/// The greatest `--max-elections`. A trial has two episodes for each election.
+const ELECTIONS_MAX: u64 = 1000;
+/// The settings that episodes cannot follow.
+const OWN_RULES: [&str; 7] =
+    ["role", "process", "nemesis_interval", "nemesis_duration", "nemesis_intensity", "upgrade_to", "leave_broken"];
 /// The nemeses that need not cause an election, if they hit one follower.
 const QUIET: [&str; 4] = ["partition", "flap", "pause", "kill"];
 
@@ -76,10 +86,15 @@ impl Space {
             registry::WORKLOADS.iter().filter(|_| named.is_none()).find_map(|(name, _)| with(name).ok()).ok_or(error)
         })?;
         let system = system_file::system(&usual)?;
-        // A system may not work with another number of nodes than its file names.
-        if SystemDefaults::of(usual.system_file.as_ref())?.settings(usual.variant.as_deref()).contains_key("nodes") {
-            fixed.push("nodes".to_owned());
+        if let Some(most) = usual.elections_max.filter(|most| *most > ELECTIONS_MAX) {
+            return Err(format!("--max-elections {most} is more than the {ELECTIONS_MAX} that a search can test"));
         }
+        let defaults = SystemDefaults::of(usual.system_file.as_ref())?;
+        let of_file = defaults.settings(usual.variant.as_deref());
+        // A system may not work with another number of nodes than its file names, or survive other faults.
+        let limits = ["nodes", "role", "process", "nemesis_intensity", "upgrade_to", "leave_broken"];
+        fixed.extend(limits.into_iter().filter(|name| of_file.contains_key(*name)).map(str::to_owned));
+        fixed.extend(defaults.set_by(usual.variant.as_deref()).cloned());
         let workload = |name: &str| {
             let workload = promise::workload(&with(name)?).ok_or("the workload has no constructor")?;
             offered(workload, &*system).map(|workload| workload.reads())
@@ -124,8 +139,34 @@ impl Space {
     fn small(&self, seed: u64, time_limit: Duration, rate: Option<f64>) -> Result<Test, String> {
         let (workload, nemesis) = (self.workloads.first().cloned(), Some(vec![registry::NONE.to_owned()]));
         let drawn = TestOptions { workload, nemesis, nodes: Some(3), rate, ..TestOptions::default() };
-        let options = TestOptions { time_limit: Some(Span(time_limit)), ..self.options(drawn, seed)? };
-        plan::test(&options)
+        let options = TestOptions { time_limit: Some(Span(self.at_least(time_limit))), ..self.options(drawn, seed)? };
+        Ok(Test { nemesis: Vec::new(), pacing: None, ..plan::test(&options)? })
+    }
+
+    /// Returns this length, or the shortest one that the election timeout allows.
+    fn at_least(&self, length: Duration) -> Duration {
+        length.max(Duration::from_millis(self.usual.election_timeout_ms_min + 1))
+    }
+
+    /// Returns the time for which clients work in the shortest trial that can be drawn.
+    pub fn shortest_trial(&self) -> Duration {
+        if !self.is_free("time_limit") {
+            return Duration::from_millis(self.usual.time_limit_ms);
+        }
+        // An episode outlasts the measured fail-over, which counts as a tenth of the allowed one or more.
+        let episodes = self.usual.elections_max.filter(|_| !self.kinds.is_empty()).map_or(0, |most| 2 * most + 2);
+        self.at_least(LENGTH_MIN).max(self.usual.fail_over() / 10 * episodes as u32)
+    }
+
+    /// Returns whether the first trial kills the leader.
+    pub fn measures_fail_over(&self) -> bool {
+        let is_aimed = self.usual.role.is_some() || self.usual.process.is_some();
+        self.kinds.iter().any(|kind| kind.name == "kill") && self.usual.first_nodes().len() > 1 && !is_aimed
+    }
+
+    /// Returns whether the rates of trials follow from the measured one.
+    pub fn varies_rate(&self) -> bool {
+        self.is_free("rate")
     }
 
     /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
@@ -133,8 +174,7 @@ impl Space {
         let limit = self.usual.fail_over();
         let test = self.small(seed, LEARNING / 2 + limit, None)?;
         let kill = json!({"nemesis": "kill", "target": "leader", "start": Span(LEARNING / 2), "duration": Span(limit)});
-        let may_kill = self.kinds.iter().any(|kind| kind.name == "kill") && test.first_nodes().len() > 1;
-        if !may_kill {
+        if !self.measures_fail_over() {
             return Ok(Trial { test: self.small(seed, LEARNING * 2, None)?, faults: Vec::new(), is_bearable: true });
         }
         let faults = crate::schedule::parse(json!({"version": 1, "faults": [kill]}), &test, Targets::Written)?;
@@ -148,10 +188,12 @@ impl Space {
         Ok(Trial { test: self.small(seed, LEARNING, Some(0.0))?, faults: Vec::new(), is_bearable: false })
     }
 
-    /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left.
+    /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left. Its episodes
+    /// begin within `longest`, unless that is less than the least length.
     pub fn draw(
         &self,
         (seed, slice, age): (u64, usize, Duration),
+        longest: Duration,
         profile: &Profile,
         avoided: &[String],
         moments: &mut Moments,
@@ -162,12 +204,7 @@ impl Space {
         let kinds = if kinds.is_empty() { &self.kinds } else { &kinds };
 
         let mut drawn = self.draw_settings(rng);
-        let so_far = plan::test(&self.options(drawn.clone(), seed)?);
-        // A variant may have a promise that the workload does not fit.
-        let so_far = so_far.or_else(|_| {
-            drawn.variant.clone_from(&self.usual.variant);
-            plan::test(&self.options(drawn.clone(), seed)?)
-        })?;
+        let so_far = plan::test(&self.options(drawn.clone(), seed)?)?;
         // With longer timeouts, an episode takes longer. It needs no more operations.
         let slower = first_timeout(&so_far) / first_timeout(&self.usual);
         let (fail_over, rate) =
@@ -175,16 +212,22 @@ impl Space {
         let usual = Load { clients: so_far.concurrency, rate, patience: None };
         let has_programs = self.usual.system_file.is_some() && self.usual.maelstrom.is_none();
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
-        let length = LENGTH_MIN.max(profile.overhead.0 * LENGTH_PER_OVERHEAD);
-        let is_bearable =
-            load.is_bearable(Duration::from_millis(so_far.operation_timeout_ms)) && !has_equal_timeouts(&so_far);
-        (drawn.concurrency, drawn.rate) = (Some(load.clients), Some(load.rate));
+        let length = (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER);
+        let length = length.min(longest).max(LENGTH_MIN).max(Duration::from_millis(so_far.election_timeout_ms_min + 1));
+        // The system has to bear what the user has chosen, as in `test`.
+        let in_force = Load {
+            rate: if self.is_free("rate") { load.rate } else { usual.rate },
+            patience: load.patience.filter(|_| self.is_free("operation_timeout")),
+            ..load
+        };
+        let is_bearable = in_force.is_bearable(Duration::from_millis(so_far.operation_timeout_ms))
+            && !(self.is_free("election_timeout") && has_equal_timeouts(&so_far));
+        (drawn.concurrency, drawn.rate) = (Some(load.clients.min(plan::CONCURRENCY_MAX)), Some(load.rate));
         (drawn.operation_timeout, drawn.time_limit) = (load.patience.map(Span), Some(Span(length)));
 
-        let has_own_rules = ["role", "process", "nemesis_interval", "nemesis_duration", "upgrade_to", "leave_broken"];
         let is_independent = rng.random_bool(INDEPENDENT) && so_far.elections_max.is_none();
         let (mut test, faults) = if !kinds.is_empty()
-            && (is_independent || !has_own_rules.iter().all(|it| self.is_free(it)))
+            && (is_independent || !OWN_RULES.iter().all(|it| self.is_free(it)))
         {
             let mut families: Vec<String> = (0..rng.random_range(1..=3))
                 .filter_map(|_| {
@@ -197,7 +240,9 @@ impl Space {
             drawn.time_limit = Some(Span(length.max(3 * interval)));
             plan::plan(&self.options(drawn, seed)?)?
         } else {
-            let test = plan::test(&self.options(drawn, seed)?)?;
+            let mut test = plan::test(&self.options(drawn, seed)?)?;
+            let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
+            test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
             let (names_leader, has_trace) = (self.system.names_leader(), self.system.has_trace());
             // With longer election timeouts, such faults would take too much of the budget.
             let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
@@ -215,10 +260,12 @@ impl Space {
                 has_trace,
             };
             let (faults, end) = episodes.draw(rng, moments);
+            let end = chosen.unwrap_or(end);
+            let faults = beginning_before(faults, end);
             (Test { nemesis: plan::families(&faults), time_limit_ms: end.as_millis() as u64, ..test }, faults)
         };
         test.awaits_files = can_serve_disks() && rng.random_bool(WATCHED);
-        test.fail_fast = Duration::from_millis(test.time_limit_ms) > LONG;
+        test.fail_fast |= Duration::from_millis(test.time_limit_ms) > LONG;
         Ok(Trial { test, faults, is_bearable })
     }
 
@@ -258,7 +305,7 @@ impl Space {
             drawn.election_timeout = ranges.choose(rng).map(|(least, most)| SpanRange(time(*least), time(*most)));
             let bytes = usual.snapshot_bytes.unwrap_or_default();
             drawn.snapshot_bytes =
-                [bytes / 16, bytes / 16, bytes, bytes, bytes * 128].choose(rng).copied().map(ByteSize);
+                [bytes / 16, bytes / 16, bytes, bytes, bytes.saturating_mul(128)].choose(rng).copied().map(ByteSize);
         }
         drawn
     }
@@ -317,11 +364,12 @@ mod tests {
     fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {
         let space = Space::new(TestOptions::parse(options).expect("options")).expect("a space");
         let time = |ms| Span(Duration::from_millis(ms));
-        let profile =
-            Profile { overhead: time(500), fail_over: time(300), restart: None, greatest_rate: 5000.0, jobs: 1 };
+        let profile = Profile { overhead: time(5000), fail_over: time(300), ..Profile::example() };
         (0..100)
             .map(|seed| {
-                space.draw((seed, 0, Duration::ZERO), &profile, avoided, &mut Moments::default()).expect("a trial")
+                space
+                    .draw((seed, 0, Duration::ZERO), Duration::MAX, &profile, avoided, &mut Moments::default())
+                    .expect("a trial")
             })
             .collect()
     }
@@ -346,6 +394,28 @@ mod tests {
         assert_eq!(different(&narrow, |test| test.workload.clone()), ["queue", "set"].map(String::from).into());
         assert_eq!(nemeses(&narrow), ["clock", "kill"].map(String::from).into());
         assert!(narrow.iter().flat_map(|trial| &trial.faults).all(|fault| fault.kind.name != "freeze"));
+    }
+
+    #[test]
+    fn the_times_and_the_load_that_the_user_has_chosen_hold() {
+        for trial in trials("--time-limit 3s --operation-timeout 50ms --rate 0 --election-timeout 200ms..210ms", &[]) {
+            assert!(trial.is_bearable && trial.test.time_limit_ms == 3000, "{:?}", trial.test);
+            assert!(trial.faults.iter().all(|fault| fault.start_ns < 3_000_000_000));
+        }
+        assert!(trials("", &[]).iter().any(|trial| !trial.is_bearable));
+    }
+
+    #[test]
+    fn a_slow_start_does_not_prolong_trials_without_limit() {
+        let lengths = different(&trials("--nemesis kill --nemesis-interval 1s", &[]), |test| test.time_limit_ms);
+        assert_eq!(lengths.first(), Some(&12_000));
+    }
+
+    #[test]
+    fn long_election_timeouts_fit_each_trial() {
+        let space = Space::new(TestOptions::parse("--election-timeout 9s..12s").expect("options")).expect("a space");
+        assert!(space.rate_trial(1).is_ok() && space.fail_over_trial(1).is_ok());
+        assert_eq!(trials("--election-timeout 9s..12s", &[]).len(), 100);
     }
 
     #[test]

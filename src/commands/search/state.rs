@@ -1,26 +1,28 @@
 //! All that a search knows, as `search.json` has it. The file is replaced after each trial, so a search can go on from it.
 
-use crate::{commands::test_all::Slice, config::Span, exit::Exit, plan, recorded};
-use harness::{
-    search::{Coverage, Signature, Suspect},
-    shell::quote,
-    shrink::Symptom,
-    statistics::Rate,
-    store::{RunDir, replace_json},
+use super::{
+    account::{Account, End, Group, Undecided},
+    finding::{Case, Finding},
 };
-use reports::text::from_here;
+use crate::{commands::test_all::Slice, config::Span, exit::Exit, recorded};
+use harness::{
+    search::{Coverage, Observed, Tally},
+    store::replace_json,
+};
+use reports::text::plural;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     io,
     path::{Path, PathBuf},
 };
 
 pub const FILE: &str = "search.json";
 const VERSION: u32 = 1;
+/// The greatest time that a stored search can have taken, in seconds.
+const SPENT_MAX_S: f64 = 1e9;
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct State {
     pub version: u32,
     pub system: String,
@@ -34,20 +36,39 @@ pub struct State {
     pub is_finished: bool,
     /// The number of trials that have begun.
     pub trials: u64,
+    #[serde(default)]
+    pub account: Account,
     /// The time of this search and of those that it continues, in seconds.
     pub spent_s: f64,
     /// The time from the beginning to the end of all trials, and the part of it in which clients worked, in seconds.
     pub trials_s: f64,
     pub workloads_s: f64,
+    /// The budget that the first drawn trial would have needed, if there was no time for it.
+    #[serde(default)]
+    pub needed: Option<Span>,
     pub profile: Option<Profile>,
     pub coverage: Coverage,
+    /// The trials by their variant, and how many of them were judged.
+    #[serde(default)]
+    pub variants: BTreeMap<String, Tally>,
     pub findings: Vec<Finding>,
     /// The number of findings so far, with those that turned out to be others.
     pub last_number: u32,
-    /// The trials without a verdict, by their exit code: how many there were, and the reason of the last one.
+    /// The missed limits that wait for replays, and the number of those so far.
+    #[serde(default)]
+    pub doubts: Vec<Doubt>,
+    #[serde(default)]
+    pub last_doubt: u32,
+    /// The trials of `account` without a verdict, by their exit code: their number, and the reason of one.
     pub undecided: BTreeMap<u8, (u64, String)>,
-    /// The missed limits that are no findings: they did not come back alone, or there was no time to try that.
+    /// The trials of `account` and `doubts` whose missed limits are no findings.
     pub unconfirmed: u64,
+    /// Sentences about the options, and about entries of `--accept` that accept too much.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+    /// The entries of `--accept` that match no finding.
+    #[serde(default)]
+    pub unused: Vec<String>,
 }
 
 /// What the first trials have measured.
@@ -56,186 +77,252 @@ pub struct Profile {
     /// The time of a trial outside of its workload.
     pub overhead: Span,
     pub fail_over: Span,
+    /// Whether a killed leader was replaced in that time. Otherwise the time is assumed.
+    #[serde(default)]
+    pub is_measured: bool,
     /// The time from the restart of a node to its first answer.
     #[serde(default)]
     pub restart: Option<Span>,
-    /// Operations per second.
+    /// The most operations per second in any trial so far.
     pub greatest_rate: f64,
     /// The number of clusters that fit on this machine.
     pub jobs: usize,
 }
 
+/// The limits that one trial has missed, until replays have decided whether they are findings.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Finding {
+pub struct Doubt {
     pub number: u32,
-    pub signature: Signature,
-    /// The symptom of the saved run.
-    pub symptom: Symptom,
-    /// The symptoms of all trials that showed the finding.
-    pub symptoms: BTreeSet<String>,
-    pub summary: String,
-    /// The number of trials that showed it.
+    pub limits: Vec<Observed>,
+    /// Whether the cluster or a node did not come back after the load.
+    pub is_after_load: bool,
+    /// The number of trials whose end depends on it.
     pub trials: u64,
-    /// The time of the search at which it was first seen, in seconds.
-    pub first_s: f64,
-    /// How often its faults showed it again; `None` before the first replay.
-    pub replays: Option<Rate>,
-    pub is_shrunk: bool,
-    pub is_accepted: bool,
-    /// The number of faults in the saved test, and how often it repeats them.
-    pub faults: usize,
-    #[serde(default)]
-    pub rounds: u32,
-    /// The command that runs the saved test.
     pub reproduce: String,
 }
 
-impl Finding {
-    pub fn new(number: u32, Suspect { signature, symptom, summary, .. }: &Suspect, first_s: f64) -> Finding {
-        Finding {
-            number,
-            signature: signature.clone(),
-            symptom: symptom.clone(),
-            symptoms: [symptom.to_string()].into(),
-            summary: summary.clone(),
-            trials: 1,
-            first_s,
-            replays: None,
-            is_shrunk: signature.nemeses.is_empty(),
-            is_accepted: false,
-            faults: 0,
-            rounds: 1,
-            reproduce: String::new(),
-        }
-    }
-
-    /// Sets the command that runs the test in this folder of the finding. The report of its run shows it, too.
-    pub fn name_command(&mut self, folder: &Path) -> Result<(), String> {
-        let (run, file) = (RunDir::new(folder.join("run")), folder.join("test.toml"));
-        let seed = recorded::read::<Value>(&run.test())?["seed"].take();
-        self.reproduce = format!("{} test --schedule {} --seed {seed}", plan::start_command(), quote(from_here(&file)));
-        for path in [run.test(), run.results()] {
-            let mut content: Value = recorded::read(&path)?;
-            content["reproduce"] = self.reproduce.as_str().into();
-            replace_json(&path, &content).map_err(|error| format!("{}: {error}", path.display()))?;
-        }
-        Ok(())
-    }
-
+impl Doubt {
     pub fn folder(&self, search: &Path) -> PathBuf {
-        search.join("findings").join(self.number.to_string())
+        search.join("unconfirmed").join(self.number.to_string())
     }
 
-    pub fn exit(&self) -> Exit {
-        match (self.is_accepted, self.symptom.is_safety()) {
-            (true, _) => Exit::Valid,
-            (false, true) => Exit::Violation,
-            (false, false) => Exit::Gate,
-        }
+    pub fn reason(&self) -> String {
+        let first = self.limits.first();
+        let variant = first.and_then(|it| it.variant.as_ref()).map(|name| format!("in the variant {name}: "));
+        variant.into_iter().chain(first.map(|limit| limit.summary.clone())).collect()
     }
+}
+
+/// A finding that has become a part of another one.
+pub struct Joined {
+    pub gone: Finding,
+    pub kept: u32,
+    /// The old and the new position of each case that the other one lacked.
+    pub moved: Vec<(usize, usize)>,
 }
 
 impl State {
     pub fn new(system: String, seed: u64) -> State {
-        State {
-            version: VERSION,
-            system,
-            seed,
-            slice: None,
-            is_finished: true,
-            trials: 0,
-            spent_s: 0.0,
-            trials_s: 0.0,
-            workloads_s: 0.0,
-            profile: None,
-            coverage: Coverage::default(),
-            findings: Vec::new(),
-            last_number: 0,
-            undecided: BTreeMap::new(),
-            unconfirmed: 0,
-        }
+        State { version: VERSION, system, seed, is_finished: true, ..State::default() }
     }
 
     /// # Errors
     /// If the folder has no search, or one of another system than the given one.
     pub fn read(folder: &Path, system: Option<&str>) -> Result<State, String> {
-        let state: State = recorded::read(&folder.join(FILE))?;
+        let mut state: State = recorded::read(&folder.join(FILE))?;
         match system.filter(|system| *system != state.system) {
-            _ if state.version != VERSION => Err(format!("version {} of {FILE} is not known", state.version)),
-            Some(system) => Err(format!("this search tested {}, and not {system}", state.system)),
-            None => Ok(state),
-        }
-    }
-
-    /// Joins the findings that this one explains, or that explain it. Returns those that are gone, each with the number of
-    /// the one that has taken its place.
-    pub fn join(&mut self, number: u32) -> Vec<(Finding, u32)> {
-        let Some(finding) = self.findings.iter().find(|finding| finding.number == number) else { return Vec::new() };
-        let causes = self.findings.iter().filter(|it| it.signature.explains(&finding.signature));
-        let simplest = causes.min_by_key(|it| (it.signature.nemeses.len(), !it.is_shrunk, it.replays.is_none()));
-        let Finding { number, signature, .. } = simplest.unwrap_or(finding).clone();
-        let is_same = |other: &mut Finding| other.number != number && signature.explains(&other.signature);
-        let gone: Vec<Finding> = self.findings.extract_if(.., is_same).collect();
-        for kept in self.findings.iter_mut().filter(|finding| finding.number == number) {
-            for same in &gone {
-                (kept.trials, kept.first_s) = (kept.trials + same.trials, kept.first_s.min(same.first_s));
-                kept.is_accepted &= same.is_accepted;
-                kept.symptoms.extend(same.symptoms.clone());
+            _ if state.version != VERSION => return Err(format!("version {} of {FILE} is not known", state.version)),
+            Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),
+            None if !(0.0..SPENT_MAX_S).contains(&state.spent_s) => {
+                return Err(format!("{FILE}: `spent_s` is not a time that a search can take"));
             }
+            None => super::earlier::complete(&mut state, folder)?,
         }
-        gone.into_iter().map(|same| (same, number)).collect()
+        // These trials were running when the search was killed.
+        let lost = state.trials.saturating_sub(state.account.clean + state.account.with_finding);
+        let lost = lost.saturating_sub(state.groups().iter().map(|(_, group)| group.trials).sum());
+        if lost > 0 {
+            state.account.add(Undecided::Interrupted, lost, "the search was ended");
+        }
+        Ok(state)
     }
 
-    /// Adds a search that ran at the same time. Its findings get the next numbers, in their order.
+    pub fn finding(&mut self, number: u32) -> &mut Finding {
+        self.findings.iter_mut().find(|finding| finding.number == number).expect("the finding is known")
+    }
+
+    /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
+    pub fn note(&mut self, observed: Observed, now_s: f64) -> (u32, Option<usize>) {
+        // Until a finding is shrunk, any of its nemeses may be the cause.
+        let is_open = |it: &Finding| {
+            let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
+            !it.is_shrunk && !it.is_accepted && it.first().identity == observed.identity && has_common
+        };
+        let findings = &mut self.findings;
+        let explains = |it: &Finding| it.first().explains(&observed);
+        let known = findings.iter().position(|it| explains(it) && it.position(&observed).is_some());
+        let known = known.or_else(|| findings.iter().position(explains)).or_else(|| findings.iter().position(is_open));
+        let Some(finding) = known.map(|position| &mut findings[position]) else {
+            self.last_number += 1;
+            self.findings.push(Finding::new(self.last_number, observed, now_s));
+            return (self.last_number, Some(0));
+        };
+        if finding.position(&observed).is_some() {
+            return (finding.number, None);
+        }
+        finding.cases.push(Case::new(observed));
+        (finding.number, Some(finding.cases.len() - 1))
+    }
+
+    /// Counts the end of a trial.
+    pub fn count(&mut self, end: &End, is_drawn: bool) {
+        self.account.passed += u64::from(is_drawn && matches!(end, End::Clean | End::Accepted));
+        match end {
+            End::Clean => self.account.clean += 1,
+            End::Finding | End::Accepted => self.account.with_finding += 1,
+            End::Doubted(number) => {
+                self.doubts.iter_mut().filter(|it| it.number == *number).for_each(|it| it.trials += 1)
+            }
+            End::Undecided(kind, reason) => _ = self.account.add(*kind, 1, reason),
+        }
+    }
+
+    /// Joins the findings that this one explains, or that explain it.
+    pub fn join(&mut self, number: u32) -> Vec<Joined> {
+        let Some(finding) = self.findings.iter().find(|finding| finding.number == number) else { return Vec::new() };
+        let causes = self.findings.iter().filter(|it| it.first().explains(finding.first()));
+        let simplest =
+            causes.min_by_key(|it| (it.first().signature.nemeses.len(), !it.is_shrunk, it.replays.is_none()));
+        let (number, cause) = simplest.map_or((number, finding.first().clone()), |it| (it.number, it.first().clone()));
+        let is_same = |other: &mut Finding| other.number != number && cause.explains(other.first());
+        let gone: Vec<Finding> = self.findings.extract_if(.., is_same).collect();
+        let kept = self.finding(number);
+        let join = |gone: Finding| {
+            (kept.trials, kept.first_s) = (kept.trials + gone.trials, kept.first_s.min(gone.first_s));
+            kept.is_accepted &= gone.is_accepted;
+            kept.symptoms.extend(gone.symptoms.clone());
+            let mut moved = Vec::new();
+            for (from, case) in gone.cases.iter().enumerate() {
+                if let Some(position) = kept.position(&case.observed) {
+                    kept.cases[position].is_accepted &= case.is_accepted;
+                } else {
+                    moved.push((from, kept.cases.len()));
+                    kept.cases.push(case.clone());
+                }
+            }
+            Joined { gone, kept: number, moved }
+        };
+        gone.into_iter().map(join).collect()
+    }
+
+    /// Adds a search that ran at the same time. Its findings and doubts get the next numbers, in their order.
     pub fn add(&mut self, other: State) {
-        (self.trials, self.unconfirmed) = (self.trials + other.trials, self.unconfirmed + other.unconfirmed);
+        self.unused = match self.trials {
+            0 => other.unused,
+            _ => other.unused.into_iter().filter(|entry| self.unused.contains(entry)).collect(),
+        };
+        self.warnings.extend(Vec::from_iter(other.warnings.into_iter().filter(|it| !self.warnings.contains(it))));
+        (self.trials, self.needed) = (self.trials + other.trials, self.needed.max(other.needed));
         (self.trials_s, self.workloads_s) = (self.trials_s + other.trials_s, self.workloads_s + other.workloads_s);
         (self.spent_s, self.is_finished) = (self.spent_s.max(other.spent_s), self.is_finished && other.is_finished);
         self.profile = self.profile.take().or(other.profile);
         self.coverage.merge(other.coverage);
-        for (code, (count, reason)) in other.undecided {
-            self.undecided.entry(code).or_insert((0, reason)).0 += count;
+        self.account.merge(other.account);
+        for (name, Tally { tried, worked }) in other.variants {
+            let tally = self.variants.entry(name).or_default();
+            (tally.tried, tally.worked) = (tally.tried + tried, tally.worked + worked);
+        }
+        for doubt in other.doubts {
+            self.last_doubt += 1;
+            self.doubts.push(Doubt { number: self.last_doubt, ..doubt });
         }
         for finding in other.findings {
             self.last_number += 1;
             self.findings.push(Finding { number: self.last_number, ..finding });
-            self.join(self.last_number);
         }
     }
 
-    pub fn save(&self, folder: &Path) -> io::Result<()> {
+    /// Returns the folder and the command of each trial that is kept.
+    pub fn kept(&mut self, search: &Path) -> Vec<(PathBuf, &mut String)> {
+        let mut kept = Vec::new();
+        for finding in &mut self.findings {
+            let folders = Vec::from_iter((0..finding.cases.len()).map(|position| finding.folder(search, position)));
+            kept.extend(folders.into_iter().zip(finding.cases.iter_mut().map(|case| &mut case.reproduce)));
+        }
+        kept.extend(self.doubts.iter_mut().map(|doubt| (doubt.folder(search), &mut doubt.reproduce)));
+        let groups = self.account.kinds.iter_mut();
+        kept.extend(groups.filter_map(|(kind, group)| Some((kind.folder(search), group.reproduce.as_mut()?))));
+        kept
+    }
+
+    /// Returns all undecided trials. Each doubt is a group of its own.
+    pub fn groups(&self) -> Vec<(Undecided, Group)> {
+        let doubts = self.doubts.iter().map(|doubt| {
+            let reproduce = Some(doubt.reproduce.clone());
+            (Undecided::Unconfirmed, Group { trials: doubt.trials, reason: doubt.reason(), reproduce })
+        });
+        self.account.kinds.clone().into_iter().chain(doubts).collect()
+    }
+
+    /// Updates the fields that follow from others, and writes the file.
+    pub fn save(&mut self, folder: &Path) -> io::Result<()> {
+        self.findings.iter_mut().for_each(Finding::sum_up);
+        (self.account.undecided, self.unconfirmed, self.undecided) = Default::default();
+        for (kind, Group { trials, reason, .. }) in self.groups() {
+            self.account.undecided += trials;
+            match kind.exit() {
+                Exit::Gate => self.unconfirmed += trials,
+                exit => _ = self.undecided.insert(exit.code(), (trials, reason)),
+            }
+        }
         replace_json(&folder.join(FILE), self)
     }
 
     /// Returns the exit code, with its reason.
     pub fn verdict(&self) -> (Exit, String) {
-        let open = self.findings.iter().filter(|finding| !finding.is_accepted).count();
-        let accepted = match self.findings.len() - open {
-            0 => String::new(),
-            count => format!(", besides {count} accepted"),
+        let groups = self.groups();
+        let trials_of = |is_wanted: &dyn Fn(Undecided) -> bool| -> u64 {
+            groups.iter().filter(|(kind, _)| is_wanted(*kind)).map(|(_, group)| group.trials).sum()
         };
-        let undecided: u64 = self.undecided.values().map(|(count, _)| count).sum();
-        let faults = || self.coverage.faults.values();
-        match self.findings.iter().map(Finding::exit).max().unwrap_or(Exit::Valid) {
-            Exit::Valid if !self.is_finished => {
-                (Exit::Interrupted, format!("not finished; no finding in {} trials{accepted}", self.trials))
-            }
-            Exit::Valid if 2 * undecided > self.trials => {
-                (Exit::Nothing, format!("{undecided} of {} trials gave no verdict", self.trials))
-            }
-            Exit::Valid if self.trials <= 2 => (Exit::Nothing, "the budget ended before the search began".to_owned()),
-            Exit::Valid if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
-                (Exit::Nothing, "no fault took effect".to_owned())
-            }
-            Exit::Valid => (Exit::Valid, format!("no finding in {} trials{accepted}", self.trials)),
-            exit => (
-                exit,
-                format!(
-                    "{} in {} trials{accepted}",
-                    reports::text::plural(open as u64, "finding", "findings"),
-                    self.trials
-                ),
-            ),
+        let open = self.findings.iter().filter(|finding| !finding.is_accepted).count();
+        let mut found = if open == 0 { "no finding".to_owned() } else { plural(open as u64, "finding", "findings") };
+        found += &format!(" in {}", plural(self.trials, "trial", "trials"));
+        if self.findings.len() > open {
+            found += &format!(", besides {} accepted", self.findings.len() - open);
         }
+        let with_undecided = match trials_of(&|_| true) {
+            0 => found.clone(),
+            count => format!("{found}; {count} undecided"),
+        };
+        let of_findings = self.findings.iter().map(Finding::exit).max().unwrap_or(Exit::Valid);
+        let mut reasons = vec![(of_findings, with_undecided.clone())];
+        if of_findings == Exit::Valid && !self.is_finished {
+            reasons.push((Exit::Interrupted, format!("not finished; {with_undecided}")));
+        }
+        reasons.extend(groups.iter().map(|(kind, _)| {
+            let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
+            (kind.exit_of_search(), format!("{trials} {}; {found}", kind.phrase()))
+        }));
+        let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind));
+        let faults = || self.coverage.faults.values();
+        let lack = match self.needed.filter(|_| self.account.passed == 0) {
+            Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
+            None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
+            None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
+                Some("no fault took effect".to_owned())
+            }
+            None if self.account.passed == 0 => Some("none of the drawn trials was clean".to_owned()),
+            None => None,
+        };
+        reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
+        reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason")
+    }
+}
+
+#[cfg(test)]
+impl Profile {
+    pub fn example() -> Profile {
+        let time = Span(std::time::Duration::from_millis(500));
+        Profile { overhead: time, fail_over: time, is_measured: true, restart: None, greatest_rate: 5000.0, jobs: 1 }
     }
 }

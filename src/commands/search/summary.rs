@@ -2,12 +2,15 @@
 
 use super::{
     accepted::Accepted,
+    account::{Account, Group, Undecided},
+    finding::Finding,
     page,
-    state::{Finding, Profile, State},
+    state::{Profile, State},
 };
 use crate::exit::Exit;
+use harness::checker::{Results, Verdict};
 use reports::{
-    Ended,
+    Ended, Headline,
     text::{count, duration_of, from_here, plural},
     wrap::{beside, command},
 };
@@ -30,13 +33,29 @@ impl Json<'_> {
     }
 }
 
-pub fn learned(Profile { overhead, fail_over, greatest_rate, jobs, .. }: &Profile) -> String {
+pub fn learned(Profile { overhead, fail_over, is_measured, greatest_rate, jobs, .. }: &Profile) -> String {
+    let fail_over = match (is_measured, duration_of(fail_over.0)) {
+        (true, time) => format!("a fail-over took about {time}"),
+        (false, time) => format!("faults are timed for a fail-over of {time}, which is assumed and not measured"),
+    };
     format!(
-        "a cluster starts and ends in {}, fails over in about {}, and bears {} operations a second; up to {jobs} run at a time",
+        "a cluster starts and ends in {}, and has served {} operations a second; {fail_over}; up to {jobs} run at a time",
         duration_of(overhead.0),
-        duration_of(fail_over.0),
         count(*greatest_rate as u64)
     )
+}
+
+/// Returns words such as `10 clean, 1 with a finding, 2 undecided`.
+pub fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
+    format!("{} clean, {} with a finding, {} undecided", count(*clean), count(*with_finding), count(*undecided))
+}
+
+/// Returns a sentence that says for how many events of the nodes a fault has waited.
+pub fn events(state: &State) -> String {
+    let moments = state.coverage.moments.0.values();
+    let (all, hit) = (moments.len() as u64, moments.filter(|row| row.hit > 0).count());
+    let all = plural(all, "kind of event", "kinds of events");
+    format!("the nodes showed {all}, such as log lines; faults were timed to hit {hit} of them")
 }
 
 /// Returns how often a finding was seen, and how reliable its saved test is.
@@ -62,51 +81,62 @@ pub fn trend(state: &State) -> String {
     )
 }
 
-/// Returns the lines about trials that proved nothing.
-pub fn doubts(state: &State) -> Vec<String> {
-    let undecided = state.undecided.iter().map(|(code, (count, reason))| {
-        format!("{} ended with exit code {code}, the last one because: {reason}", plural(*count, "trial", "trials"))
-    });
-    let unconfirmed = (state.unconfirmed > 0).then(|| {
-        format!(
-            "{} missed a limit that did not come back alone, or was not replayed",
-            plural(state.unconfirmed, "trial", "trials")
-        )
-    });
-    undecided.chain(unconfirmed).collect()
+/// Returns a sentence about undecided trials.
+pub fn undecided(kind: Undecided, Group { trials, reason, .. }: &Group) -> String {
+    let first = if *trials > 1 { ", the first one" } else { "" };
+    format!("{} {}{first}: {reason}", plural((*trials).max(1), "trial", "trials"), kind.phrase())
+}
+
+pub fn warnings(state: &State) -> Vec<String> {
+    let unused = state.unused.iter().map(|entry| format!("{entry} matches nothing that this search has found"));
+    state.warnings.iter().cloned().chain(unused).collect()
+}
+
+/// Returns the variants of which no trial was judged.
+pub fn untested_variants(state: &State) -> Vec<&str> {
+    state.variants.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
+}
+
+pub fn accepted(is_accepted: bool) -> &'static str {
+    if is_accepted { " (accepted)" } else { "" }
 }
 
 pub fn text(state: &State, folder: &Path) -> String {
     let worked: u64 = state.coverage.faults.values().map(|tally| tally.worked).sum();
-    let (trials, spent) = (count(state.trials), duration_of(Duration::from_secs(state.spent_s as u64)));
-    let mut text = beside("tried      ", &format!("{trials} trials with {} faults in {spent}", count(worked)));
+    let (trials, spent) =
+        (plural(state.trials, "trial", "trials"), duration_of(Duration::from_secs(state.spent_s as u64)));
+    let mut text = beside("tried      ", &format!("{trials} with {} in {spent}", plural(worked, "fault", "faults")));
+    text += &beside("trials     ", &ends(&state.account));
     text += &beside("seen       ", &trend(state));
-    let moments = state.coverage.moments.0.values();
-    let hit = moments.clone().filter(|row| row.hit > 0).count();
-    text += &beside("struck at  ", &format!("{hit} of {}", plural(moments.len() as u64, "event", "events")));
+    text += &beside("events     ", &events(state));
     let [faults, workloads, _] = state.coverage.unreached();
-    if !faults.is_empty() || !workloads.is_empty() {
-        text += &beside("not tested ", &[faults, workloads].concat().join(", "));
+    let variants = untested_variants(state).into_iter().map(|name| format!("the variant {name}"));
+    let untested = Vec::from_iter(variants.chain([faults, workloads].concat().into_iter().map(str::to_owned)));
+    if !untested.is_empty() {
+        text += &beside("not tested ", &untested.join(", "));
     }
-    doubts(state).iter().for_each(|doubt| text += &beside("warning    ", doubt));
+    warnings(state).iter().for_each(|warning| text += &beside("warning    ", warning));
+    for (kind, group) in state.groups() {
+        text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
+        text.extend(group.reproduce.map(|reproduce| format!("{}\n", command(&reproduce))));
+    }
     for finding in &state.findings {
-        let (sign, accepted) = if finding.is_accepted { ('–', " (accepted)") } else { ('✗', "") };
-        text += &format!(
-            "\n{}",
-            beside(&format!("{sign} {:<2} ", finding.number), &format!("{}{accepted}", finding.signature))
-        );
-        text += &(beside("     ", &finding.summary) + &beside("     ", &evidence(finding)));
-        text += &format!("{}\n", command(&finding.reproduce));
+        let sign = format!("{} {:<2} ", if finding.is_accepted { '–' } else { '✗' }, finding.number);
+        text += &format!("\n{}", beside(&sign, &(finding.title() + accepted(finding.is_accepted))));
+        for (position, case) in finding.cases.iter().enumerate() {
+            if finding.cases.len() > 1 {
+                text += &beside("   · ", &(case.name() + accepted(case.is_accepted)));
+            }
+            text += &beside("     ", &case.observed.summary);
+            text.extend((position == 0).then(|| beside("     ", &evidence(finding))));
+            text += &format!("{}\n", command(&case.reproduce));
+        }
     }
     let (exit, reason) = state.verdict();
-    let word = match exit {
-        Exit::Valid => "✓ VALID  ",
-        Exit::Violation => "✗ INVALID  ",
-        Exit::Gate => "✗ LIMIT MISSED  ",
-        Exit::Interrupted => "? INTERRUPTED  ",
-        _ => "? PROVED NOTHING  ",
-    };
-    format!("{text}\nreport  {}\n\n{}", from_here(&folder.join(page::FILE)).display(), beside(word, &reason))
+    let Headline { sign, word, .. } =
+        Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
+    let verdict = beside(&format!("{sign} {word}  "), &reason);
+    format!("{text}\nreport  {}\n\n{verdict}", from_here(&folder.join(page::FILE)).display())
 }
 
 /// Writes the page, the JUnit file, and the findings in the format of `--accept`.
@@ -128,17 +158,23 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
         details,
     };
     let (exit, reason) = state.verdict();
-    let whole = Ended {
-        duration: Duration::from_secs_f64(state.spent_s),
-        ..case("search".to_owned(), exit, reason, String::new())
-    };
-    let findings = state.findings.iter().map(|finding| {
-        case(
-            finding.signature.to_string(),
-            finding.exit(),
-            finding.summary.clone(),
-            format!("{}\n{}", evidence(finding), finding.reproduce),
-        )
+    let groups = state.groups().into_iter().flat_map(|(kind, group)| [Some(undecided(kind, &group)), group.reproduce]);
+    let details = Vec::from_iter([ends(&state.account)].into_iter().chain(groups.flatten())).join("\n");
+    let whole =
+        Ended { duration: Duration::from_secs_f64(state.spent_s), ..case("search".to_owned(), exit, reason, details) };
+    let findings = state.findings.iter().flat_map(|finding| {
+        finding.cases.iter().map(|one| {
+            let variant = one.observed.variant.as_ref().map(|name| format!(", in the variant {name}"));
+            // A symptom that an earlier version has stored has no case, and may not be accepted.
+            let is_accepted =
+                one.is_accepted && (finding.is_accepted || finding.cases.iter().any(|it| !it.is_accepted));
+            case(
+                finding.signature.to_string() + &variant.unwrap_or_default(),
+                if is_accepted { Exit::Valid } else { finding.exit_unless_accepted() },
+                one.observed.summary.clone(),
+                format!("{}\n{}\n{}", one.name(), evidence(finding), one.reproduce),
+            )
+        })
     });
     let cases: Vec<Ended> = [whole].into_iter().chain(findings).collect();
     reports::write_junit(&cases, path).map_err(|error| error.to_string())

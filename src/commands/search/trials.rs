@@ -1,27 +1,28 @@
 //! Runs the trials of a search: the two that learn the system, and those that explore it.
 
-use super::{Search, outages::Doubt, space::Trial, state::Profile};
-use crate::{
-    Failure,
-    commands::carry_out::{results, series},
-    config::Span,
-    exit::Exit,
-    recorded,
+use super::{
+    Search,
+    account::{End, Shown, Undecided},
+    outages::Replay,
+    saved,
+    space::Trial,
+    state::Profile,
 };
+use crate::{Failure, commands::carry_out::series, config::Span, exit::Exit, recorded};
 use harness::{
     history,
-    nemesis::{ANSWERING_AFTER, Sighting},
-    runner::NOTHING_TO_JUDGE,
-    search::{Attempt, Seen, Suspect},
+    nemesis::{ANSWERING_AFTER, Round, Sighting},
+    search::{Attempt, Observed, Seen},
     seed,
     series::{Headroom, Keep, Outcome, Proposal, Strategy},
     store::{RunDir, read_history},
 };
 use rand::RngExt;
-use reports::text::{count, duration_of, plural};
+use reports::text::{count, duration_of, from_here, plural};
 use std::{
     collections::BTreeMap,
     fs, mem,
+    path::Path,
     time::{Duration, Instant},
 };
 
@@ -41,6 +42,12 @@ const JOBS_STEP: f64 = 0.4;
 const REFINING_MAX: f64 = 0.6;
 /// The greatest share of the trials that leave out a nemesis of a finding.
 const AVOIDED_MAX: f64 = 0.85;
+/// A busy moment can spoil a measurement of the rate. So it is repeated after this many trials, and again each time that
+/// their number has grown by this factor.
+pub(super) const MEASURING: u64 = 6;
+const MEASURING_GROWTH: u64 = 4;
+/// A trial's episodes begin within this part of the rest of the budget, so that a short search has several trials.
+const PARTS_MIN: u32 = 4;
 
 /// A trial that runs.
 struct Running {
@@ -50,11 +57,17 @@ struct Running {
 }
 
 /// The purpose of a trial.
-enum Task {
+pub(super) enum Task {
+    /// To measure the system.
+    Measure,
     Explore,
     /// To shrink or to replay the finding with this number.
     Attempt(u32, Attempt),
-    Doubt(Box<Doubt>),
+    /// To replay the doubt with this number.
+    Replay {
+        number: u32,
+        is_alone: bool,
+    },
 }
 
 /// What a trial shows about the system.
@@ -63,8 +76,15 @@ struct Measured {
     /// The longest time without a success.
     longest_gap: Duration,
     restart: Option<Duration>,
+    /// Whether an operation succeeded after that time.
+    has_resumed: bool,
     /// Successes per second.
     rate: f64,
+}
+
+/// Returns the successes per second.
+fn rate_of(outcome: &Outcome) -> f64 {
+    outcome.operations as f64 / (outcome.duration as f64 / 1e9).max(1.0)
 }
 
 impl Measured {
@@ -74,14 +94,15 @@ impl Measured {
         let successes = history.filter(|operation| operation.outcome == history::Outcome::Ok);
         let mut ends: Vec<u64> =
             successes.filter_map(|it| it.end_time).filter(|end| *end <= outcome.duration).collect();
-        let rate = ends.len() as f64 * 1e9 / outcome.duration.max(1) as f64;
         ends.push(outcome.duration);
         ends.sort_unstable();
-        let longest_gap = Duration::from_nanos(ends.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0));
+        let gap = ends.windows(2).map(|pair| (pair[1] - pair[0], pair[1])).max().unwrap_or_default();
+        let (longest_gap, has_resumed) = (Duration::from_nanos(gap.0), gap.1 < outcome.duration);
         let numbers = outcome.results.iter().flat_map(|it| &it.faults).flat_map(|fault| &fault.evidence.numbers);
         let restarts = numbers.filter(|(name, _)| name.ends_with(ANSWERING_AFTER));
         let restart = restarts.map(|(_, ms)| Duration::from_millis(*ms)).max();
-        Measured { overhead: took.saturating_sub(Duration::from_nanos(outcome.duration)), longest_gap, restart, rate }
+        let overhead = took.saturating_sub(Duration::from_nanos(outcome.duration));
+        Measured { overhead, longest_gap, restart, has_resumed, rate: rate_of(outcome) }
     }
 }
 
@@ -102,19 +123,23 @@ impl Search<'_> {
     pub(super) fn learn(&mut self) -> Result<(), Failure> {
         if self.state.profile.is_none() {
             self.series.jobs = self.options.jobs.map(usize::from);
-            let trial = self.space.fail_over_trial(self.next_seed()).map_err(Failure::bad_input)?;
-            let Some(first) = self.run(Some(vec![trial]))?.1 else { return Ok(()) };
-            let trial = self.space.rate_trial(self.next_seed()).map_err(Failure::bad_input)?;
-            let Some(second) = self.run(Some(vec![trial]))?.1 else { return Ok(()) };
-            let limit = self.space.usual.fail_over();
+            let space = self.variants.first();
+            let trial = space.fail_over_trial(self.next_seed()).map_err(Failure::bad_input)?;
+            let Some(first) = self.run(Some(vec![trial]))? else { return Ok(()) };
+            let trial = space.rate_trial(self.next_seed()).map_err(Failure::bad_input)?;
+            let Some(second) = self.run(Some(vec![trial]))? else { return Ok(()) };
+            let limit = space.usual.fail_over();
             // Without a gap, the kill has hit no leader.
-            let fail_over = Some(first.longest_gap).filter(|gap| *gap > limit / 25).unwrap_or(limit / 4);
+            let gap = Some(first.longest_gap).filter(|gap| *gap > limit / 25);
+            let fail_over = gap.unwrap_or(limit / 4).clamp(limit / 10, limit);
             let in_ms = |time: Duration| Span(Duration::from_millis(time.as_millis() as u64));
             self.state.profile = Some(Profile {
-                overhead: in_ms(first.overhead),
-                fail_over: in_ms(fail_over.clamp(limit / 10, limit)),
+                // The first trial may have waited for a node in vain.
+                overhead: in_ms(first.overhead.min(SLOWER_MAX * second.overhead)),
+                fail_over: in_ms(fail_over),
+                is_measured: space.measures_fail_over() && first.has_resumed && gap == Some(fail_over),
                 restart: first.restart.map(Span),
-                greatest_rate: second.rate,
+                greatest_rate: second.rate.max(first.rate),
                 jobs: self.series.jobs.unwrap_or(1),
             });
         }
@@ -125,12 +150,12 @@ impl Search<'_> {
         self.save()
     }
 
-    /// Runs drawn trials until there is something else to do. Returns their number.
-    pub(super) fn explore(&mut self) -> Result<usize, Failure> {
-        Ok(self.run(None)?.0)
+    /// Runs trials until no more fit into the budget.
+    pub(super) fn explore(&mut self) -> Result<(), Failure> {
+        self.run(None).map(drop)
     }
 
-    fn run(&mut self, planned: Option<Vec<Trial>>) -> Result<(usize, Option<Measured>), Failure> {
+    fn run(&mut self, planned: Option<Vec<Trial>>) -> Result<Option<Measured>, Failure> {
         // The strategy needs all of the search but its engine.
         let mut engine = mem::replace(&mut self.series, series(Keep::All, 1)?);
         (engine.keep, self.series.jobs) = (Keep::All, engine.jobs);
@@ -139,30 +164,110 @@ impl Search<'_> {
         let outcomes = engine.run(&mut exploration);
         let last = exploration.last;
         self.series = engine;
-        Ok((outcomes?.len(), last))
+        outcomes.map(|_| last.filter(|_| !self.is_ended()))
+    }
+
+    /// Counts a trial, keeps its run where that is needed, and deletes the rest. The trial has this purpose, and a load
+    /// that the system has to bear or not.
+    pub(super) fn end_trial(
+        &mut self,
+        (task, is_bearable): (Task, bool),
+        proposal: &Proposal,
+        outcome: &Outcome,
+    ) -> Result<End, Failure> {
+        let (is_drawn, out) = (matches!(task, Task::Explore), &proposal.test.out);
+        let run = saved::run_in(out);
+        let end = self.judge((task, is_bearable), proposal, outcome, run.as_deref().unwrap_or(out))?;
+        self.state.count(&end, is_drawn);
+        if let End::Undecided(kind, reason) = &end {
+            self.keep_first(*kind, reason, proposal, run.as_deref())?;
+        }
+        let _absent = fs::remove_dir_all(out);
+        // The table of moments can be large, so clean trials are saved less often.
+        if end != End::Clean || self.now_s() - self.state.spent_s >= SAVING.as_secs_f64() {
+            self.save()?;
+        }
+        Ok(end)
+    }
+
+    /// Looks at everything that a trial has shown, and returns how it has ended.
+    fn judge(
+        &mut self,
+        (task, is_bearable): (Task, bool),
+        proposal: &Proposal,
+        outcome: &Outcome,
+        run: &Path,
+    ) -> Result<End, Failure> {
+        let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
+        let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
+        let all = outcome.results.iter().flat_map(|results| Observed::all(results, proposal.test.variant.as_deref()));
+        let (violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
+        limits.retain(|_| !is_cut_short);
+        let has_crash = violations.iter().any(Observed::is_crash);
+        self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty(), has_crash);
+        self.add_findings(&violations, &mut shown);
+        match task {
+            Task::Attempt(number, attempt) if !self.is_ended() => {
+                self.end_attempt((number, attempt), violations, run)?
+            }
+            Task::Replay { number, .. } => {
+                self.note(violations, run)?;
+                limits = self.end_replay(number, limits, run, &mut shown)?;
+            }
+            _ => self.note(violations, run)?,
+        }
+        let has_served = outcome.results.as_ref().is_some_and(|results| results.aftermath.is_some());
+        self.doubt(limits, (is_bearable, has_served), run, &mut shown)?;
+        Ok(shown.end())
+    }
+
+    /// Notes that a trial has shown these findings.
+    pub(super) fn add_findings(&self, findings: &[Observed], shown: &mut Shown) {
+        shown.has_open |= findings.iter().any(|observed| !self.accepted.covers(observed));
+        shown.has_accepted |= findings.iter().any(|observed| self.accepted.covers(observed));
+    }
+
+    /// Keeps an undecided trial if it is the first of its kind. `run` is `None` if it has left no folder.
+    fn keep_first(
+        &mut self,
+        kind: Undecided,
+        reason: &str,
+        proposal: &Proposal,
+        run: Option<&Path>,
+    ) -> Result<(), Failure> {
+        let (group, folder) = (self.state.account.add(kind, 0, reason), kind.folder(&self.folder));
+        if group.reproduce.is_some() || kind == Undecided::Interrupted {
+            return Ok(());
+        }
+        let Proposal { test, faults, .. } = proposal;
+        let round = Round { faults: faults.clone(), length: Duration::from_millis(test.time_limit_ms) };
+        run.map_or(Ok(()), |run| saved::keep_run(run, &folder))?;
+        saved::write_test(&folder, reason, test, (&round, 1))?;
+        let variant = test.variant.as_ref().map(|name| format!("in the variant {name}: "));
+        (group.reason, group.reproduce) = (variant.unwrap_or_default() + reason, Some(saved::name_command(&folder)?));
+        Ok(())
     }
 
     /// Adds a trial to the statistics, and its events to the table of moments.
-    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, took: Duration) {
+    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool, has_crash: bool) {
         let (now_s, state) = (self.now_s(), &mut self.state);
-        state.trials_s += took.as_secs_f64();
         state.workloads_s += outcome.duration as f64 / 1e9;
-        // A trial has many nemeses, and has still tested something if one of them had no effect.
-        let was_judged = outcome.operations > 0 && !outcome.reason.contains(NOTHING_TO_JUDGE);
-        let has_tested = outcome.exit == Exit::Nothing && was_judged && outcome.faults > 0;
-        if outcome.exit > Exit::Gate && outcome.exit != Exit::Violation && !has_tested {
-            let (count, last) = state.undecided.entry(outcome.exit.code()).or_default();
-            (*count, *last) = (*count + 1, outcome.reason.clone());
+        if let Some(variant) = &proposal.test.variant {
+            let tally = state.variants.entry(variant.clone()).or_default();
+            (tally.tried, tally.worked) = (tally.tried + 1, tally.worked + u64::from(is_judged));
         }
         let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
-        state.coverage.add((&outcome.workload, outcome.operations > 0), &proposal.faults, results, now_s);
+        if let Some(profile) = &mut state.profile {
+            profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
+        }
+        state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
         // The last lines of a node that has crashed would lead later trials to the same crash.
-        if Suspect::all(results).iter().any(|suspect| suspect.symptom.checker == "processes") {
+        if has_crash {
             return;
         }
         // A cluster that never served has noted no events.
         let sightings: Vec<Sighting> = recorded::read(&RunDir::new(run).events()).unwrap_or_default();
-        let recovery = 2 * state.profile.as_ref().map_or(self.space.usual.fail_over(), |profile| profile.fail_over.0);
+        let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
         let trial = Seen { plan: &proposal.faults, faults: &results.faults, nodes: proposal.test.nodes, recovery };
         state.coverage.moments.add(&sightings, &trial, now_s);
     }
@@ -194,9 +299,9 @@ impl Search<'_> {
     /// more trials lack one of its nemeses.
     fn avoided(&self, seed: u64) -> Vec<String> {
         let mut rng = seed::rng(seed, "avoided");
-        let findings = self.state.findings.iter().filter(|finding| !finding.signature.nemeses.is_empty());
+        let findings = self.state.findings.iter().filter(|finding| !finding.first().signature.nemeses.is_empty());
         let avoided = findings.filter_map(|finding| {
-            let nemeses = &finding.signature.nemeses;
+            let nemeses = &finding.first().signature.nemeses;
             let nemesis = nemeses.iter().nth(rng.random_range(0..nemeses.len()))?;
             rng.random_bool((1.0 - 1.0 / (finding.trials + 1) as f64).min(AVOIDED_MAX)).then(|| nemesis.clone())
         });
@@ -210,42 +315,77 @@ impl Search<'_> {
         for attempt in 0..DRAWS_MAX {
             let seed = self.next_seed().wrapping_add(attempt << 32);
             let mut moments = self.state.coverage.moments.clone();
-            let trial = self.space.draw(
-                (seed, slice, Duration::from_secs_f64(self.now_s())),
-                profile,
-                &self.avoided(seed),
-                &mut moments,
-            );
+            // If no trial of a variant fits, the next variant may still have one.
+            let space = self.variants.of(self.state.seed.wrapping_add(self.drawn + attempt * 2 / DRAWS_MAX));
+            let (age, longest) = (Duration::from_secs_f64(self.now_s()), self.left() / PARTS_MIN);
+            let trial = space.draw((seed, slice, age), longest, profile, &self.avoided(seed), &mut moments);
             let trial = trial.map_err(Failure::bad_input)?;
-            if self.cost(&trial.test) <= self.left() {
+            let cost = self.cost(&trial.test);
+            if cost <= self.left() {
                 self.state.coverage.moments = moments;
+                self.drawn += 1;
                 return Ok(Some(trial));
             }
+            self.cheapest = Some(self.cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
         }
         Ok(None)
+    }
+
+    /// Returns a trial that measures the rate again, if one is due.
+    fn next_measurement(&mut self) -> Result<Option<Trial>, Failure> {
+        let space = self.variants.first();
+        if self.drawn < self.measuring || !space.varies_rate() {
+            return Ok(None);
+        }
+        self.measuring *= MEASURING_GROWTH;
+        let trial = space.rate_trial(self.next_seed()).map_err(Failure::bad_input)?;
+        Ok(Some(trial).filter(|trial| self.cost(&trial.test) <= self.left()))
     }
 }
 
 impl Exploration<'_, '_> {
     fn next(&mut self) -> Result<Option<(Trial, Task)>, Failure> {
         let search = &mut *self.search;
-        if let Some(planned) = &mut self.planned {
-            return Ok(planned.pop().map(|trial| (trial, Task::Explore)));
-        }
-        let jobs = search.jobs();
-        if search.is_over() || !search.outages.is_empty() || self.running.len() as f64 >= jobs {
+        if search.is_over() {
             return Ok(None);
         }
-        let refining = self.running.values().filter(|running| !matches!(running.task, Task::Explore)).count();
+        if let Some(planned) = &mut self.planned {
+            return Ok(planned.pop().map(|trial| (trial, Task::Measure)));
+        }
+        let (jobs, tasks) = (search.jobs(), || self.running.values().map(|running| &running.task));
+        let replay = search.next_replay();
+        let is_due_alone = replay.as_ref().is_some_and(|replay| replay.is_alone);
+        let is_one_alone = tasks().any(|task| matches!(task, Task::Replay { is_alone: true, .. }));
+        if self.running.len() as f64 >= jobs || is_one_alone || is_due_alone && !self.running.is_empty() {
+            return Ok(None);
+        }
+        let refining = tasks().filter(|task| matches!(task, Task::Attempt(..) | Task::Replay { .. })).count();
         if (refining as f64) < jobs * REFINING_MAX {
-            let attempt = search.next_attempt().map(|(number, attempt, trial)| (trial, Task::Attempt(number, attempt)));
-            let next = attempt.or_else(|| search.next_doubt().map(|(doubt, trial)| (trial, Task::Doubt(doubt.into()))));
+            let attempt = if is_due_alone { None } else { search.next_attempt() };
+            let next = attempt.map(|(number, attempt, trial)| (trial, Task::Attempt(number, attempt))).or_else(|| {
+                let Replay { number, trial, is_alone } = replay?;
+                search.begin_replay(number);
+                Some((trial, Task::Replay { number, is_alone }))
+            });
             if let Some((mut trial, task)) = next {
                 trial.test.seed = search.next_seed();
                 return Ok(Some((trial, task)));
             }
         }
+        if let Some(trial) = search.next_measurement()? {
+            return Ok(Some((trial, Task::Measure)));
+        }
         Ok(search.draw()?.map(|trial| (trial, Task::Explore)))
+    }
+
+    fn show_progress(&mut self) {
+        self.last_line = Instant::now();
+        let (state, left) = (&self.search.state, duration_of(Duration::from_secs(self.search.left().as_secs())));
+        let faults = count(state.coverage.faults.values().map(|tally| tally.worked).sum());
+        let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
+        let situations = state.coverage.discoveries().len();
+        self.search
+            .say(&format!("{trials} trials · {faults} faults · {situations} situations · {findings} · {left} left"));
     }
 }
 
@@ -254,58 +394,49 @@ impl Strategy for Exploration<'_, '_> {
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
         let Some((Trial { mut test, faults, is_bearable }, task)) = self.next()? else { return Ok(None) };
-        (test.out, test.notes_events) = (self.search.trials_folder(), true);
         self.search.state.trials += 1;
+        (test.out, test.notes_events) = (self.search.trials_folder().join(self.search.state.trials.to_string()), true);
         self.running.insert(test.seed, Running { start: Instant::now(), is_bearable, task });
         Ok(Some(Proposal::new("trial", (test, faults))))
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
         let (search, running) = (&mut *self.search, self.running.remove(&outcome.seed).expect("it was proposed"));
-        if outcome.exit == Exit::Interrupted {
-            return Ok(());
-        }
         let took = running.start.elapsed();
-        if self.planned.is_some() {
-            results(outcome)?;
-            if outcome.operations == 0 {
-                return Err(Failure {
-                    exit: outcome.exit.max(Exit::Nothing),
-                    text: format!("the first trial failed: {}", outcome.reason),
-                });
-            }
-            self.last = Some(Measured::of(outcome, took));
-        }
-        search.count(proposal, outcome, took);
+        search.state.trials_s += took.as_secs_f64();
         search.adapt_width(outcome, took);
-        if !matches!(running.task, Task::Explore) {
-            search.refining += took.div_f64(search.jobs().max(1.0));
-        }
-        let (suspects, run) =
-            (outcome.results.as_deref().map(Suspect::all), outcome.folder.clone().unwrap_or_default());
-        let suspects = suspects.filter(|_| [Exit::Violation, Exit::Gate].contains(&outcome.exit)).unwrap_or_default();
-        match (running.task, outcome.exit) {
-            (Task::Attempt(number, attempt), Exit::Violation) => {
-                search.end_attempt((number, attempt), suspects, &run)?
+        search.refining += match running.task {
+            Task::Measure | Task::Explore => Duration::ZERO,
+            Task::Replay { is_alone: true, .. } => took,
+            Task::Attempt(..) | Task::Replay { .. } => took.div_f64(search.jobs().max(1.0)),
+        };
+        self.last = self.planned.is_some().then(|| Measured::of(outcome, took));
+        let end = search.end_trial((running.task, running.is_bearable), proposal, outcome)?;
+        if self.planned.is_some() && !search.is_ended() {
+            // Most likely, the system's file has a mistake, and each further trial would end like this one.
+            if outcome.operations == 0 && !search.has_served {
+                search.failure = Some(first_failure(outcome, &end, search));
             }
-            (Task::Attempt(number, attempt), _) => search.end_attempt((number, attempt), Vec::new(), &run)?,
-            (_, Exit::Violation) => search.note(suspects, &run)?,
-            (Task::Doubt(doubt), _) => search.end_doubt(*doubt, suspects, &run)?,
-            (Task::Explore, Exit::Gate) if running.is_bearable => search.doubt(suspects, &run)?,
-            (Task::Explore, _) => {}
+            search.has_served |= outcome.operations > 0;
         }
-        let _moved = fs::remove_dir_all(run);
         if self.last_line.elapsed() >= PROGRESS {
-            self.last_line = Instant::now();
-            let (state, left) = (&search.state, duration_of(Duration::from_secs(search.left().as_secs())));
-            let faults = count(state.coverage.faults.values().map(|tally| tally.worked).sum());
-            let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
-            let situations = state.coverage.discoveries().len();
-            search.say(&format!(
-                "{trials} trials · {faults} faults · {situations} situations · {findings} · {left} left"
-            ));
+            self.show_progress();
         }
-        // New findings are saved already. The table of moments can be large.
-        if search.now_s() - search.state.spent_s >= SAVING.as_secs_f64() { search.save() } else { Ok(()) }
+        Ok(())
     }
+
+    fn is_done(&self) -> bool {
+        self.search.is_ended()
+    }
+}
+
+/// Returns the error for a first trial in which no operation succeeded.
+fn first_failure(outcome: &Outcome, end: &End, search: &Search<'_>) -> Failure {
+    let (exit, reason, folder) = match end {
+        End::Undecided(kind, reason) => (kind.exit(), reason, Some(kind.folder(&search.folder))),
+        _ => (Exit::Gate, &outcome.reason, search.state.doubts.last().map(|doubt| doubt.folder(&search.folder))),
+    };
+    let run = folder.map(|folder| folder.join(saved::RUN)).filter(|run| run.exists());
+    let place = run.map(|run| format!("\nits run is in {}", from_here(&run).display())).unwrap_or_default();
+    Failure { exit, text: format!("the first trial failed: {reason}{place}") }
 }

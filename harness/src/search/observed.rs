@@ -1,0 +1,109 @@
+//! The violations and the missed limits of a trial, each as the data by which a search compares it with others.
+
+use super::{
+    Identity,
+    signature::{PROCESSES, Signature, kind, nemeses_until},
+};
+use crate::{
+    checker::{Results, Verdict, Violation, Witness},
+    pattern,
+    shrink::{RECOVERY, Symptom},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// One symptom in one trial.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Observed {
+    pub identity: Identity,
+    /// The identity in words, and all nemeses that may have caused it. No comparison uses the words.
+    pub signature: Signature,
+    /// The kind that it has in the accept files of earlier versions.
+    pub earlier_kind: String,
+    pub symptom: Symptom,
+    pub variant: Option<String>,
+    pub summary: String,
+    /// In ns since the start of the workload, if it is known.
+    pub time: Option<u64>,
+}
+
+impl Observed {
+    /// Returns each different symptom of a run, with its earliest violation. Consequences are left out: wrong answers
+    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself.
+    pub fn all(results: &Results, variant: Option<&str>) -> Vec<Observed> {
+        let invalid = results.checkers.iter().filter(|(_, result)| result.verdict == Verdict::Invalid);
+        // A failed check of the record is a failure of the harness.
+        let invalid = invalid.filter(|(name, _)| *name != "record");
+        let mut violations = Vec::new();
+        for (checker, result) in invalid {
+            violations.extend(result.violations.iter().map(|violation| (checker.as_str(), violation.clone())));
+            violations
+                .extend(result.violations.is_empty().then(|| (checker.as_str(), plain(checker, &result.summary))));
+        }
+        // The results of earlier versions have only the exit code for that.
+        let is_only_reason =
+            violations.is_empty() && Symptom::all(results).iter().any(|(it, _)| it.checker == RECOVERY);
+        let not_recovered = results.obstacles.not_recovered.as_ref().or(is_only_reason.then_some(&results.reason));
+        violations.extend(not_recovered.map(|reason| (RECOVERY, plain("Recovery", reason))));
+        violations.sort_by_key(|(_, violation)| violation.place());
+
+        let mut all = Vec::<Observed>::new();
+        for (checker, violation) in violations {
+            let symptom = Symptom { checker: checker.to_owned(), property: violation.property.clone() };
+            let identity = Identity::of(checker, &violation);
+            let observed = Observed {
+                signature: Signature { kind: identity.to_string(), nemeses: nemeses_until(results, violation.time) },
+                earlier_kind: kind(&symptom, &violation.summary, &violation.explanation),
+                variant: variant.map(str::to_owned),
+                summary: violation.summary,
+                time: violation.time,
+                identity,
+                symptom,
+            };
+            if !all.iter().any(|known| known.is_like(&observed)) {
+                all.push(observed);
+            }
+        }
+        let has_broken_raft = all.iter().any(|it| it.identity == Identity::BrokenRaft);
+        let has_cause = has_broken_raft || all.iter().any(Observed::is_crash);
+        all.retain(|it| match it.identity {
+            _ if !it.symptom.is_safety() => !has_cause,
+            Identity::WrongAnswer { .. } | Identity::Property { .. } => !has_broken_raft,
+            _ => true,
+        });
+        all
+    }
+
+    /// Returns whether a node has ended by itself.
+    pub fn is_crash(&self) -> bool {
+        self.symptom.checker == PROCESSES
+    }
+
+    /// Returns whether both are the same symptom in the same variant, whatever their faults.
+    pub fn is_like(&self, other: &Observed) -> bool {
+        (&self.identity, &self.symptom, &self.variant) == (&other.identity, &other.symptom, &other.variant)
+    }
+
+    /// Returns whether `other` may have the same cause.
+    pub fn explains(&self, other: &Observed) -> bool {
+        other.is_of(&self.identity, &self.signature.nemeses)
+    }
+
+    /// Returns whether it has this identity, and had these nemeses. A message of a node names the cause by itself.
+    pub fn is_of(&self, identity: &Identity, nemeses: &BTreeSet<String>) -> bool {
+        identity.covers(&self.identity) && (identity.has_message() || self.signature.had(nemeses))
+    }
+
+    /// As [`Observed::is_of`], for a kind in words, in which `*` stands for any text.
+    pub fn is_of_kind(&self, kind: &str, nemeses: &BTreeSet<String>) -> bool {
+        let earlier =
+            |nemeses: &BTreeSet<String>| Signature { kind: self.earlier_kind.clone(), nemeses: nemeses.clone() };
+        [&self.earlier_kind, &self.signature.kind].iter().any(|words| pattern::matches(kind, words))
+            && earlier(nemeses).explains(&earlier(&self.signature.nemeses))
+    }
+}
+
+fn plain(property: &str, summary: &str) -> Violation {
+    let (property, summary) = (property.to_owned(), summary.to_owned());
+    Violation { property, summary, explanation: Vec::new(), time: None, witness: Witness::None }
+}

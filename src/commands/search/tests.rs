@@ -1,0 +1,325 @@
+//! The bookkeeping of a search, on made-up outcomes.
+
+use super::{account::Undecided, trials::Task, *};
+use crate::plan;
+use harness::{
+    checker::{Aftermath, CheckResult, Obstacles, Results, Verdict, Violation, Witness},
+    history::{Effect, Fault},
+    nemesis::Schedule,
+    series::{Outcome, Proposal},
+    store::{RunDir, save_json},
+};
+use state::Profile;
+use std::path::Path;
+
+/// The checker, the property and the text of a violation.
+type Said = (&'static str, &'static str, &'static str);
+
+const LOST: Said = ("set-full", "Lost Element", "7 is lost");
+const LOST_SUM: Said = ("counter", "Lost Addition", "3 is missing");
+const INVENTED: Said = ("set-full", "Unexpected Element", "424242 was never added");
+const METRICS: Said = ("logs", "Clean Logs", "ERROR no metrics at 9");
+const CHECKSUM: Said = ("logs", "Clean Logs", "ERROR bad checksum");
+const OUTAGE: Said = ("availability", "Availability", "no answer for 4 s");
+const KNOWN_LINE: &str = "[[accepted]]\nkind = 'forbidden-line'\nline = 'ERROR no *'\nnemeses = []\n";
+
+/// A trial under one kill.
+#[derive(Clone, Default)]
+struct Made {
+    violations: Vec<Said>,
+    obstacles: Obstacles,
+    variant: Option<&'static str>,
+    is_unbearable: bool,
+    /// The exit code of a trial that could not be run.
+    error: Option<Exit>,
+}
+
+fn with(violations: &[Said]) -> Made {
+    Made { violations: violations.to_vec(), ..Made::default() }
+}
+
+fn not_recovered() -> Made {
+    let obstacles = Obstacles { not_recovered: Some("n1 did not come back".to_owned()), ..Obstacles::default() };
+    Made { obstacles, is_unbearable: true, ..Made::default() }
+}
+
+impl Made {
+    fn results(&self) -> Results {
+        let mut kill = Fault { nemesis: "kill".to_owned(), started: Some(1), ..Fault::default() };
+        kill.evidence.effect = Effect::Installed;
+        let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
+        let mut results = Results { faults: vec![kill], obstacles, aftermath, ..Results::default() };
+        for &(checker, property, text) in &self.violations {
+            let (summary, explanation) = (text.to_owned(), vec![String::new(), text.to_owned()]);
+            let invalid = || CheckResult { verdict: Verdict::Invalid, ..CheckResult::default() };
+            let violation =
+                Violation { property: property.to_owned(), summary, explanation, time: None, witness: Witness::None };
+            results.checkers.entry(checker.to_owned()).or_insert_with(invalid).violations.push(violation);
+        }
+        results
+    }
+
+    /// Lets the search observe this trial, with the files of its run.
+    fn end(&self, search: &mut Search<'_>, task: Task) {
+        search.state.trials += 1;
+        let (out, variant) = (search.trials_folder(), self.variant.map(str::to_owned));
+        let test = Test { out, variant, ..search.variants.first().usual.clone() };
+        let (run, results) = (RunDir::new(test.out.join("run")), self.results());
+        fs::create_dir_all(run.path()).unwrap();
+        save_json(&run.test(), &test).unwrap();
+        save_json(&run.results(), &results).unwrap();
+        save_json(&run.schedule(), &Schedule::of(0, &[], &BTreeMap::new())).unwrap();
+        let outcome = Outcome {
+            workload: test.workload.clone(),
+            nemesis: "kill".to_owned(),
+            seed: test.seed,
+            exit: self.error.unwrap_or(Exit::Valid),
+            reason: "the harness panicked".to_owned(),
+            symptom: None,
+            time_s: None,
+            duration: 1,
+            operations: 9,
+            faults: 1,
+            reproduce: String::new(),
+            folder: None,
+            results: self.error.is_none().then(|| Box::new(results)),
+        };
+        search.end_trial((task, !self.is_unbearable), &Proposal::new("", (test, Vec::new())), &outcome).unwrap();
+    }
+
+    fn replay(&self, search: &mut Search<'_>) {
+        let replay = search.next_replay().expect("a replay is due");
+        search.begin_replay(replay.number);
+        self.end(search, Task::Replay { number: replay.number, is_alone: replay.is_alone });
+    }
+}
+
+/// A stored search.
+struct Stored(tempfile::TempDir);
+
+impl Stored {
+    fn of(accepted: &str, trials: &[Made]) -> Stored {
+        let stored = Stored(tempfile::tempdir().unwrap());
+        State { profile: Some(Profile::example()), ..State::new("raft".to_owned(), 1) }.save(stored.path()).unwrap();
+        stored.resume(accepted, |search| trials.iter().for_each(|trial| trial.end(search, Task::Explore)));
+        stored
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn resume(&self, accepted: &str, act: impl FnOnce(&mut Search<'_>)) {
+        let (test, budget) = (TestOptions::parse("--nemesis kill").unwrap(), Duration::from_secs(3600));
+        let variants = Variants::new(test.clone()).unwrap();
+        let options = SearchOptions {
+            budget: Span(budget),
+            accept: None,
+            resume: None,
+            black_box: false,
+            jobs: Some(1),
+            slice: None,
+            test,
+        };
+        let (accepted, stored) = (Accepted::parse(accepted).unwrap(), (self.state(), self.path().to_owned()));
+        let mut search = Search::new(&options, &variants, accepted, stored, budget).ok().unwrap();
+        search.take_up().unwrap();
+        act(&mut search);
+        search.save().unwrap();
+    }
+
+    fn state(&self) -> State {
+        State::read(self.path(), None).unwrap()
+    }
+
+    /// Returns the exit code, and the numbers of clean trials, of those with findings, and of undecided ones.
+    fn ends(&self) -> (u8, [u64; 3]) {
+        let state = self.state();
+        let counts = [state.account.clean, state.account.with_finding, state.account.undecided];
+        assert_eq!(counts.iter().sum::<u64>(), state.trials);
+        (state.verdict().0.code(), counts)
+    }
+
+    /// Returns the results in a folder, which must have a test that the summary names.
+    fn kept(&self, folder: &str) -> String {
+        let (folder, summary) = (self.path().join(folder), summary::text(&self.state(), self.path()));
+        assert!(summary.contains(folder.join("test.toml").to_str().unwrap()), "{summary}");
+        let options = format!("--schedule {}", folder.join("test.toml").display());
+        plan::plan(&TestOptions::parse(&options).unwrap())
+            .map(drop)
+            .or_else(|error| if error.contains("no variants") { Ok(()) } else { Err(error) })
+            .unwrap();
+        fs::read_to_string(folder.join("run/results.json")).unwrap()
+    }
+
+    fn merged(parts: &[&Stored]) -> Stored {
+        let (merged, mut whole) = (Stored(tempfile::tempdir().unwrap()), State::new("raft".to_owned(), 1));
+        parts.iter().for_each(|part| merge::add(&mut whole, merged.path(), (part.state(), part.path())).unwrap());
+        saved::name_commands(&mut whole, merged.path()).unwrap();
+        whole.save(merged.path()).unwrap();
+        merged
+    }
+}
+
+impl std::fmt::Debug for Failure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+#[test]
+fn valid_needs_a_drawn_trial_that_was_judged() {
+    let obstacles = Obstacles { not_judged: Some("no write was seen".to_owned()), ..Obstacles::default() };
+    let (vain, clean) = (Made { obstacles, ..Made::default() }, Made::default());
+    assert_eq!(Stored::of("", &[clean.clone(), vain.clone()]).ends(), (0, [1, 0, 1]));
+    let stored = Stored::of("", std::slice::from_ref(&vain));
+    stored.resume("", |search| (0..2).for_each(|_| clean.end(search, Task::Measure)));
+    assert_eq!(stored.ends(), (4, [2, 0, 1]));
+    assert!(stored.kept("undecided/nothing").contains("no write was seen"));
+    assert_eq!(Stored::of(KNOWN_LINE, &[with(&[METRICS])]).ends(), (0, [0, 1, 0]));
+    assert_eq!(Stored::of(KNOWN_LINE, &[Made { violations: vec![METRICS], ..vain }]).ends(), (4, [0, 0, 1]));
+}
+
+#[test]
+fn one_failure_of_the_harness_is_kept_and_decides_the_exit_code() {
+    let (failed, clean) = (Made { error: Some(Exit::Trouble), ..Made::default() }, Made::default());
+    let stored = Stored::of("", &[clean.clone(), clean.clone(), failed.clone(), clean.clone()]);
+    assert_eq!(stored.ends(), (255, [3, 0, 1]));
+    let merged = Stored::merged(&[&Stored::of("", &[Made::default()]), &stored]);
+    assert_eq!(merged.ends(), (255, [4, 0, 1]));
+    merged.kept("undecided/failure");
+    let obstacles = Obstacles { trouble: Some("the disk is full".to_owned()), ..Obstacles::default() };
+    assert_eq!(Stored::of(KNOWN_LINE, &[clean, Made { obstacles, ..with(&[METRICS]) }]).ends().0, 255);
+    assert_eq!(Stored::of("", &[failed, with(&[LOST])]).ends(), (1, [0, 1, 1]));
+}
+
+#[test]
+fn each_violation_of_a_trial_keeps_the_run() {
+    let stored = Stored::of(KNOWN_LINE, &[with(&[METRICS, CHECKSUM, LOST, INVENTED]), with(&[METRICS, LOST])]);
+    assert_eq!(stored.ends(), (1, [0, 2, 0]));
+    let findings = stored.state().findings;
+    let seen = Vec::from_iter(findings.iter().map(|finding| (finding.trials, finding.is_accepted)));
+    assert_eq!(seen, [(2, true), (1, false), (2, false), (1, false)]);
+    (1..=4).for_each(|number| assert!(stored.kept(&format!("findings/{number}")).contains("424242")));
+}
+
+#[test]
+fn a_new_symptom_or_variant_of_a_finding_has_its_own_run_also_after_a_merge() {
+    let fast = |said| Made { variant: Some("fast"), ..with(&[said]) };
+    let safe = Made { variant: Some("safe"), ..with(&[("set-full", "Lost Element", "99 is lost")]) };
+    let whole = Stored::of("", &[fast(LOST), fast(LOST_SUM), safe.clone(), fast(LOST)]);
+    let merged =
+        Stored::merged(&[&Stored::of("", &[fast(LOST)]), &Stored::of("", &[fast(LOST_SUM), safe, fast(LOST)])]);
+    for stored in [whole, merged] {
+        let state = stored.state();
+        assert_eq!(
+            Vec::from_iter(state.findings.iter().map(|it| it.title())),
+            ["wrong answers (lost) under kill, in the variants fast, safe"]
+        );
+        assert!(
+            stored.kept("findings/1").contains(LOST.2) && stored.kept("findings/1/symptoms/2").contains(LOST_SUM.2)
+        );
+        assert!(stored.kept("findings/1/symptoms/3").contains("99 is lost"));
+        summary::write(&state, stored.path()).unwrap();
+        for file in ["report.html", "junit.xml", "findings.toml", "search.json"] {
+            assert!(fs::read_to_string(stored.path().join(file)).unwrap().contains("safe"), "{file}");
+        }
+    }
+}
+
+#[test]
+fn a_cluster_that_does_not_come_back_is_never_valid_under_any_load() {
+    let hidden = Made { violations: vec![METRICS], ..not_recovered() };
+    let stored = Stored::of(KNOWN_LINE, &[Made::default(), hidden.clone()]);
+    assert_eq!(stored.ends(), (4, [1, 0, 1]));
+    assert!(Stored::merged(&[&stored]).kept("unconfirmed/1").contains("did not come back"));
+    stored.resume(KNOWN_LINE, |search| (0..3).for_each(|_| hidden.replay(search)));
+    assert_eq!(stored.ends(), (3, [1, 4, 0]));
+    assert!(stored.kept("findings/2").contains("did not come back") && !stored.path().join("unconfirmed").exists());
+
+    let once = Stored::of("", &[Made::default(), not_recovered()]);
+    once.resume("", |search| Made::default().replay(search));
+    assert_eq!(once.ends(), (4, [2, 0, 1]));
+    once.kept("undecided/not-recovered");
+    let accepted = "[[accepted]]\nkind = 'outage'\nnemeses = ['kill']";
+    assert_eq!(Stored::of(accepted, &[not_recovered()]).ends(), (0, [0, 1, 0]));
+}
+
+#[test]
+fn an_outage_that_the_load_or_the_machine_explains_accuses_no_system() {
+    let stored = Stored::of("", &[Made::default(), Made { is_unbearable: true, ..with(&[OUTAGE]) }, with(&[OUTAGE])]);
+    assert_eq!(stored.ends(), (4, [1, 0, 2]));
+    stored.resume("", |search| [with(&[OUTAGE]), Made::default()].iter().for_each(|made| made.replay(search)));
+    assert_eq!(stored.ends(), (0, [2, 0, 3]));
+    assert_eq!(
+        Vec::from_iter(stored.state().account.kinds.into_keys()),
+        [Undecided::NotRepeated, Undecided::Overloaded]
+    );
+}
+
+#[test]
+fn a_violation_in_the_replay_of_an_outage_is_a_finding() {
+    let stored = Stored::of("", &[with(&[OUTAGE])]);
+    stored.resume("", |search| [with(&[OUTAGE]), with(&[LOST])].iter().for_each(|made| made.replay(search)));
+    assert_eq!(stored.ends(), (1, [0, 1, 2]));
+}
+
+#[test]
+fn the_written_entries_accept_their_findings_and_no_others() {
+    let crash = |text| ("processes", "Process Liveness", text);
+    let own = |text| ("own-check", "Own Check", text);
+    let fast = |said: Said| Made { variant: Some("fast"), ..with(&[said]) };
+    let known = [LOST, METRICS, crash("panic: no log at 7"), own("replicas differ"), ("mine", "Mine", "x")].map(fast);
+    let text = Accepted::text(&Stored::of("", &known).state().findings);
+    let again = Stored::of(&text, &known);
+    assert_eq!((again.ends().0, summary::warnings(&again.state())), (0, Vec::new()), "{text}");
+    let others =
+        [INVENTED, LOST_SUM, CHECKSUM, crash("panic: no vote"), own("a gap"), ("mine", "Other", "x")].map(fast);
+    for other in others.into_iter().chain([Made { variant: Some("safe"), ..with(&[LOST]) }]) {
+        assert_eq!(Stored::of(&text, &[known[0].clone(), other.clone()]).ends().0, 1, "{:?}", other.violations);
+    }
+}
+
+#[test]
+fn entries_of_earlier_versions_accept_as_before_with_warnings() {
+    let entry = |kind: &str, nemeses: &str| format!("[[accepted]]\nkind = '{kind}'\nnemeses = [{nemeses}]\n");
+    let text = entry("wrong answers", "'restart'") + &entry("forbidden line (ERROR no metrics at #)", "'pause'");
+    let stored = Stored::of(&(text + &entry("outage", "")), &[with(&[LOST, INVENTED, METRICS])]);
+    let warnings = summary::warnings(&stored.state());
+    assert_eq!((stored.ends().0, warnings.len()), (0, 2), "{warnings:?}");
+    assert!(warnings[0].starts_with("entry 1") && warnings[0].contains("too wide"));
+    assert!(warnings[1].starts_with("entry 3") && warnings[1].contains("matches nothing"));
+    assert_eq!(Stored::of(&entry("wrong answers", "'pause'"), &[with(&[LOST])]).ends().0, 1);
+    assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS])]).ends().0, 0);
+    assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS, CHECKSUM])]).ends().0, 1);
+}
+
+#[test]
+fn an_entry_whose_fields_do_not_fit_is_refused() {
+    for (fields, expected) in [
+        ("kind = 'wrong-answer'", "`class`"),
+        ("kind = 'wrong-answer'\nclass = 'lots'", "`lots`"),
+        ("kind = 'crash'\nline = 'x'", "no `line`"),
+        ("kind = 'crashes'\nmessage = 'x'", "`crashes`"),
+    ] {
+        let error = Accepted::parse(&format!("[[accepted]]\nnemeses = []\n{fields}")).unwrap_err();
+        assert!(error.starts_with("entry 1") && error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn a_search_of_an_earlier_version_gets_its_cases_and_its_account() {
+    let stored =
+        Stored::of("", &[Made::default(), with(&[LOST]), Made { error: Some(Exit::Unknown), ..Made::default() }]);
+    let mut file: serde_json::Value = crate::recorded::read(&stored.path().join(state::FILE)).unwrap();
+    file.as_object_mut().unwrap().retain(|name, _| !["account", "doubts", "variants"].contains(&name.as_str()));
+    file["findings"][0].as_object_mut().unwrap().remove("cases");
+    file["findings"][0]["signature"]["kind"] = "wrong answers".into();
+    file["findings"][0]["symptoms"] = serde_json::json!(["set-full: Lost Element", "queue: Lost Element"]);
+    fs::write(stored.path().join(state::FILE), file.to_string()).unwrap();
+    let entry = "[[accepted]]\nkind = 'wrong answers'\nnemeses = []\nsymptoms = ['set-full: *']";
+    stored.resume(entry, |search| with(&[LOST]).end(search, Task::Explore));
+    assert_eq!((stored.ends(), stored.state().findings.len()), ((1, [1, 2, 1]), 1));
+    stored.resume(&Accepted::text(&stored.state().findings), |_| {});
+    assert_eq!(stored.ends().0, 0);
+}
