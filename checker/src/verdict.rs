@@ -1,8 +1,9 @@
 //! The result of a checker: its verdict, and the violations that support it.
 
 use super::witness::{Witness, WitnessOperation, WitnessOrder};
+use crate::objects::WrongAnswer;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A verdict. Verdicts are ordered by severity: over several checkers, the greatest one wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -44,6 +45,16 @@ pub struct CheckResult {
 /// The maximum number of violations that are kept in full.
 pub(super) const VIOLATIONS_MAX: usize = 20;
 
+/// Keeps the first violation of each property and each class of wrong answer, and the earliest others up to the limit. So
+/// a frequent bug hides no rare one.
+pub(super) fn limit(violations: &mut Vec<Violation>) {
+    let mut kinds = BTreeSet::new();
+    let is_first = |it: &Violation| kinds.insert((it.property.clone(), WrongAnswer::marked_in(it)));
+    let mut are_first = violations.iter().map(is_first).collect::<Vec<_>>().into_iter();
+    let mut others = 0..VIOLATIONS_MAX.saturating_sub(kinds.len());
+    violations.retain(|_| are_first.next() == Some(true) || others.next().is_some());
+}
+
 /// The name of the count that marks a checker that panicked. This is a defect of the harness, and not a verdict.
 pub const BREAKDOWNS: &str = "breakdowns";
 
@@ -75,7 +86,7 @@ impl CheckResult {
             Some(first) => (Verdict::Invalid, first.summary.clone()),
             None => (Verdict::Valid, valid()),
         };
-        violations.truncate(VIOLATIONS_MAX);
+        limit(&mut violations);
         CheckResult { verdict, summary, violations, counts }
     }
 

@@ -4,7 +4,7 @@ use super::key::KeyVerdict;
 use crate::history::ONLY_KEY;
 use crate::{
     CheckResult, Verdict, Violation,
-    verdict::{CONTRADICTIONS, UNFIT, VIOLATIONS_MAX},
+    verdict::{CONTRADICTIONS, UNFIT, limit},
 };
 use std::collections::BTreeMap;
 
@@ -55,6 +55,6 @@ pub fn combine(verdicts: Vec<(String, KeyVerdict)>, operations: usize) -> CheckR
         let every = if keys == 1 { "the key is".into() } else { format!("all {keys} keys are") };
         (Verdict::Valid, format!("{every} linearizable ({operations} operations)"))
     };
-    violations.truncate(VIOLATIONS_MAX);
+    limit(&mut violations);
     CheckResult { verdict, summary, violations, counts }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use whitewater_checker::history::{ONLY_KEY, Operation, Outcome, numbered};
 use whitewater_checker::linearizability::{KeyVerdict, combine};
-use whitewater_checker::objects::ObjectKind;
+use whitewater_checker::objects::{ObjectKind, WrongAnswer};
 use whitewater_checker::{Budget, CheckResult, Linearizability, Violation, Witness};
 
 /// Returns a successful operation as it is read from a history without times and keys.
@@ -352,4 +352,48 @@ fn the_earliest_violation_is_told_first_and_last_those_without_a_time() {
         .map(|(key, violation)| (key.to_owned(), KeyVerdict::Violated { violation: Box::new(violation), steps: 1 }));
     let result = combine(verdicts.collect(), 3);
     assert_eq!((result.summary.as_str(), result.violations[2].time), ("3 of 3 keys not linearizable: early", None));
+}
+
+#[test]
+fn later_operations_show_the_class_of_a_wrong_answer() {
+    use ObjectKind::{CasRegister, Counter, Queue, Set};
+    for (kind, history, class) in [
+        (CasRegister, "write 1; write 2; read 1; read 2", "stale"),
+        (CasRegister, "write 1; write 2; read 1; write 3; read 2; write 4", "stale"),
+        (CasRegister, "write 1; write 2; read 2; read 1", "lost"),
+        (CasRegister, "write 1; read null; read null; read null; write 2; read 2", "lost"),
+        (CasRegister, "write 1; write 2; cas [1,3]; write 4", "lost"),
+        (CasRegister, "write 1; write 2; read 1; write 3; read 3", ""),
+        (CasRegister, "write 1; read 7", "invented"),
+        (Set, "add 1; add 2; read [1]; read [1,2]", "stale"),
+        (Set, "add 1; add 2; read [1]; add 3; read [1,3]", "lost"),
+        (Set, "add 1; read [1,1]", "duplicated"),
+        (Set, "add 1; read [1,7]", "invented"),
+        (Counter, "add 2; add 3; read 2; read 5", "stale"),
+        (Counter, "add 2; add 3; read 2; add 1; read 3", "lost"),
+        (Counter, "add 2; add 3; read 8", "duplicated"),
+        (Counter, "add 2; read 99", "invented"),
+        (Queue, "enqueue 1; dequeue null; dequeue 1", "stale"),
+        (Queue, "enqueue 1; enqueue 2; dequeue 2; dequeue null", "lost"),
+        (Queue, "enqueue 1; enqueue 2; dequeue 2; dequeue 1", "reordered"),
+        (Queue, "enqueue 1; dequeue 1; dequeue 1", "duplicated"),
+        (Queue, "enqueue 1; dequeue 7", "invented"),
+    ] {
+        let steps = history.split("; ").map(|step| step.split_once(' ').unwrap());
+        let steps: Vec<_> = steps.map(|(f, value)| (f, serde_json::from_str(value).unwrap())).collect();
+        let initial = if kind == Counter { json!(0) } else { Value::Null };
+        let found = WrongAnswer::marked_in(&violation(kind, initial, &in_turn(&steps)));
+        assert_eq!(found.map_or("", WrongAnswer::name), class, "{history}");
+    }
+}
+
+#[test]
+fn many_violations_of_one_class_hide_none_of_another() {
+    let reading = |value| {
+        let steps = [("write", json!(1)), ("write", json!(2)), ("read", json!(value))];
+        violation(ObjectKind::CasRegister, Value::Null, &in_turn(&steps))
+    };
+    let all = std::iter::repeat_n(reading(1), 30).chain([Violation { time: None, ..reading(7) }]).collect();
+    let kept = CheckResult::of(all, [], String::new).violations;
+    assert_eq!((kept.len(), WrongAnswer::marked_in(&kept[19])), (20, Some(WrongAnswer::Invented)));
 }
