@@ -227,7 +227,7 @@ fn a_node_that_announces_its_stop_is_started_again_and_need_not_serve_meanwhile(
 def stop():
     print('a warning', file=sys.stderr, flush=True)
     print('lease expired, exiting', flush=True)
-    os.abort()
+    os._exit(2)
 time.sleep(2.5) if is_restarted() else threading.Timer(1.5, stop).start()
 serve(on_disk())";
     let system =
@@ -294,6 +294,19 @@ fn doctor_measures_a_right_description_and_names_what_is_wrong_in_another() {
         assert!(said.contains(&format!("ok {step}: ")), "{step}: {said}");
     }
     assert!(!system.folder().join("runs/doctor").exists());
+
+    // The other nodes serve at once, except for the keys of one shard.
+    let sharded = format!(
+        "{SHARED}
+def sharded(request):
+    is_remote = NAME != 'n1' and request.get('key', '').endswith('7')
+    if is_remote and ask(HOSTS[0], {{'type': 'read', 'key': 'k'}}).get('type') == 'error':
+        return error(11, 'the shard is down')
+    return answer(request)
+serve(sharded)"
+    );
+    let said = SmallSystem::new(&sharded).node("fail_over = '1s'").run("doctor --system system.toml --nodes 3", 254);
+    assert!(said.contains("wrong fail-over: a key was not served") && said.contains("the shard is down"), "{said}");
 
     let system = system.replace("store.py", "error(22,", "error(30,").tables("[actions]\ncompact = ['./missing']");
     let said = with_leader(system, "'n1'")

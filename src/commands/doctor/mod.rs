@@ -1,5 +1,6 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
+mod keys;
 mod operations;
 mod resource;
 mod system;

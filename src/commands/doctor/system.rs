@@ -1,6 +1,10 @@
 //! `whitewater doctor --system`: tries each part of a system's description once, and prints what is wrong or how long it took.
 
-use super::{DoctorOptions, operations};
+use super::{
+    DoctorOptions,
+    keys::{KEYS, Keys},
+    operations,
+};
 use crate::{
     Failure,
     cli::TestOptions,
@@ -13,7 +17,7 @@ use crate::{
 };
 use harness::{
     checker::Verdict,
-    client::{ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    client::{Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
     cluster::Cluster,
     machine,
     runner::{NotUp, await_cluster, offered, wait_for_service},
@@ -86,17 +90,18 @@ impl Lines {
 }
 
 fn since(start: Instant) -> String {
-    match start.elapsed() {
+    rounded(start.elapsed())
+}
+
+fn rounded(time: Duration) -> String {
+    match time {
         time if time < Duration::from_secs(1) => format!("{} ms", time.as_millis()),
         time => format!("{:.1} s", time.as_secs_f64()),
     }
 }
 
 async fn examine(test: &Test, system: Arc<dyn System>, run: &RunDir, lines: &Lines) {
-    let is_offered = |(_, data, tries): &(_, DataType, Vec<operations::Try>)| {
-        tries.iter().all(|it| it.operation.f == "cas" || system.offers(*data, &it.operation.f))
-    };
-    let kinds: Vec<_> = operations::all().into_iter().filter(is_offered).collect();
+    let (kinds, parts) = operations::offered(|data, function| system.offers(data, function));
     let usual = promise::workload(test).map(|workload| offered(workload, &*system).map(|it| it.data()));
     let Some(data) = usual.clone().and_then(Result::ok).or(kinds.first().map(|(_, data, _)| *data)) else {
         lines.say("operations", Err("they are not enough for any workload".to_owned()));
@@ -118,8 +123,11 @@ async fn examine(test: &Test, system: Arc<dyn System>, run: &RunDir, lines: &Lin
         if !lines.say("start", subject.come_up(start).await) {
             return;
         }
-        for (name, data, tries) in &kinds {
+        for (name, data, tries) in kinds.iter().chain(&parts) {
             lines.say(name, subject.try_operations(*data, tries).await);
+        }
+        if system.names_leader() {
+            lines.say("leader", subject.leader(None).await.map(|leader| format!("{leader} leads")));
         }
         for action in system.actions() {
             let nodes = action.role.and_then(|role| test.nodes_of(&role)).unwrap_or_else(|| test.first_nodes());
@@ -185,21 +193,24 @@ impl Subject<'_> {
         Err(format!("no node said within {} that it leads", Span(limit)))
     }
 
+    /// Returns the client with this number. Clients take turns among the nodes.
+    fn client(&self, data: DataType, process: u64) -> Box<dyn Client> {
+        let (homes, reads) = (self.nodes.len(), ReadConsistency::Leader);
+        let spec = ClientSpec { nodes: Arc::clone(&self.nodes), homes, process, concurrency: 1, data, reads };
+        self.cluster.system().client(spec, Arc::new(StandardMapping { data, reads }))
+    }
+
     /// An operation that changed nothing is repeated at the next node, because a follower may refuse it or be behind.
     async fn try_operations(&self, data: DataType, tries: &[operations::Try]) -> Result<String, String> {
-        let (system, homes, reads) = (self.cluster.system(), self.nodes.len(), ReadConsistency::Leader);
-        let client = |process| {
-            let spec = ClientSpec { nodes: Arc::clone(&self.nodes), homes, process, concurrency: 1, data, reads };
-            system.client(spec, Arc::new(StandardMapping { data, reads }))
-        };
-        let (mut process, mut current, mut times) = (0, client(0), Vec::new());
-        for one in tries.iter().filter(|one| system.offers(data, &one.operation.f)) {
+        let (system, homes, client) = (self.cluster.system(), self.nodes.len(), |process| self.client(data, process));
+        let (mut process, mut current, mut times, mut offset) = (0, client(0), Vec::new(), 0);
+        for one in tries {
             let (first, begun) = (process, Instant::now());
             loop {
                 current.prepare().await;
                 // The first operation on a key may have to create a table or a queue.
                 let (start, limit) = (Instant::now(), self.timeout().max(system.fail_over(self.cluster.test())));
-                let Err(miss) = one.with(&mut *current, limit).await else {
+                let Err(miss) = one.with(&mut *current, limit, &mut offset).await else {
                     break times.push(format!("{} {}", one.operation.f, since(start)));
                 };
                 if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > 2 * self.timeout() {
@@ -213,36 +224,59 @@ impl Subject<'_> {
         Ok(times.join(", "))
     }
 
+    /// Measures the time until the others serve, from now on. `node` was just killed.
+    async fn fail_over(&self, node: &str, has_led: bool, keys: Option<&mut Keys<'_>>) -> Result<String, String> {
+        let (start, limit) = (Instant::now(), self.cluster.system().fail_over(self.cluster.test()));
+        let successor = match has_led {
+            true => format!("{} leads, and", self.leader(Some(node)).await?),
+            false => "the file names no leader;".to_owned(),
+        };
+        let elected = has_led.then(|| start.elapsed());
+        let time = if let Some(keys) = keys {
+            let unserved = |error| format!("a key was not served within {}: {error}", Span(OVERTIME * limit));
+            let interruption = keys.interruption(start, OVERTIME * limit).await.map_err(unserved)?;
+            self.service(OVERTIME * limit).await?;
+            interruption.or(elected)
+        } else {
+            self.service(OVERTIME * limit).await?;
+            Some(start.elapsed())
+        };
+        let Some(time) = time else {
+            return Ok(format!("none was measured, because the kill of {node} interrupted none of {KEYS} keys"));
+        };
+        let said = format!("{successor} the cluster served {} after the kill of {node}", rounded(time));
+        match time > limit {
+            true => Err(format!("{said}; raise `fail_over`, which is {}", Span(limit))),
+            false => Ok(format!("{said}; `fail_over` allows {}", Span(limit))),
+        }
+    }
+
     /// Kills the leader, or the first node, waits for the others to serve if they should, and starts it again.
     async fn kill_and_restart(&self, lines: &Lines) {
         let (cluster, test) = (self.cluster, self.cluster.test());
         let limit = cluster.system().fail_over(test);
         let leader = if cluster.system().names_leader() { self.leader(None).await.ok() } else { None };
         let node = leader.as_ref().unwrap_or(&cluster.nodes()[0]);
+        let first = test.first_nodes().len();
+        let can_fail_over =
+            first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1;
+        let data = if cluster.system().offers(DataType::Register, "write") { DataType::Register } else { self.data };
+        let connect = |process| self.client(data, process);
+        let others = (0..).zip(&*self.nodes).filter(|(_, other)| other.name != *node).map(|(number, _)| number);
+        let mut keys = match can_fail_over && test.demands_service() {
+            true => Keys::prepare(data, (others.collect(), &connect), self.timeout(), limit).await,
+            false => None,
+        };
         if let Err(error) =
             self.service(cluster.start_limit()).await.and(cluster.kill(node).await.map_err(|it| it.to_string()))
         {
             lines.say("restart", Err(error));
             return;
         }
-        let first = test.first_nodes().len();
         if !test.demands_service() {
             print("note     fail-over: not tried, because the file has no `fail_over`");
-        } else if first > test.roles.first().map(|role| role.needs).unwrap_or_default().of(first) && first > 1 {
-            let start = Instant::now();
-            let failed_over = async {
-                let successor = match &leader {
-                    Some(old) => format!("{} leads, and", self.leader(Some(old)).await?),
-                    None => "the file names no leader;".to_owned(),
-                };
-                self.service(OVERTIME * limit).await?;
-                let said = format!("{successor} the cluster served {} after the kill of {node}", since(start));
-                match start.elapsed() > limit {
-                    true => Err(format!("{said}; raise `fail_over`, which is {}", Span(limit))),
-                    false => Ok(format!("{said}; `fail_over` allows {}", Span(limit))),
-                }
-            };
-            lines.say("fail-over", failed_over.await);
+        } else if can_fail_over {
+            lines.say("fail-over", self.fail_over(node, leader.is_some(), keys.as_mut()).await);
         } else {
             print("note     fail-over: not tried, because the system needs each of these nodes");
         }
