@@ -140,3 +140,6 @@ pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a st
     let mut last = lines.iter().rev().filter(|line| !line.trim().is_empty()).take(2);
     last.find(names_error).map(String::as_str).filter(|_| !is_silent(status))
 }
+
+#[cfg(test)]
+pub(crate) mod tests;

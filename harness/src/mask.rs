@@ -167,8 +167,81 @@ fn belongs_to_neighbour(words: &[Word<'_>], at: usize) -> bool {
     let before = at.checked_sub(1).map(|at| &words[at]).filter(|it| it.varies).map(|it| it.gap);
     let after = words.get(at + 1).filter(|it| it.varies).map(|_| words[at].gap);
     let mut gaps = before.into_iter().chain(after);
-    gaps.any(|gap| {
-        let is_in_id = ["-", ":"].contains(&gap) && (is_hexadecimal(word) || word.len() == 1);
-        joins(gap) && is_calendar(word) || is_in_id || gap == "-" && has("thread pool worker", word)
-    }) || before == Some(" ") && has(UNITS, word)
+    let is_region =
+        |word: &Word<'_>| word.gap == "/" && has("Africa America Asia Australia Etc Europe Pacific", word.text);
+    let is_zone = before.is_some() && (is_region(&words[at]) || is_region(&words[at - 1]));
+    is_zone
+        || gaps.any(|gap| {
+            let is_in_id = ["-", ":"].contains(&gap) && (is_hexadecimal(word) || word.len() == 1);
+            joins(gap) && is_calendar(word) || is_in_id || gap == "-" && has("thread pool worker", word)
+        })
+        || before == Some(" ") && has(UNITS, word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::{prelude::*, test_runner::RngSeed};
+
+    #[test]
+    fn times_in_all_usual_forms_are_masked() {
+        for time in [
+            "Sat Dec 26 12:00:00 2026",
+            "Sun Jan  3 01:02:03 CET 2027",
+            "May  1 12:00:00",
+            "2026-12-26T12:00:00.123Z",
+            "2026-06-26 12:00:00,123 -0700 PDT",
+            "[26/Dec/2026:12:00:00 +0000]",
+            "Saturday, 26-DEC-26 1:00:00 PM GMT",
+            "E1226 12:00:00.123456    77",
+            "81:S 26 Dec 2026 04:36:09.976 *",
+            "\u{1b}[2m2026-12-26 12:00:00 Europe/Berlin\u{1b}[0m",
+        ] {
+            assert_eq!(masked(&format!("{time} ERROR no log")), "ERROR no log", "{time}");
+        }
+    }
+
+    #[test]
+    fn words_of_one_run_are_masked() {
+        for (one, other) in [
+            ("dial 10.0.0.1:7000: refused", "dial fe80::abcd:7: refused"),
+            ("member 8e9e05c5 left", "member deadbeef left"),
+            ("lost 550e8400-e29b-41d4-a716-446655440000", "lost abcdefab-cafe-4bad-face-0123456789ab"),
+            ("bad frame qzkxwvbn", "bad frame xKqPzRtwAb"),
+            ("session=apple expired", "session=melon expired"),
+            ("session wqert expired", "session 17 expired"),
+            ("cannot open /tmp/tmpab_cd", "cannot open /tmp/.tmpMelon"),
+            ("cannot open /home/a/runs/kill/nodes/n1/wal", "cannot open /tmp/pause/nodes/n2/wal"),
+            ("E [Thread-3] thread 'main' stopped", "E [MainThread] thread 'flusher' stopped"),
+            ("n1 lags by -5 after 3 ms: [1, 2]", "n22 lags by 7 after 1.5s: [9]"),
+        ] {
+            assert_eq!(masked(one), masked(other));
+        }
+    }
+
+    #[test]
+    fn words_that_tell_bugs_apart_are_kept() {
+        for line in [
+            "fsync failed: No space left on device (os error 28)",
+            "pwrite: errno=5 ENOSPC",
+            "the sha256 of the snapshot differs; the checksum is wrong",
+            "KeyError: 'term' in AppendEntries, InstallSnapshot or RequestVote",
+            "session expired, request rejected, connection refused, transaction aborted",
+            "POST /keys/write gave status 500",
+            "java.lang.ArrayIndexOutOfBoundsException, IllegalStateException, IOException and ZeroDivisionError",
+            "the deadline of the heartbeat, the bookkeeping of fdatasync, the watchdog and the background checkpoint",
+        ] {
+            assert_eq!(masked(line), line);
+        }
+        assert_eq!(masked("3 may fail in /var/db/wal"), "may fail in #/wal");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), cases: 500, ..ProptestConfig::default() })]
+        #[test]
+        fn a_hexadecimal_id_changes_nothing(text in "[a-z /:*é\\[\u{1b}-]{0,12}", id in "[a-f0-9]{8}(-[a-f0-9]{4}){0,3}") {
+            prop_assert_eq!(masked(&format!("{text} x, lost {id}")), masked(&format!("{text} x, lost 1")));
+            prop_assert!(!masked(&text).contains('*'));
+        }
+    }
 }

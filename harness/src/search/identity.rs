@@ -11,7 +11,7 @@ use crate::{
     system::described::UNEXPLAINED_INVALID,
 };
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 /// What all violations of one bug have in common. Files store it, so it has no sentence of Whitewater: its texts come from
 /// the system, with `#` for what changes from run to run.
@@ -63,7 +63,11 @@ impl Identity {
             "logs" if quoted.is_empty() => property(),
             "logs" => Report::at(&quoted, 0)
                 .map_or_else(|| Identity::ForbiddenLine { line: masked(&quoted[0]) }, Identity::of_report),
-            "own-check" if violation.summary == UNEXPLAINED_INVALID => Identity::OwnCheck { message: String::new() },
+            "own-check" if violation.summary == UNEXPLAINED_INVALID => {
+                // The lines before the verdict are its only message.
+                let lines: BTreeSet<String> = violation.explanation.iter().map(|line| masked(line)).collect();
+                Identity::OwnCheck { message: Vec::from_iter(lines).join("; ") }
+            }
             "own-check" => Identity::OwnCheck { message: masked(&violation.summary) },
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
@@ -140,3 +144,6 @@ impl fmt::Display for Identity {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -97,6 +97,11 @@ pub fn command_of(
 ) -> Command {
     let mut command = Command::new(program);
     command.args(arguments).current_dir(folder);
+    // The frames tell two panics in one file apart. Backtraces of mere errors would slow the node down.
+    if std::env::var_os("RUST_BACKTRACE").is_none() && !node.environment.contains_key("RUST_BACKTRACE") {
+        command.env("RUST_BACKTRACE", "1");
+        command.env("RUST_LIB_BACKTRACE", std::env::var_os("RUST_LIB_BACKTRACE").unwrap_or_else(|| "0".into()));
+    }
     command.envs(node.environment.iter().map(|(name, value)| (name, value.fill(values))));
     if node.ordinary_user {
         view::leave_root(&mut command);

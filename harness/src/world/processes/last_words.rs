@@ -126,6 +126,17 @@ mod tests {
     }
 
     #[test]
+    fn what_is_shown_of_a_crash_tells_it_from_others() {
+        use crate::crash::tests::{REPORTS, cause};
+        let deep = "  File \"/usr/lib/python3/a.py\", line 1, in f\n    f()\n".repeat(40);
+        for (report, ..) in REPORTS {
+            let report = report.replace("NUMBER", "7").replace("call last):\n", &format!("call last):\n{deep}"));
+            let output = format!("{}{report}\n{}", lines(0..30), lines(0..5));
+            assert_eq!(cause(&telling(&output, Path::new("stderr"))), cause(&report), "{report}");
+        }
+    }
+
+    #[test]
     fn of_other_programs_the_last_lines_are_shown() {
         let text = lines(0..50) + "   3: a list\n   at the end";
         let said = telling(&text, Path::new("stderr"));

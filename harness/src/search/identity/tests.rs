@@ -1,0 +1,61 @@
+use super::*;
+use crate::checker::Witness;
+
+fn of(checker: &str, property: &str, summary: &str, output: &str) -> Identity {
+    let explanation = ["a sentence"].into_iter().chain(output.lines()).map(str::to_owned).collect();
+    let (property, summary) = (property.to_owned(), summary.to_owned());
+    Identity::of(checker, &Violation { property, summary, explanation, time: None, witness: Witness::None })
+}
+
+fn ended(status: &str, output: &str) -> Identity {
+    of("processes", "Process Liveness", &format!("node n1 ended by itself: {status}"), output)
+}
+
+const TRACEBACK: &str = "Traceback (most recent call last):\n  File \"a.py\", line 1, in apply\nKeyError: 7";
+
+#[test]
+fn a_crash_has_one_identity_in_the_log_and_at_the_end_of_its_process() {
+    let crash = ended("exit status: 1", TRACEBACK);
+    assert_eq!(crash, of("logs", "Clean Logs", "", TRACEBACK));
+    let stored = serde_json::json!({"symptom": "crash", "message": "KeyError: #", "frames": ["apply (a.py)"]});
+    assert_eq!(serde_json::to_value(&crash).expect("data"), stored);
+    assert!(!crash.covers(&ended("exit status: 1", &TRACEBACK.replace("apply", "vote"))));
+}
+
+#[test]
+fn an_end_without_a_report_is_known_by_its_status_and_its_last_error() {
+    let segmentation_fault = ended("signal: 11 (SIGSEGV) (core dumped)", "error: slow peer");
+    assert_eq!(segmentation_fault.to_string(), "crash (SIGSEGV)");
+    assert_eq!(segmentation_fault, ended("exit status: 139", TRACEBACK), "an exception that was caught");
+    assert_eq!(
+        ended("exit status: 3", &(TRACEBACK.to_owned() + &"\nserving".repeat(20))),
+        ended("exit status: 3", "hi")
+    );
+    let all = ["FATAL: the log is corrupt", "FATAL: no leader", "bye"].map(|line| ended("exit status: 1", line));
+    assert_eq!(all.iter().flat_map(|one| all.iter().filter(|other| one.covers(other))).count(), all.len());
+    assert!(!all[2].covers(&ended("exit status: 2", "bye")));
+}
+
+#[test]
+fn lines_and_messages_are_known_by_their_masked_text() {
+    let line = |text| of("logs", "Clean Logs", "", text);
+    assert_eq!(line("Sat Dec 26 12:00:00 2026 ERROR no log\nnext"), line("Sun Jan  3 01:00:00 2027 ERROR no log"));
+    assert!(!line("ERROR * failed").covers(&line("ERROR sync failed")), "a star in a line is no pattern");
+    assert!(Identity::ForbiddenLine { line: "ERROR * failed".to_owned() }.covers(&line("ERROR sync failed")));
+    let check = |summary, output| of("own-check", "Own Check", summary, output);
+    assert_eq!(check("n1 lacks 7", "a"), check("n2 lacks 81", "b"));
+    assert_ne!(check("n1 lacks 7", ""), check("n1 has 7 twice", ""));
+    assert_ne!(check(UNEXPLAINED_INVALID, "n1 lacks 7"), check(UNEXPLAINED_INVALID, "n1 has 7 twice"));
+}
+
+#[test]
+fn wrong_answers_are_known_by_their_class_whatever_the_checker() {
+    let answer = |checker, property| of(checker, property, "", "");
+    let (lost, missed) = (answer("durability", "Lost Commit"), answer("transactions", "G-single-realtime"));
+    assert_eq!(lost, answer("set-full", "Lost Element"));
+    assert!(lost.covers(&missed) && !missed.covers(&lost));
+    for other in ["Duplicated Element", "Unexpected Element", "G2-item", "A Rule of Our Own"] {
+        assert!(!lost.covers(&answer("any", other)), "{other}");
+    }
+    assert_ne!(answer("own", "One Rule"), answer("own", "Another Rule"));
+}
