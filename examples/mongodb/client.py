@@ -13,6 +13,8 @@ import pymongo  # type: ignore[import-not-found]
 NOT_SUPPORTED, UNAVAILABLE, MISMATCH, CONFLICT = 10, 11, 22, 30
 # This error says that the outcome is unknown.
 UNKNOWN = 13
+# Without a limit, a linearizable read waits for as long as its primary is cut off.
+READ_LIMIT_MS = 1000
 
 Body = dict[str, Any]
 
@@ -36,7 +38,7 @@ class Failure(Exception):
 
 
 def read(key: Body) -> object:
-    return (documents.find_one(key) or {}).get("value")
+    return (documents.find_one(key, max_time_ms=READ_LIMIT_MS) or {}).get("value")
 
 
 def execute(request: Body) -> Body:

@@ -61,14 +61,6 @@ def prepare(queue: str) -> None:
         known_queues.add(queue)
 
 
-def dequeue(queue: str) -> int | None:
-    delivery, _, text = channel.basic_get(queue)
-    if not delivery:
-        return None
-    channel.basic_ack(delivery.delivery_tag)
-    return int(text)
-
-
 def perform(request: Body) -> Body:
     """Makes one attempt to execute a request, and returns the fields of the answer."""
     global channel
@@ -82,10 +74,16 @@ def perform(request: Body) -> Body:
     queue, code = request["key"], UNAVAILABLE
     try:
         prepare(queue)
+        if kind == "dequeue":
+            # The server puts a message back if it gets no acknowledgement, so an error here has removed nothing.
+            delivery, _, text = channel.basic_get(queue)
+            if not delivery:
+                return {"value": None}
+            code = UNKNOWN
+            channel.basic_ack(delivery.delivery_tag)
+            return {"value": int(text)}
         # Only from here on can the request take effect. Even a message that the server rejects may be in the queue.
         code = UNKNOWN
-        if kind == "dequeue":
-            return {"value": dequeue(queue)}
         # This waits for the confirmation. Without `mandatory`, a message that reaches no queue would get one too.
         channel.basic_publish("", queue, str(request["value"]), pika.BasicProperties(delivery_mode=2), mandatory=True)
         return {}
