@@ -27,7 +27,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/.ci/action" locate'
 
     - id: cache
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v5
       with:
         key: ${{ steps.locate.outputs.key }}
         path: ${{ steps.locate.outputs.folder }}
@@ -40,7 +40,7 @@ runs:
 
     # actions/cache alone would save nothing in a job that finds a violation.
     - if: steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v5
       with:
         key: ${{ steps.locate.outputs.key }}
         path: ${{ steps.locate.outputs.folder }}
@@ -67,7 +67,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/.ci/action" collect'
 
     - if: always() && steps.collect.outputs.folder != ''
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}
         path: ${{ steps.collect.outputs.folder }}

@@ -13,13 +13,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The program needs the glibc of the machine that built it, or a newer one. These have the oldest.
-        machine: [ubuntu-22.04, ubuntu-22.04-arm]
+        machine: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v4
-      - run: .ci/archive dist
+      - uses: actions/checkout@v6
+      # The program needs the glibc that it was built with, or a newer one. This image has 2.35 and a C compiler. The other
+      # steps stay outside of it, because a container refuses a sandbox.
+      - name: Build for an old glibc
+        run: >-
+          docker run --rm --user "$(id -u):$(id -g)" --volume "$PWD:/source" --workdir /source
+          --volume "$(rustc --print sysroot):/rust:ro" --env PATH=/rust/bin:/usr/bin:/bin --env CARGO_HOME=/tmp/cargo
+          buildpack-deps:jammy cargo build --release --locked --package whitewater
+      - run: .ci/archive dist target/release/whitewater
       - name: Unpack the archive
         working-directory: dist
         run: |
@@ -38,7 +44,7 @@ jobs:
           whitewater doctor
           whitewater init
           whitewater test --system mykv.toml --nodes 3 --nemesis none --time-limit 5s
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.machine }}
           path: dist/
@@ -51,7 +57,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: dist
           merge-multiple: true

@@ -15,7 +15,7 @@ jobs:
       matrix:
         slice: [1, 2, 3, 4, 5]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - uses: OWNER/whitewater@VERSION
         with:
           arguments: test-all --workload register --times 4 --time-limit 16s --slice ${{ matrix.slice }}/5
@@ -27,11 +27,11 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: OWNER/whitewater@VERSION
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: slice-*
       - run: whitewater merge slice-*/test-all
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: junit
