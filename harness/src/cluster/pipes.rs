@@ -34,6 +34,13 @@ impl Cluster {
         pending().await
     }
 
+    /// Waits for the time that nodes on pipes have before the final reads.
+    pub(crate) async fn wait_for_final_reads(&self) {
+        if let Some(post) = self.post().filter(|_| !self.test.wait().is_zero()) {
+            post.wait(self.test.wait()).await;
+        }
+    }
+
     /// Returns a more helpful error for nodes on pipes that have not started.
     pub(super) async fn explain_start(&self, error: WorldError) -> WorldError {
         let Some(post) = self.post() else { return error };

@@ -48,7 +48,7 @@ use std::{
 use tokio::{
     sync::watch as flag,
     task::{JoinError, spawn_blocking},
-    time::{sleep, timeout},
+    time::sleep,
 };
 
 /// The maximum time that an interrupted run waits for its faults to be healed, and then for the cluster to serve again.
@@ -430,7 +430,7 @@ impl TestRun<'_> {
             missing = comeback::await_nodes(self.cluster, &worked.core.names, worked.healing) => failures.extend(missing),
         }
         let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
-        if served.is_ok() && timeout(self.test.wait(), told(&self.interrupt)).await.is_err() {
+        if served.is_ok() && self.has_waited().await {
             let shortfalls = self.read_finally(clients, &mut worked).await?;
             if !self.is_interrupted() {
                 failures.extend(shortfalls.failures);
@@ -444,6 +444,15 @@ impl TestRun<'_> {
         }
         progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
         Ok(())
+    }
+
+    /// Waits until the final reads are due. Returns `false` if the run is interrupted before that.
+    async fn has_waited(&self) -> bool {
+        tokio::select! {
+            biased;
+            () = told(&self.interrupt) => false,
+            () = self.cluster.wait_for_final_reads() => true,
+        }
     }
 
     /// Returns the record of the pipes, if the nodes are on pipes. Then ends these nodes: many go on sending for ever, and

@@ -68,7 +68,7 @@ pub(super) fn judge(
         vec![("messages_of_servers", *of_servers), ("messages_of_clients", *of_clients), ("operations", operations)];
     counts.extend(late.map(|late| ("late_us_median", late.as_micros() as u64)));
     if let Some(late) = late.filter(|late| *late > LATE_MAX) {
-        summary += &format!("; this machine was busy, and the median message was {} late", Span(late));
+        summary += &format!("; this machine was busy, and the median message was {} ms late", late.as_millis());
     }
     let counts = counts.into_iter().map(|(name, count)| (name.to_owned(), count)).collect();
     results

@@ -94,7 +94,12 @@ fn test_once(options: &NodeTestOptions, words: &[String], seed: Option<u64>) -> 
     let ended = interruptible(async |interrupt| Ok(program.run(test, faults, interrupt).await))?;
     let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
     let operations = || read_history(&run.history(), u64::MAX).operations;
-    let notes = stricter::Run { test: &planned, demand: &demand, results: &results, operations: &operations }.notes();
+    let mut notes =
+        stricter::Run { test: &planned, demand: &demand, results: &results, operations: &operations }.notes();
+    let is_named = |word: &String| ["-w", "--workload", "--challenge"].iter().any(|name| word.starts_with(name));
+    if results.stats.latency_ms.is_empty() && !planned.is_idle() && !words.iter().any(is_named) {
+        notes.push("The workload was lin-kv, because -w was not given. Does the node expect another?".to_owned());
+    }
     let notes: String = notes.iter().map(|note| format!("\n{}", beside("note: ", note))).collect();
     print(&(reports::summary(&results, run.path()) + &notes));
     let has_missed_limit = results.checkers.values().any(|result| result.verdict == Verdict::Invalid);

@@ -72,6 +72,10 @@ impl Run<'_> {
         match (checker, property) {
             ("linearizability", _) => (!self.fails_without_refusals())
                 .then_some("it ignores a `cas` with the error 20 or 22, and a read that finds no value"),
+            ("limits", "Availability") => (self.operations)()
+                .iter()
+                .any(|it| it.f == "txn" && it.error.as_deref().is_some_and(|error| error.contains("unexpected reply")))
+                .then_some("it accepts a transaction that comes back with other steps"),
             ("transactions", anomaly) => self.reason_for_anomaly(anomaly),
             (Broadcast::NAME | Eventual::NAME, _) if self.test.concurrency < self.test.nodes => {
                 Some("it makes no final read at a node without a client")

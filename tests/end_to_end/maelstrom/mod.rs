@@ -103,6 +103,7 @@ fn what_maelstrom_fails_fails_without_a_note_and_what_it_passes_has_one() {
                 assert!(said.contains(text) && said.contains("stricter than Maelstrom") == is_stricter, "{said}");
             });
         }
+        scope.spawn(|| test("txn-list-append", "whole-list", "", 2, &["writes differ", "stricter than Maelstrom"]));
         scope.spawn(|| test("broadcast", "texts", "--wait 0", 1, &["as a text"]));
         scope.spawn(|| test("kafka", "exact", "--wait 0", 1, &["Lost Message violated"]));
     });

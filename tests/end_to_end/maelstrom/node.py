@@ -65,6 +65,7 @@ def transact(steps, state):
             step[2] = json.loads(json.dumps(state.get(key, 0 if FLAW == "zero" else None)))
         else:
             state[key] = state.get(key, []) + [value] if function == "append" else value
+            step[2] = state[key] if FLAW == "whole-list" else value
         time.sleep(0.02 if FLAW == "unlocked" else 0)
     return state, {"txn": steps}
 

@@ -16,6 +16,8 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::time::timeout;
 
+const CHANGED_STEPS: &str = "unexpected reply, whose writes differ from those of the request";
+
 /// The client of one process. It sends all requests to its home.
 pub struct PipedClient {
     pub post: Post,
@@ -58,7 +60,7 @@ impl PipedClient {
     }
 
     /// Reads an answer, in a run as Maelstrom with the demands of its clients.
-    fn reply(&self, line: &[u8], request: &str, msg_id: u64) -> Result<Reply, String> {
+    fn reply(&self, line: &[u8], request: &str, msg_id: u64, asked: &Value) -> Result<Reply, String> {
         let mut reply = Reply::parse(line, request, msg_id)?;
         if let Reply::Done(fields) = &mut reply
             && self.post.settings().as_maelstrom
@@ -69,6 +71,11 @@ impl PipedClient {
                 let Some(field) = fields.get_mut(name) else { continue };
                 *field = body[name].take();
                 keep_apart(field);
+            }
+            // Maelstrom judges the writes as they come back. Other ones than those that were asked for are no result.
+            let mut steps = asked.as_array().into_iter().flatten().enumerate();
+            if fields.get("txn").is_some_and(|txn| steps.any(|(at, step)| step[0] != "r" && txn[at] != *step)) {
+                return Err(format!("{CHANGED_STEPS}: {}", fields["txn"]));
             }
         }
         Ok(reply)
@@ -84,7 +91,8 @@ impl PipedClient {
         let answer = timeout(limit, asked).await.map_err(|_| CallError::Timeout)?;
         let (msg_id, line) =
             answer.ok_or_else(|| CallError::Unavailable("the node is down, or still starts".to_owned()))?;
-        let mut done = completion(data, &numbered, self.reply(&line, kind, msg_id).map_err(CallError::Garbled)?)?;
+        let mut done =
+            completion(data, &numbered, self.reply(&line, kind, msg_id, &numbered.value).map_err(CallError::Garbled)?)?;
         keys(data, &mut done.value).into_iter().zip(names).for_each(|(key, name)| *key = name);
         Ok(done)
     }

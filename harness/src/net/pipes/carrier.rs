@@ -55,19 +55,29 @@ impl Carrier {
         let mut buffer = vec![0; READ_BYTES];
         let mut due = Instant::now();
         while !self.is_over {
+            self.note_turn(due);
             let now = Instant::now();
-            self.router.journal.note_turn(due, now);
             due = self.router.release(now).map_or(now + TURN_MAX, |next| next.clamp(now, now + TURN_MAX));
             (0..self.inputs.len()).for_each(|node| self.write(node));
             let (readable, is_rung) = self.wait(rung, due);
+            due = self.note_turn(due);
             for node in readable {
                 self.read(node, &mut buffer);
             }
             if is_rung {
                 let _ = (&*rung).read(&mut buffer);
-                orders.try_iter().for_each(|order| order(self));
+                for order in orders.try_iter() {
+                    order(self);
+                    due = self.note_turn(due);
+                }
             }
         }
+    }
+
+    /// Notes by how much the thread is behind this time. Returns the time up to which that is known.
+    fn note_turn(&mut self, due: Instant) -> Instant {
+        let now = Instant::now();
+        if self.router.journal.note_stall(due, now) { now } else { due }
     }
 
     /// Waits until a pipe is ready, or until a time. Returns the nodes that have output, and whether there are orders.

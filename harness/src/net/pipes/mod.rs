@@ -35,6 +35,8 @@ use tokio::sync::oneshot;
 
 /// How long a node may take to end when its input is closed.
 const LAST_WORDS: Duration = Duration::from_millis(500);
+/// The nodes themselves may keep the thread busy, so a wait is not extended for ever.
+const WAITS_MAX: u32 = 3;
 
 /// The links of such a network. Dropping it closes all pipes.
 pub struct Pipes {
@@ -107,6 +109,17 @@ impl Post {
     pub(crate) async fn mistake(&self) -> Option<String> {
         let first = self.ask(|router| Some(router.journal.traffic.mistakes.first()?.sentence.clone())).await;
         first.unwrap_or_else(|| self.failure.get().cloned())
+    }
+
+    /// Waits for this time. As far as the thread did not keep up in it, the nodes have lost it, so it is made up for.
+    pub(crate) async fn wait(&self, mut time: Duration) {
+        for _ in 0..WAITS_MAX {
+            let start = Instant::now();
+            tokio::time::sleep(time).await;
+            let lost = move |(from, to): &(Instant, Instant)| to.saturating_duration_since(start.max(*from));
+            let lost = self.ask(move |router| router.journal.traffic.stalls.iter().map(lost).sum());
+            time = time.min(lost.await.unwrap_or_default());
+        }
     }
 
     /// Connects a new process of a node, and sends it `init`.
@@ -229,17 +242,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_thread_that_is_held_up_notes_for_how_long() {
-        let pipes = pipes();
-        pipes.post().order(|_| thread::sleep(Duration::from_millis(100)));
-        let is_long = |(from, to): &(Instant, Instant)| *to - *from >= Duration::from_millis(80);
-        // The stall is noted in the next turn, and a turn may take several questions.
-        for _ in 0..10_000 {
-            if pipes.post().traffic().await.stalls.iter().any(is_long) {
-                return;
-            }
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
-        panic!("no stall was noted");
+    async fn a_wait_makes_up_for_the_time_in_which_the_thread_was_held_up() {
+        let (pipes, start, time) = (pipes(), Instant::now(), Duration::from_millis(200));
+        let ((begun, has_begun), (go_on, may_go_on)) = (oneshot::channel(), mpsc::channel::<()>());
+        pipes.post().order(move |_| _ = (begun.send(()), may_go_on.recv()));
+        has_begun.await.expect("the thread runs");
+        let release = async {
+            tokio::time::sleep(2 * time).await;
+            drop(go_on);
+        };
+        tokio::join!(biased; pipes.post().wait(time), release);
+        assert!(start.elapsed() >= 3 * time, "{:?}", start.elapsed());
     }
 }

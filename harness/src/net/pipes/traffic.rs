@@ -93,9 +93,11 @@ impl Journal {
         *self.late.entry(steps as u32).or_default() += 1;
     }
 
-    /// Notes that work which was due at one time was done at another.
-    pub fn note_turn(&mut self, due: Instant, done: Instant) {
-        self.traffic.stalls.extend((done > due + STALL_MIN).then_some((due, done)));
+    /// Notes that work which was due at one time was done at another, if that is late. Returns whether it is.
+    pub fn note_stall(&mut self, due: Instant, done: Instant) -> bool {
+        let is_late = done > due + STALL_MIN;
+        self.traffic.stalls.extend(is_late.then_some((due, done)));
+        is_late
     }
 
     pub fn keep(&mut self, moment: Instant, ends: [Place; 2], passage: Passage, line: &[u8]) {

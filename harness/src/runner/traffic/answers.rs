@@ -14,15 +14,14 @@ const REFUSALS_MIN: usize = 20;
 /// Returns a result if a demand was not met.
 pub(super) fn judge(record: &Record, stalls: &Stalls) -> Option<CheckResult> {
     // Maelstrom has no fault that takes a node from its clients.
-    let is_cut_off = record.faults.iter().any(|it| it.links_cut.is_empty() && it.links_impaired.is_empty());
+    let is_cut_off = record.faults.iter().any(|fault| !fault.nodes_down.is_empty() || fault.nemesis == "clients");
     let mut types: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     record.operations.iter().for_each(|operation| types.entry(&operation.f).or_default().push(operation));
     let (mut violations, mut doubts) = (Vec::new(), Vec::new());
     for (kind, tries) in types {
         let failed = Vec::from_iter(tries.iter().copied().filter(|it| it.outcome != Outcome::Ok || is_refusal(it)));
         // Maelstrom's clients do without the list of offsets, and accept a transaction with other steps than they sent.
-        let is_changed =
-            |it: &&Operation| it.error.as_deref().is_some_and(|error| error.starts_with("unexpected reply"));
+        let is_changed = |it: &&Operation| it.error.as_deref().is_some_and(|error| error.contains("unexpected reply"));
         let is_exempt = kind == "list_committed_offsets" || kind == "txn" && failed.iter().any(is_changed);
         if failed.is_empty() || is_exempt || is_cut_off || failed.len() < tries.len() && kind != "echo" {
             continue;
@@ -81,7 +80,7 @@ mod tests {
         let mut record = record(&[("echo", None), ("echo", Some("timeout"))]);
         let verdict = |record: &Record, stall_ms| judge(record, &Stalls(vec![(0, stall_ms * MS)])).map(|it| it.verdict);
         assert_eq!([100, 4900].map(|ms| verdict(&record, ms)), [Verdict::Invalid, Verdict::Unknown].map(Some));
-        record.faults.push(Fault { nodes_down: vec!["n0".to_owned()], ..Fault::default() });
+        record.faults.push(Fault { nodes_down: vec!["n0".to_owned()], started: Some(0), ..Fault::default() });
         assert_eq!(verdict(&record, 0), None);
     }
 }
