@@ -14,6 +14,11 @@ pub(super) struct Forbidding {
     pub anomalies: Vec<String>,
 }
 
+/// Returns the name under which an allowed anomaly is counted. Of Elle's `internal`, promises allow the unrepeatable reads.
+fn allowed(anomaly: &str) -> String {
+    format!("{ALLOWED}{}", if anomaly == "internal" { "non-repeatable-read" } else { anomaly })
+}
+
 impl Checker for Forbidding {
     fn name(&self) -> &'static str {
         self.checker.name()
@@ -21,7 +26,7 @@ impl Checker for Forbidding {
 
     fn check(&self, record: &Record, budget: Budget) -> CheckResult {
         let mut result = self.checker.check(record, budget);
-        let count = |name: &String| Some((name.clone(), *result.counts.get(&format!("{ALLOWED}{name}"))?));
+        let count = |name: &String| Some((name.clone(), *result.counts.get(&allowed(name))?));
         let found = Vec::from_iter(self.anomalies.iter().filter_map(count));
         if found.is_empty() || result.verdict == Verdict::Invalid {
             return result;
@@ -38,7 +43,7 @@ impl Checker for Forbidding {
                 time: None,
                 witness: Witness::None,
             }));
-            result.counts.remove(&format!("{ALLOWED}{name}"));
+            result.counts.remove(&allowed(&name));
             result.counts.insert(name, count);
         }
         let summary = format!("Maelstrom's model also forbids {}", names.join(", "));
