@@ -51,6 +51,7 @@
 //! - `sessions`: the operations of a process that a system must keep in order.
 //! - [`objects`]: sequential specifications, with which histories are compared.
 //! - [`linearizability`]: the search for an order of the operations on each object.
+//! - `ordering`: the search for an order that need not keep real time.
 //! - [`transactions`]: the search for cycles of dependencies between transactions.
 //! - [`promise`]: the consistency that a system may promise, with the checkers of sequential and eventual consistency.
 //! - `invariants`: properties that are checked without a search, such as that no element is lost.
@@ -73,6 +74,7 @@ pub mod linearizability;
 pub mod memory;
 pub mod number;
 pub mod objects;
+mod ordering;
 pub mod parallel;
 pub mod promise;
 pub mod raft_safety;

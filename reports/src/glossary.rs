@@ -4,7 +4,7 @@ use crate::headline::Headline;
 use harness::checker::{CheckResult, Results, judge::ALLOWED};
 
 /// The names of anomalies, as properties of violations and as counts.
-const ANOMALIES: [(&str, &str); 9] = [
+const ANOMALIES: [(&str, &str); 11] = [
     ("G0", "transactions overwrote each other's writes in a cycle"),
     ("G1a", "a transaction read what a failed transaction wrote"),
     ("G1b", "a transaction read a value that its writer replaced before it committed"),
@@ -12,6 +12,8 @@ const ANOMALIES: [(&str, &str); 9] = [
     ("G-single", "a transaction missed a write of another one that it depends on (read skew)"),
     ("G-nonadjacent", "transactions saw the writes of others in orders that contradict each other (as in a long fork)"),
     ("G2-item", "transactions each changed what another one had read, so none can be first (write skew)"),
+    ("fractured-read", "a transaction saw one write of another one, and missed a second"),
+    ("no-order", "each possible order of the transactions contradicts some read"),
     ("internal", "a read contradicts the earlier reads or writes of its own transaction"),
     ("keys not linearizable", "some answers for these keys were old, or in no single order"),
 ];

@@ -1,11 +1,15 @@
 //! The anomalies in histories of transactions, with the names that Adya (*Weak Consistency*, MIT 1999) and Elle
 //! (Kingsbury and Alvaro, VLDB 2020) use.
 
+use super::models::Model;
+
 /// A phenomenon that some consistency models rule out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Anomaly {
     /// A read returned an element twice that was appended once.
     DuplicateElements,
+    /// A list has an append of a transaction without the earlier appends of that transaction before it.
+    ReorderedAppends,
     /// Two reads returned lists of which neither is a prefix of the other.
     IncompatibleOrder,
     /// Two or more versions must each come before the next one, in a cycle.
@@ -29,6 +33,10 @@ pub enum Anomaly {
     LostUpdate,
     /// Transactions depend on each other in a cycle.
     Cycle(Class, Order),
+    /// Whatever the order of the versions, a transaction saw one write of another and missed a second one.
+    FracturedRead,
+    /// The search found that each order of the transactions breaks this model.
+    NoOrder(Model),
 }
 
 /// The class of a cycle by its dependencies: writes that replace writes (ww), reads of writes (wr), and writes that
@@ -69,10 +77,13 @@ impl Order {
 }
 
 impl Anomaly {
-    /// Returns the name that Elle uses.
+    /// Returns the name that Elle uses, if Elle knows the anomaly.
     pub fn name(self) -> String {
         let (name, order) = match self {
             Anomaly::DuplicateElements => ("duplicate-elements", Order::Plain),
+            Anomaly::ReorderedAppends => ("reordered-appends", Order::Plain),
+            Anomaly::FracturedRead => ("fractured-read", Order::Plain),
+            Anomaly::NoOrder(_) => ("no-order", Order::Plain),
             Anomaly::IncompatibleOrder => ("incompatible-order", Order::Plain),
             Anomaly::CyclicVersions(order) => ("cyclic-versions", order),
             Anomaly::GarbageRead => ("garbage-read", Order::Plain),

@@ -72,7 +72,12 @@ fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
     use Model::*;
     match anomaly {
         Anomaly::Cycle(Class::G0, Order::Plain) if inferred => &[ReadCommitted],
-        Anomaly::DuplicateElements | Anomaly::Cycle(Class::G0, Order::Plain) => &[ReadUncommitted],
+        Anomaly::DuplicateElements | Anomaly::ReorderedAppends | Anomaly::Cycle(Class::G0, Order::Plain) => {
+            &[ReadUncommitted]
+        }
+        // Without predicates, these two models are the same.
+        Anomaly::NoOrder(Serializable) => &[RepeatableRead],
+        Anomaly::NoOrder(model) => Model::ALL.iter().find(|other| **other == model).map_or(&[], std::slice::from_ref),
         Anomaly::IncompatibleOrder
         | Anomaly::CyclicVersions(Order::Plain)
         | Anomaly::GarbageRead
@@ -86,9 +91,10 @@ fn ruling_out(anomaly: Anomaly, inferred: bool) -> &'static [Model] {
         | Anomaly::Internal => &[ReadCommitted],
         // These are G-single cycles: a transaction missed a write that it also depends on, because it read or replaced
         // the version written.
-        Anomaly::LostUpdate | Anomaly::Unrepeatable | Anomaly::Cycle(Class::GSingle, Order::Plain) => {
-            &[ConsistentView, RepeatableRead]
-        }
+        Anomaly::LostUpdate
+        | Anomaly::Unrepeatable
+        | Anomaly::FracturedRead
+        | Anomaly::Cycle(Class::GSingle, Order::Plain) => &[ConsistentView, RepeatableRead],
         Anomaly::Cycle(Class::GNonadjacent, Order::Plain) => &[RepeatableRead, SnapshotIsolation],
         Anomaly::Cycle(Class::G2Item, Order::Plain) => &[RepeatableRead],
         Anomaly::Cycle(Class::G2Item, Order::Process) => &[StrongSessionSerializable],
@@ -167,6 +173,7 @@ mod tests {
         use Order::*;
         let rows = [
             (DuplicateElements, "xxxxxxxxxx"),
+            (ReorderedAppends, "xxxxxxxxxx"),
             (Cycle(G0, Plain), "xxxxxxxxxx"),
             (IncompatibleOrder, ".xxxxxxxxx"),
             (CyclicVersions(Plain), ".xxxxxxxxx"),
@@ -179,6 +186,8 @@ mod tests {
             (Cycle(G1c, Plain), ".xxxxxxxxx"),
             (Unrepeatable, "..xxxxxxxx"),
             (LostUpdate, "..xxxxxxxx"),
+            (FracturedRead, "..xxxxxxxx"),
+            (NoOrder(SnapshotIsolation), "....xxxxxx"),
             (Cycle(GSingle, Plain), "..xxxxxxxx"),
             (Cycle(GNonadjacent, Plain), "...xxxxxxx"),
             (Cycle(G2Item, Plain), "...x...xxx"),

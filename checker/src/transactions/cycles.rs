@@ -28,6 +28,9 @@ impl Cycle {
     /// Returns the anomaly that this cycle is.
     pub fn anomaly(&self) -> Anomaly {
         let has = |why: u8| self.steps.iter().any(|step| step.1 & why != 0);
+        if has(reason::WHOLE) {
+            return Anomaly::FracturedRead;
+        }
         let rw: Vec<bool> = self.steps.iter().map(|step| step.1 & reason::RW != 0).collect();
         let beside = (0..rw.len()).any(|at| rw[at] && rw[(at + 1) % rw.len()]);
         let class = match rw.iter().filter(|is_rw| **is_rw).count() {
@@ -44,6 +47,11 @@ impl Cycle {
         };
         Anomaly::Cycle(class, order)
     }
+}
+
+/// Returns whether a graph has no cycle at all.
+pub fn is_free(graph: &Graph) -> bool {
+    components(View::new(graph, u8::MAX), 0..graph.nodes() as u32).is_empty()
 }
 
 /// Searches a graph for cycles.
@@ -64,12 +72,6 @@ impl<'a> Search<'a> {
     pub fn new(graph: &'a Graph, steps: u64) -> Search<'a> {
         let states = 2 * graph.nodes();
         Search { graph, steps, came: vec![(NONE, 0); states], met: vec![0; states], number: 0 }
-    }
-
-    /// Returns whether the graph has no cycle at all.
-    pub fn is_free(&self) -> bool {
-        let all = reason::DATA | reason::PROCESS | reason::REALTIME;
-        components(View::new(self.graph, all), self.states(false)).is_empty()
     }
 
     fn states(&self, apart: bool) -> std::ops::Range<u32> {
@@ -307,7 +309,7 @@ mod tests {
         (0..1_000).for_each(|at| edges.add(at, (at + 1) % 1_000, if at % 3 == 0 { RW } else { WW }));
         let graph = edges.graph(1_000);
         let mut search = Search::new(&graph, 10);
-        assert!(!search.is_free());
+        assert!(!is_free(&graph));
         let cycles = search.cycles(0);
         assert_eq!(cycles.iter().map(|cycle| cycle.steps.len()).collect::<Vec<_>>(), [1_000]);
         assert_eq!(Search::new(&graph, 1_000_000).cycles(0)[0].steps.len(), 1_000);

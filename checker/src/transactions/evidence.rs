@@ -22,8 +22,12 @@ pub fn end(finding: &Finding, operations: &[Operation]) -> Option<u64> {
 /// Converts a finding to a violation. `models` states which consistency models the history breaks.
 pub fn violation(history: &History, finding: &Finding, operations: &[Operation], models: &str) -> Violation {
     let mut explanation = told(finding.transactions.iter().enumerate().map(|(at, &id)| who(history, at, id)));
-    explanation.extend(told(finding.because.iter().cloned()));
-    if let Anomaly::Cycle(..) = finding.anomaly {
+    match finding.anomaly {
+        // This proof limits its own length, and the data does not repeat its cases.
+        Anomaly::NoOrder(_) => explanation.extend(finding.because.iter().cloned()),
+        _ => explanation.extend(told(finding.because.iter().cloned())),
+    }
+    if let Anomaly::Cycle(..) | Anomaly::FracturedRead = finding.anomaly {
         explanation.push("So none of them can be the first, and there is no order.".to_owned());
     }
     explanation.push(format!("The whole history {models}."));

@@ -57,6 +57,18 @@ pub fn intermediate(history: &History, id: u32, version: u32) -> Finding {
     Finding { edges, ..finding(Anomaly::IntermediateRead, known.key, vec![id, known.writer], summary, because) }
 }
 
+/// Describes a list that has the second of two appends of a transaction, and the first one later or not at all.
+pub fn reordered(history: &History, (first, second): (u32, u32), reader: u32, is_missing: bool) -> Finding {
+    let known = history.version_of(first);
+    let (key, [first, second]) = (history.key_text(known.key), [first, second].map(|it| history.version_text(it)));
+    let mut transactions = vec![known.writer, reader];
+    transactions.dedup();
+    let (reader, how) = (transactions.len(), if is_missing { "without" } else { "before" });
+    let summary = format!("T1 appended {first} and then {second} to {key}, but T{reader} read {second} {how} {first}");
+    let because = "A list has the appends of a transaction in the order in which the transaction made them.".to_owned();
+    finding(Anomaly::ReorderedAppends, known.key, transactions, summary, because)
+}
+
 /// Describes a read of a value that the same transaction wrote only later.
 pub fn future_read(history: &History, id: u32, version: u32) -> Finding {
     let key = history.version_of(version).key;

@@ -23,6 +23,8 @@ pub mod reason {
     pub const REALTIME: u8 = 16;
     /// An edge that leaves a hub. It has no reason of its own.
     pub const ON: u8 = 32;
+    /// In combination with `WW`: the order of the versions follows from a reader that must see a transaction whole.
+    pub const WHOLE: u8 = 64;
     /// All dependencies.
     pub const DATA: u8 = WW | WR | RW | ON;
 }

@@ -98,6 +98,8 @@ pub struct History {
     numbers: FxHashMap<(u32, u32), u32>,
     keys: Values,
     values: Values,
+    /// The first transaction that wrote a version again, and that version.
+    repeat: Option<(u32, u32)>,
 }
 
 impl History {
@@ -155,11 +157,18 @@ impl History {
             let is_last = !ops[at + 1..].iter().any(is_again);
             let known = &mut self.versions[version as usize];
             if known.writer != NONE {
+                self.repeat.get_or_insert((id, version));
                 return Err(version);
             }
             (known.writer, known.is_last) = (id, is_last);
         }
         Ok(())
+    }
+
+    /// Returns the first transaction that wrote a version again, and that version. If there is one, the operations of
+    /// all transactions are complete, but the writers of the versions are not.
+    pub(super) fn repeat(&self) -> Option<(u32, u32)> {
+        self.repeat
     }
 
     /// Returns the number of transactions.

@@ -7,7 +7,8 @@
 //! **Order of versions.** A list only grows, so in any serial order each list that was read is a prefix of all later
 //! ones. The longest one gives the order of its elements. Appends of effective transactions that are not in the longest
 //! list came later, in an unknown order. If the lists of a key are not prefixes of each other, or if a list contains an
-//! element twice, the key has no order, and no ww or rw dependencies.
+//! element twice, the key has no order, and no ww or rw dependencies. The appends of one transaction must be in the
+//! list in their own order.
 //!
 //! **Dependencies.** ww: from each append to the next one. wr: from the append of the last element of a list to the
 //! reader of the list. rw: from the reader of a list to the transaction that appended the next element. Of the reads of
@@ -175,8 +176,8 @@ impl<'a> Lists<'a> {
         writer != NONE && self.there[writer as usize]
     }
 
-    /// Returns the anomalies found so far.
-    pub fn into_findings(self) -> Findings {
-        self.findings
+    /// Takes the anomalies found so far.
+    pub fn take_findings(&mut self) -> Findings {
+        std::mem::take(&mut self.findings)
     }
 }

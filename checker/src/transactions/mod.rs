@@ -4,18 +4,19 @@
 //! The method is that of Elle (Kingsbury and Alvaro, *Elle: Inferring Isolation Anomalies from Experimental
 //! Observations*, VLDB 2020). The reads show the order of versions. The order of versions shows which transaction must
 //! come before which (`graph`). A cycle proves that there is no order (`cycles`). Every reported anomaly is certain:
-//! it follows from the observed reads alone. The converse does not hold: a history without an anomaly is only one in
-//! which no contradiction was observed.
+//! it follows from the observed reads alone. Where the reads leave the order of versions open, a search tries the
+//! possible orders (`exact`). If it runs out of steps, the history is valid, and the summary says what is left open.
 //!
-//! The check takes time linear in the length of the history, except for sorting. When a cycle is described, each of its
-//! edges is derived again from the transactions themselves. If that fails, it is an error of this checker, and the
-//! cycle does not count as an anomaly.
+//! Without that search, the check takes time linear in the length of the history, except for sorting. When a cycle is
+//! described, each of its edges is derived again from the transactions themselves. If that fails, it is an error of
+//! this checker, and the cycle does not count as an anomaly.
 
 mod anomaly;
 mod broken;
 mod components;
 mod cycles;
 mod evidence;
+mod exact;
 mod explain;
 mod findings;
 mod graph;
@@ -36,9 +37,12 @@ pub use key_type::KeyType;
 pub use reading::read;
 
 use super::{Budget, CheckResult, Checker, Record, Verdict, verdict::CONTRADICTIONS};
+use crate::history::Outcome;
+use crate::ordering::{INCOMPLETE, Steps};
 use anomaly::{Anomaly, Order};
 use broken::{Broken, forbids};
 use cycles::{Cycle, Search};
+use exact::Exact;
 use findings::{Finding, Findings};
 use graph::{Edges, Graph, reason};
 use list_append::Lists;
@@ -71,6 +75,8 @@ pub struct Judgement {
     pub(super) broken: Broken,
     /// The reason why the history was not judged completely.
     pub(super) undecided: Option<String>,
+    /// Whether the search for an order was needed, and ran out of steps.
+    pub(super) is_incomplete: bool,
     /// The number of cycles whose edges could not be derived again.
     pub(super) contradictions: u64,
     edges: u64,
@@ -98,6 +104,19 @@ impl Judgement {
     /// Returns the models that the history violates. All others may hold.
     pub fn broken(&self) -> &Broken {
         &self.broken
+    }
+
+    /// Adds the result of the search for an order.
+    fn add(&mut self, exact: Exact) {
+        match exact {
+            Exact::Kept => {}
+            Exact::OutOfSteps => self.is_incomplete = true,
+            Exact::Contradiction => self.contradictions += 1,
+            Exact::Broken(finding) => {
+                self.broken.add(finding.anomaly, false);
+                self.findings.add(finding.anomaly, || finding);
+            }
+        }
     }
 
     /// Moves the anomalies that the model allows from the findings to `allowed`.
@@ -162,10 +181,10 @@ impl<'a> Versions<'a> {
         }
     }
 
-    fn into_findings(self) -> Findings {
+    fn take_findings(&mut self) -> Findings {
         match self {
-            Versions::Lists(lists) => lists.into_findings(),
-            Versions::Registers(registers) => registers.into_findings(),
+            Versions::Lists(lists) => lists.take_findings(),
+            Versions::Registers(registers) => registers.take_findings(),
         }
     }
 }
@@ -184,6 +203,9 @@ fn judge_by(history: &History, promised: Option<Model>, sessions: &[u64], budget
     if let Some(reason) = too_large(history, nodes, edges, budget) {
         return Judgement { undecided: Some(reason), ..Judgement::default() };
     }
+    if history.repeat().is_some() {
+        return judge_with_repeats(history, promised, sessions, budget);
+    }
     let mut versions = Versions::new(history);
     let mut edges = Edges::new(history.len());
     versions.depend(promised, sessions, &mut edges);
@@ -192,11 +214,9 @@ fn judge_by(history: &History, promised: Option<Model>, sessions: &[u64], budget
     let graph = edges.graph(history.len());
     let undecided = too_large(history, graph.nodes(), graph.edges(), budget);
     let mut judgement = Judgement { promised, edges: graph.edges() as u64, undecided, ..Judgement::default() };
-    let found = match judgement.undecided {
-        None => circles(history, &graph, &versions, budget, &mut judgement),
-        Some(_) => Vec::new(),
-    };
-    judgement.findings = versions.into_findings();
+    let has_cycles = judgement.undecided.is_none() && !cycles::is_free(&graph);
+    let found = if has_cycles { circles(history, &graph, &versions, budget, &mut judgement) } else { Vec::new() };
+    judgement.findings = versions.take_findings();
     found.into_iter().for_each(|finding| judgement.findings.add(finding.anomaly, || finding));
     let inferred = history.kind() == KeyType::RwRegister;
     for anomaly in judgement.findings.counts.keys() {
@@ -204,6 +224,26 @@ fn judge_by(history: &History, promised: Option<Model>, sessions: &[u64], budget
     }
     if let Some(model) = promised {
         judgement.allow(model, inferred);
+    }
+    let model = promised.unwrap_or(Model::StrictSerializable);
+    if judgement.verdict() == Verdict::Valid && exact::is_needed(&versions, model, has_cycles) {
+        judgement.add(exact::search(history, (&graph, Some(&versions)), model, Steps::of(budget)));
+    }
+    judgement
+}
+
+/// Judges a history in which a value is written more than once. A read then does not identify its writer, so only the
+/// search can decide.
+fn judge_with_repeats(history: &History, promised: Option<Model>, sessions: &[u64], budget: Budget) -> Judgement {
+    let (model, mut edges) = (promised.unwrap_or(Model::StrictSerializable), Edges::new(history.len()));
+    let may_count = |id| history.transaction(id).outcome != Outcome::Fail;
+    order::processes(history, sessions, may_count, &mut edges);
+    order::real_time(history, may_count, &mut edges);
+    let graph = edges.graph(history.len());
+    let mut judgement = Judgement { promised, edges: graph.edges() as u64, ..Judgement::default() };
+    match exact::allows_repeats(model).then(|| exact::search(history, (&graph, None), model, Steps::of(budget))) {
+        None | Some(Exact::OutOfSteps) => judgement.undecided = Some("a value is written twice".to_owned()),
+        Some(exact) => judgement.add(exact),
     }
     judgement
 }
@@ -232,9 +272,6 @@ fn circles(
     judgement: &mut Judgement,
 ) -> Vec<Finding> {
     let mut search = Search::new(graph, budget.steps.min(SEARCH_STEPS_MAX));
-    if search.is_free() {
-        return Vec::new();
-    }
     let (mut broken, mut found) = (Broken::default(), Vec::new());
     let levels =
         [(0, Order::Plain), (reason::PROCESS, Order::Process), (reason::PROCESS | reason::REALTIME, Order::RealTime)];
@@ -248,6 +285,16 @@ fn circles(
                     None => judgement.contradictions += 1,
                 }
             }
+        }
+    }
+    if history.kind() == KeyType::RwRegister
+        && !broken.has(Model::ConsistentView)
+        && let Some(cycle) = search.fractured()
+    {
+        broken.add(cycle.anomaly(), true);
+        match tell::circle(history, versions, &cycle) {
+            Some(finding) => found.push(finding),
+            None => judgement.contradictions += 1,
         }
     }
     if let Some(model) = judgement.promised.filter(|model| !broken.has(*model)) {
@@ -288,9 +335,15 @@ impl Checker for Transactions {
 
 /// Reads the transactions of a record, and converts their judgement to a result.
 fn checked(kind: KeyType, record: &Record, judge: &dyn Fn(&History) -> Judgement) -> CheckResult {
-    match read(kind, &record.operations) {
-        Ok(history) => tell::result(&history, &judge(&history), &record.operations)
-            .not_judged_unless(record.shows_data(), "no transaction read anything"),
+    match reading::read_with_repeats(kind, &record.operations) {
+        Ok(history) => {
+            let judgement = judge(&history);
+            match reading::repeat(&history, &record.operations).filter(|_| judgement.undecided.is_some()) {
+                Some(reason) => CheckResult::unfit(reason),
+                None => tell::result(&history, &judgement, &record.operations)
+                    .not_judged_unless(record.shows_data(), "no transaction read anything"),
+            }
+        }
         Err(reason) => match reading::non_lists(&record.operations) {
             violations if violations.is_empty() || kind != KeyType::ListAppend => CheckResult::unfit(reason),
             violations => CheckResult::of(violations, [], String::new),
@@ -308,6 +361,7 @@ fn counts(history: &History, judgement: &Judgement) -> BTreeMap<String, u64> {
     ];
     let mut counts: BTreeMap<String, u64> = crate::sort::tree(sizes.map(|(name, count)| (name.to_owned(), count)));
     counts.extend(judgement.anomalies());
+    counts.extend(judgement.is_incomplete.then(|| (INCOMPLETE.to_owned(), 1)));
     if judgement.contradictions > 0 {
         counts.insert(CONTRADICTIONS.to_owned(), judgement.contradictions);
     }

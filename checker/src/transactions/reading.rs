@@ -13,6 +13,22 @@ use serde_json::Value;
 /// Returns a sentence about an operation that does not fit this type of key, or that writes a value that was written
 /// before.
 pub fn read(kind: KeyType, operations: &[Operation]) -> Result<History, String> {
+    let history = read_with_repeats(kind, operations)?;
+    repeat(&history, operations).map_or(Ok(history), Err)
+}
+
+/// Returns a sentence about the first operation that writes a value that was written before.
+pub(super) fn repeat(history: &History, operations: &[Operation]) -> Option<String> {
+    let (id, version) = history.repeat()?;
+    let Operation { call, f, .. } = &operations[id as usize];
+    let (key, value) = (history.key_text(history.version_of(version).key), history.version_text(version));
+    Some(format!(
+        "event {call}: `{f}` writes {value} to {key}, which was written before; what was read could be either"
+    ))
+}
+
+/// As [`read`], but a value may be written more than once.
+pub(super) fn read_with_repeats(kind: KeyType, operations: &[Operation]) -> Result<History, String> {
     let mut history = History::new(kind);
     let mut ops = Vec::new();
     for operation in operations {
@@ -23,10 +39,8 @@ pub fn read(kind: KeyType, operations: &[Operation]) -> Result<History, String> 
             ops.extend(micro_operation(&mut history, kind, part, operation.outcome).map_err(refuse)?);
         }
         let places = (operation.call, operation.ret.unwrap_or(NEVER));
-        history.push(operation.process, operation.outcome, places, &ops).map_err(|version| {
-            let (key, value) = (history.key_text(history.version_of(version).key), history.version_text(version));
-            refuse(format!("writes {value} to {key}, which was written before; what was read could be either"))
-        })?;
+        // The history remembers the error, which is a repeated value.
+        let _ = history.push(operation.process, operation.outcome, places, &ops);
     }
     Ok(history)
 }

@@ -6,13 +6,15 @@
 //! **Order of versions.** No value is written twice, so a value that was read identifies its writer. Nil comes before
 //! all versions. If a transaction reads a version and then writes the same register, its last write directly follows
 //! the version that it read, because no other write can come between them. Real time adds to this order (see
-//! [`super::zones`]). Anomalies that depend on real time count only against models that respect it.
+//! [`super::zones`]). Anomalies that depend on real time count only against models that respect it. Reads of several
+//! keys add to it too (see [`fractured`]).
 //!
 //! **Dependencies.** ww: from the writer of a version to the writer of a later one. wr: from the writer of a version to
 //! its reader. rw: from the reader of a version to the writer of a later one. Of the reads of a key in a transaction,
 //! the first one counts if it precedes all of the transaction's writes to the key. For wr, each read also counts that
 //! contradicts the earlier operations of the transaction, because it must have returned a version from outside.
 
+mod fractured;
 mod sessions;
 mod why;
 
@@ -23,6 +25,8 @@ use super::history::{History, INITIAL, NONE, Op, by_key};
 use super::zones::{self, Zone};
 use crate::Precedence;
 use crate::history::Outcome;
+use fractured::Sighting;
+use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
 /// The versions of the registers and the anomalies found in them.
@@ -41,6 +45,8 @@ pub struct Registers<'a> {
     zones: Vec<Zone>,
     /// Pairs of versions that a session met one after the other, each with the transaction that met the second.
     in_sessions: BTreeMap<(u32, u32), u32>,
+    /// Pairs of writers whose order a reader of several keys shows.
+    sightings: FxHashMap<(u32, u32), Sighting>,
 }
 
 impl<'a> Registers<'a> {
@@ -65,6 +71,7 @@ impl<'a> Registers<'a> {
             reads: Vec::new(),
             zones: vec![Zone::default(); history.versions()],
             in_sessions: BTreeMap::new(),
+            sightings: FxHashMap::default(),
         }
     }
 
@@ -73,9 +80,9 @@ impl<'a> Registers<'a> {
         self.there[id as usize]
     }
 
-    /// Returns the anomalies found so far.
-    pub fn into_findings(self) -> Findings {
-        self.findings
+    /// Takes the anomalies found so far.
+    pub fn take_findings(&mut self) -> Findings {
+        std::mem::take(&mut self.findings)
     }
 
     /// Checks each effective transaction, and adds all dependencies.
@@ -106,6 +113,7 @@ impl<'a> Registers<'a> {
             }
             self.in_real_time(key, of_key, &reads, edges);
         }
+        self.depend_on_whole_transactions(&reads, edges);
         self.reads = reads;
     }
 

@@ -6,8 +6,9 @@ use super::findings::{Edge, Finding};
 use super::graph::reason;
 use super::history::History;
 use super::models::Model;
-use super::{Cycle, Judgement, Versions, counts};
+use super::{Cycle, Judgement, KeyType, Versions, counts};
 use crate::history::Operation;
+use crate::ordering::not_examined;
 use crate::{CheckResult, Precedence, Verdict, Violation, verdict::VIOLATIONS_MAX};
 
 /// Describes a cycle. Derives each edge again from its two transactions, and returns `None` if that fails for any edge.
@@ -17,17 +18,24 @@ pub fn circle(history: &History, versions: &Versions<'_>, cycle: &Cycle) -> Opti
     for (at, &(from, why)) in cycle.steps.iter().enumerate() {
         let next = (at + 1) % count;
         let [one, other] = [at, next].map(|at| format!("T{}", at + 1));
-        let edge = edge(history, versions, (from, cycle.steps[next].0), why, (&one, &other))?;
+        let edge = edge(history, Some(versions), (from, cycle.steps[next].0), why, (&one, &other))?;
         let by = if edge.by.is_dependency() { format!(" ({})", edge.by.name()) } else { String::new() };
         because.push(format!("{one} comes before {other}{by}: {}.", edge.because));
         keys.extend(edge.key.filter(|key| !keys.contains(key)));
         edges.push(edge);
     }
     let anomaly = cycle.anomaly();
+    let mut transactions: Vec<u32> = cycle.steps.iter().map(|step| step.0).collect();
+    for (edge, _) in edges.iter().zip(&cycle.steps).filter(|(_, step)| step.1 & reason::WHOLE != 0) {
+        let Versions::Registers(registers) = versions else { return None };
+        let sighting = registers.sighting((edge.from, edge.to))?;
+        transactions.extend(Some(sighting.reader).filter(|reader| !transactions.contains(reader)));
+        keys.extend(Some(history.version_of(sighting.seen).key).filter(|key| !keys.contains(key)));
+    }
     Some(Finding {
         anomaly,
         keys,
-        transactions: cycle.steps.iter().map(|step| step.0).collect(),
+        transactions,
         summary: format!("{count} transactions must each come before the next, in a circle ({})", class(anomaly)),
         because,
         edges,
@@ -35,9 +43,9 @@ pub fn circle(history: &History, versions: &Versions<'_>, cycle: &Cycle) -> Opti
 }
 
 /// Derives again why `from` comes before `to`. The explanation calls them `one` and `other`.
-fn edge(
+pub fn edge(
     history: &History,
-    versions: &Versions<'_>,
+    versions: Option<&Versions<'_>>,
     (from, to): (u32, u32),
     why: u8,
     (one, other): (&str, &str),
@@ -61,7 +69,7 @@ fn edge(
             (None, (ret < call).then(words)?)
         }
         _ => {
-            let (key, words) = versions.why((from, to), why, (one, other))?;
+            let (key, words) = versions?.why((from, to), why, (one, other))?;
             (Some(key), words)
         }
     };
@@ -76,6 +84,7 @@ fn class(anomaly: Anomaly) -> &'static str {
         Anomaly::Cycle(Class::GNonadjacent, _) => {
             "several of them overlooked what another wrote, not one after the other"
         }
+        Anomaly::FracturedRead => "or else a reader saw only a part of what one of them wrote",
         _ => "one after the other they overlooked what the next wrote",
     }
 }
@@ -104,7 +113,12 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
         }
         (Verdict::Valid, ..) => {
             let promised = judgement.promised.map_or("strict serializability", Model::name);
-            format!("nothing that {transactions} transactions on {keys} keys read is at odds with {promised}")
+            let open = match (judgement.is_incomplete, history.kind()) {
+                (false, _) => String::new(),
+                (true, KeyType::ListAppend) => not_examined("the order of appends that were never read"),
+                (true, KeyType::RwRegister) => not_examined("the order of writes where the reads leave it open"),
+            };
+            format!("nothing that {transactions} transactions on {keys} keys read is at odds with {promised}{open}")
         }
     };
     // Elle's name for an unrepeatable read is also that of an anomaly which read-committed forbids.

@@ -1,5 +1,6 @@
 //! Tests of the checkers through their public interface.
 
+mod agreement;
 mod guarantees;
 mod linearizability;
 mod promises;

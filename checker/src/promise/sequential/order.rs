@@ -5,8 +5,8 @@
 //! after it. An order exists exactly if no session goes back within a chain or to the first chain, and the steps of
 //! sessions from one chain to another form no cycle. The chains are then sorted along these steps.
 //!
-//! A failed compare-and-set that does not report what it met has no place. It is a violation only if its session met the
-//! expected value both before and after it.
+//! A failed compare-and-set that does not report what it met has no place. It is a violation if its session met the
+//! expected value both before and after it. Its other cases need [`super::search`].
 
 use crate::{
     Violation,
@@ -15,7 +15,7 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-type History<'a> = ObjectHistory<'a, CasRegister>;
+pub(super) type History<'a> = ObjectHistory<'a, CasRegister>;
 
 /// The step that writes each value.
 pub(super) struct Versions(BTreeMap<ValueId, usize>);
@@ -179,7 +179,7 @@ impl Versions {
     }
 }
 
-const PROPERTY: &str = "Sequential Consistency";
+pub(super) const PROPERTY: &str = "Sequential Consistency";
 
 /// Returns the value that the register held after a step, if the step shows it.
 fn met(history: &History<'_>, at: usize) -> Option<ValueId> {

@@ -36,6 +36,11 @@ impl Search<'_> {
         if cycles.is_empty() && model == Model::ConsistentView { self.single() } else { Ok(cycles) }
     }
 
+    /// Returns a cycle without rw edges, if there is one when each reader sees transactions whole.
+    pub fn fractured(&mut self) -> Option<Cycle> {
+        self.any(View::new(self.graph, reason::WW | reason::WR | reason::WHOLE)).pop()
+    }
+
     /// Returns the simple cycles of one closed walk in the view, regardless of the budget. If the walk has no two rw
     /// edges in a row, neither has one of its cycles: where the walk visits a transaction twice, only one of the two
     /// parts can join two rw edges.

@@ -44,6 +44,15 @@ impl Lists<'_> {
         if has_readers && writes.clone().any(|version| self.place[version as usize] == NONE) {
             self.unread.push((key, id));
         }
+        if has_readers {
+            // An element that the list lacks has the highest place.
+            let is_swapped = |&(one, next): &(u32, u32)| self.place[next as usize] < self.place[one as usize];
+            if let Some(pair) = writes.clone().zip(writes.clone().skip(1)).find(is_swapped) {
+                let is_missing = self.place[pair.0 as usize] == NONE;
+                self.findings
+                    .add(Anomaly::ReorderedAppends, || explain::reordered(history, pair, longest.reader, is_missing));
+            }
+        }
         self.check_internal(id, ops, edges);
         let Some(&Op::List { start, len, .. }) = ops.first() else { return };
         let seen = history.elements(start, len);

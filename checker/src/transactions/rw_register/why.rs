@@ -1,6 +1,6 @@
 //! Derives again from two transactions why one comes before the other.
 
-use super::Registers;
+use super::{Registers, Sighting};
 use crate::transactions::graph::reason;
 use crate::transactions::history::{INITIAL, Op, by_key};
 use crate::transactions::zones;
@@ -25,6 +25,17 @@ impl Registers<'_> {
         };
         let ((from_reads, from_writes), (_, to_writes)) = (of(from), of(to));
         let text = |version: u32| history.version_text(version);
+        if why & reason::WHOLE != 0 {
+            let Sighting { reader, seen, before, after } = self.sighting((from, to))?;
+            let [key, second] = [before, seen].map(|version| history.version_of(version).key);
+            let [name, second] = [key, second].map(|key| history.key_text(key));
+            let ([seen, before, after], event) = ([seen, before, after].map(text), history.transaction(reader).call);
+            let read = format!("the transaction of event {event} read {one}'s {seen} from {second}");
+            return Some((
+                key,
+                format!("{read}, so {other}'s {after}, which it read from {name}, is newer than {one}'s {before}"),
+            ));
+        }
         if why & reason::WR != 0 {
             let (key, version) = history.ops(to).iter().find_map(|op| match *op {
                 Op::Value { key, version } if version != INITIAL && self.writer(version) == from => {

@@ -18,7 +18,7 @@ fn shows(kind: KeyType, operations: Vec<Operation>, names: &[&str]) {
 /// Checks that the violation can be drawn: each transaction has a name, each edge connects two of them, and the edges
 /// of a cycle follow each other and close it.
 #[track_caller]
-fn can_be_drawn(violation: &Violation) {
+pub fn can_be_drawn(violation: &Violation) {
     let Witness::Operations { operations, order, .. } = &violation.witness else { panic!("{violation:?}") };
     let mut names: Vec<_> = operations.iter().map(|operation| operation.name.clone().expect("a name")).collect();
     names.sort_by_key(|name| (name.len(), name.clone()));
@@ -63,6 +63,17 @@ fn lists_that_cannot_be() {
     let order = [one.clone(), two.clone(), json!([["r", "x", [1, 2]]]), json!([["r", "x", [2]]])];
     shows(ListAppend, at_once(&order), &["incompatible-order"]);
     shows(ListAppend, at_once(&[one, two, json!([["r", "x", [1, 7]]])]), &["garbage-read"]);
+}
+
+#[test]
+fn a_list_has_the_appends_of_a_transaction_in_their_order() {
+    let three = json!([["append", "x", 1], ["append", "x", 2], ["append", "x", 3]]);
+    let with = |seen: [u64; 3], count| in_turn(&[three.clone(), json!([["r", "x", seen[..count]]])]);
+    shows(ListAppend, with([1, 2, 3], 3), &[]);
+    shows(ListAppend, with([2, 1, 3], 3), &["reordered-appends"]);
+    let result = told(ListAppend, with([1, 3, 2], 2));
+    let summary = "T1 appended 2 and then 3 to x, but T2 read 3 without 2";
+    assert!(result.violations.iter().any(|violation| violation.summary.starts_with(summary)), "{result:?}");
 }
 
 #[test]
@@ -328,7 +339,6 @@ fn what_does_not_fit_is_said_and_not_judged() {
         result.summary
     };
     let twice = [json!([["append", "x", 1]]), json!([["append", "x", 1]])];
-    assert!(refused(ListAppend, at_once(&twice)).starts_with("event 1: `txn` writes 1 to x, which was written before"));
     let other = refused(RwRegister, at_once(&twice));
     assert!(other.contains("the micro-operation `append`, which is none of rw-register (w, r)"), "{other}");
     let of_registers = at_once(&[json!([["r", "x", 3]]), json!([["w", "x", 3]])]);

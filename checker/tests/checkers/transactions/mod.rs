@@ -3,7 +3,9 @@
 
 mod anomalies;
 mod isolation;
+mod long;
 mod oracle;
+mod orders;
 mod random;
 
 use serde_json::Value;

@@ -176,6 +176,78 @@ fn reads_go_on(operations: &[Operation], placed: u32, versions: &BTreeMap<String
     })
 }
 
+/// Returns whether an order exists in which each transaction sees a set of earlier ones. The set has all that its
+/// members saw, and all earlier writers of the keys that the transaction writes.
+pub fn has_views(operations: &[Operation]) -> bool {
+    // Trying all sets is slow, and these two bounds decide most histories.
+    has_order(operations, Keeps::Nothing)
+        || is_read_committed(operations) && views_go_on(operations, &[], &mut BTreeSet::new())
+}
+
+/// Continues an order. `placed` has its transactions, each with the bits of those that it saw. `tried` has the sets
+/// of such transactions that lead nowhere. Their order does not matter, because the writers of a key see each other.
+fn views_go_on(
+    operations: &[Operation],
+    placed: &[(usize, u32)],
+    tried: &mut BTreeSet<BTreeSet<(usize, u32)>>,
+) -> bool {
+    if !tried.insert(placed.iter().copied().collect()) {
+        return false;
+    }
+    let all: u32 = placed.iter().map(|other| 1 << other.0).sum();
+    let open = || (0..operations.len()).filter(|at| placed.iter().all(|other| other.0 != *at));
+    if !open().any(|at| operations[at].outcome == Outcome::Ok) {
+        return true;
+    }
+    open().filter(|&at| operations[at].outcome != Outcome::Fail).any(|at| {
+        let own: BTreeSet<String> = writes(&operations[at]).map(|(key, _)| key).collect();
+        let rivals = placed.iter().filter(|other| writes(&operations[other.0]).any(|(key, _)| own.contains(&key)));
+        let rivals: u32 = rivals.map(|other| 1 << other.0).sum();
+        (0..=all).filter(|view| view & !all == 0 && rivals & !view == 0).any(|view| {
+            let (seen, mut state) = (placed.iter().filter(|other| view >> other.0 & 1 == 1), State::new());
+            if seen.clone().any(|other| other.1 & !view != 0) {
+                return false;
+            }
+            for (key, part) in seen.flat_map(|other| writes(&operations[other.0])) {
+                write(state.entry(key).or_default(), part);
+            }
+            after(&operations[at], &state).is_some()
+                && views_go_on(operations, &[placed, &[(at, view)]].concat(), tried)
+        })
+    })
+}
+
+/// Returns whether each value that was read was written, and the transactions that succeeded have an order in which
+/// each list has their appends. A list may also have appends of other transactions. Each value must be written once.
+pub fn is_read_uncommitted(operations: &[Operation]) -> bool {
+    let committed: Vec<&Operation> = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).collect();
+    let mut lists = Vec::new();
+    for part in committed.iter().flat_map(|it| it.output.as_array().into_iter().flatten()).filter(|part| part[0] == "r")
+    {
+        let key = part[1].to_string();
+        let wrote = |operation, value: &Value| writes(operation).any(|it| it.0 == key && it.1[2] == *value);
+        let seen = part[2].as_array().cloned().unwrap_or(Vec::from_iter(part[2].as_u64().map(Value::from)));
+        let is_wrong = |at: usize| seen[..at].contains(&seen[at]) || !operations.iter().any(|it| wrote(it, &seen[at]));
+        if (0..seen.len()).any(is_wrong) {
+            return false;
+        }
+        let kept = seen.iter().filter(|value| committed.iter().any(|operation| wrote(operation, value)));
+        lists.extend(part[2].is_array().then(|| (key.clone(), kept.cloned().collect())));
+    }
+    appends_go_on(&committed, &lists, &State::new())
+}
+
+fn appends_go_on(left: &[&Operation], lists: &[(String, Vec<Value>)], state: &State) -> bool {
+    let agrees =
+        |(key, seen): &(String, Vec<Value>)| state.get(key).into_iter().flatten().zip(seen).all(|it| it.0 == it.1);
+    let goes_on = |at: usize| {
+        let mut state = state.clone();
+        writes(left[at]).for_each(|(key, part)| write(state.entry(key).or_default(), part));
+        appends_go_on(&[&left[..at], &left[at + 1..]].concat(), lists, &state)
+    };
+    lists.iter().all(agrees) && (left.is_empty() || (0..left.len()).any(goes_on))
+}
+
 fn writes(operation: &Operation) -> impl Iterator<Item = (String, &Value)> {
     let parts = operation.input.as_array().into_iter().flatten();
     parts.filter(|part| part[0] != "r").map(|part| (part[1].to_string(), part))

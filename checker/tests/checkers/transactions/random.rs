@@ -1,120 +1,136 @@
-//! Random small histories of correct and incorrect systems, compared with brute force. The checker must not report a
-//! history that has a valid order.
+//! Random small histories of correct and incorrect systems, compared with brute force under each model.
 
-use super::oracle::{Keeps, has_order, has_snapshots, is_read_committed};
-use super::{isolation::promised, judged, txn};
+use super::oracle::{Keeps, has_order, has_snapshots, has_views, is_read_committed, is_read_uncommitted};
+use super::{anomalies::can_be_drawn, isolation::promised, judged, told, txn};
+use crate::agreement::Tally;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use whitewater_checker::Verdict;
 use whitewater_checker::history::{Operation, Outcome};
 use whitewater_checker::seed::rng;
-use whitewater_checker::transactions::{KeyType, models::Model};
+use whitewater_checker::transactions::{KeyType, models::Model, read};
 
-type State = BTreeMap<usize, Vec<u64>>;
+const KEYS: usize = 3;
 
-/// A simulated system, named after how it reads.
-#[derive(Clone, Copy, Debug)]
+/// The values that were written to each key, the oldest first.
+type State = [Vec<u64>; KEYS];
+
+/// The times of the call and the return of a transaction, its outcome, and its operations.
+pub type Done = (u64, u64, Outcome, Value);
+
+/// A simulated system, named after the state that it reads.
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum System {
-    Correct,
+    Latest,
+    /// Each transaction reads one random earlier state.
+    Snapshot,
+    /// The same, but it reads the latest state of the keys that it writes.
+    Locking,
+    /// Each transaction reads each key in a random earlier state.
+    Fractured,
     /// Each read sees a random earlier state.
     Loose,
-    /// Each transaction sees one random earlier state and its own writes.
-    Snapshot,
-    /// Each read sees a random prefix of the current values, sometimes without the first value.
-    Wild,
 }
 
-/// Returns a history of two to five transactions on two keys, with one to three operations each. Most histories end
-/// with a read of both keys.
-fn history(kind: KeyType, system: System, random: &mut Xoshiro256PlusPlus) -> Vec<Operation> {
-    let count = random.random_range(2..6_usize);
-    let mut states = vec![State::new()];
-    let mut written = 0;
-    // Each transaction takes effect at `moment`, which is between its call and its return.
-    let mut done = Vec::new();
-    for at in 0..count {
-        let moment = 100 * (at as u64 + 1);
-        let call = moment - random.random_range(1..250).min(moment);
-        let ret = moment + random.random_range(1..250);
-        let fate = random.random_range(0..10);
-        let base = states[random.random_range(0..states.len())].clone();
-        let mut now = states.last().cloned().unwrap_or_default();
-        let mut own = State::new();
-        let parts: Vec<Value> = (0..random.random_range(1..4))
-            .map(|_| {
-                let key = random.random_range(0..2);
-                if random.random_bool(0.5) {
-                    written += 1;
-                    for state in [&mut now, &mut own] {
-                        let values = state.entry(key).or_default();
-                        if kind == KeyType::RwRegister {
-                            values.clear();
-                        }
-                        values.push(written);
-                    }
-                    return json!([if kind == KeyType::ListAppend { "append" } else { "w" }, key, written]);
-                }
-                let any = states[random.random_range(0..states.len())].get(&key).cloned().unwrap_or_default();
-                let seen = match system {
-                    System::Correct => now.get(&key).cloned().unwrap_or_default(),
-                    System::Loose => any,
-                    System::Snapshot => {
-                        let (mut seen, own) = (base.get(&key).cloned().unwrap_or_default(), own.get(&key));
-                        if kind == KeyType::RwRegister && own.is_some() {
-                            seen.clear();
-                        }
-                        seen.extend(own.into_iter().flatten());
-                        seen
-                    }
-                    System::Wild => {
-                        let mut all = now.get(&key).cloned().unwrap_or_default();
-                        all.truncate(random.random_range(0..=all.len()));
-                        if random.random_bool(0.1) && !all.is_empty() {
-                            all.remove(0);
-                        }
-                        all
-                    }
-                };
-                match kind {
-                    KeyType::ListAppend => json!(["r", key, seen]),
-                    KeyType::RwRegister => json!(["r", key, seen.last()]),
-                }
-            })
-            .collect();
-        // Some transactions of unknown outcome take effect. In the loose and the wild system, so do those that are
-        // reported as failed.
-        let (outcome, happens) = match (fate, system) {
-            (0, _) => (Outcome::Info, false),
-            (1, _) => (Outcome::Info, true),
-            (2, System::Correct | System::Snapshot) => (Outcome::Fail, false),
-            (2, _) => (Outcome::Fail, true),
+/// Returns a history of two to six transactions on up to three keys, with one to four operations each. Some histories
+/// end with a read of all keys. With `repeats`, only the values 1 and 2 are written.
+fn history(kind: KeyType, repeats: bool, random: &mut Xoshiro256PlusPlus) -> Vec<Operation> {
+    use System::*;
+    let system = [Latest, Snapshot, Snapshot, Locking, Locking, Fractured, Fractured, Loose][random.random_range(0..8)];
+    let (keys, spread) = (random.random_range(1..=KEYS), [40, 250, 600][random.random_range(0..3)]);
+    let (mut states, mut written, mut done) = (vec![State::default()], 0, Vec::new());
+    let read = |key: usize, seen: &[u64]| match kind {
+        KeyType::ListAppend => json!(["r", key, seen]),
+        KeyType::RwRegister => json!(["r", key, seen.last()]),
+    };
+    for at in 0..random.random_range(2..7_u64) {
+        let plan: Vec<(usize, bool)> =
+            (0..random.random_range(1..5)).map(|_| (random.random_range(0..keys), random.random_bool(0.5))).collect();
+        let (last, mut own, mut parts) = (states.len() - 1, State::default(), Vec::new());
+        let old = [(); KEYS].map(|()| random.random_range(0..=last));
+        for &(key, is_write) in &plan {
+            if is_write {
+                written = if repeats { random.random_range(1..3) } else { written + 1 };
+                own[key].push(written);
+                parts.push(json!([if kind == KeyType::ListAppend { "append" } else { "w" }, key, written]));
+                continue;
+            }
+            let state = match system {
+                Latest => last,
+                Locking if plan.contains(&(key, true)) => last,
+                Snapshot | Locking => old[0],
+                Fractured => old[key],
+                Loose => random.random_range(0..=last),
+            };
+            parts.push(read(key, &[&states[state][key][..], &own[key]].concat()));
+        }
+        let (outcome, happens) = match random.random_range(0..12) {
+            0 => (Outcome::Info, false),
+            1 => (Outcome::Info, true),
+            2 => (Outcome::Fail, false),
             _ => (Outcome::Ok, true),
         };
         if happens {
-            states.push(now);
+            states.push(std::array::from_fn(|key| [&states[last][key][..], &own[key]].concat()));
         }
-        done.push((call, ret, outcome, json!(parts)));
+        let moment = 1_000 + 100 * at;
+        done.push((
+            moment - random.random_range(1..spread),
+            moment + random.random_range(1..spread),
+            outcome,
+            json!(parts),
+        ));
     }
-    let last = states.last().cloned().unwrap_or_default();
-    if random.random_bool(0.7) {
-        let read = |key: usize| {
-            let seen = last.get(&key).cloned().unwrap_or_default();
-            if kind == KeyType::ListAppend { json!(["r", key, seen]) } else { json!(["r", key, seen.last()]) }
-        };
-        done.push((10_000, 10_001, Outcome::Ok, json!([read(0), read(1)])));
+    if random.random_bool(0.4) {
+        let reads = (0..keys).map(|key| read(key, &states[states.len() - 1][key]));
+        done.push((10_000, 10_001, Outcome::Ok, reads.collect()));
+    }
+    for _ in 0..[0, 0, 1, 2][random.random_range(0..4)] {
+        corrupt(&mut done, random);
     }
     places(done)
 }
 
+/// Changes the outcome, the time, the order of operations, or an answer of one transaction.
+fn corrupt(done: &mut [Done], random: &mut Xoshiro256PlusPlus) {
+    let all: Vec<Value> = done.iter().flat_map(|done| done.3.as_array().expect("a list").clone()).collect();
+    let (call, ret, outcome, parts) = &mut done[random.random_range(0..done.len())];
+    let parts = parts.as_array_mut().expect("a list");
+    let (at, other) = (random.random_range(0..parts.len()), random.random_range(0..parts.len()));
+    let mut any = |is_read: bool| {
+        let fitting = Vec::from_iter(all.iter().filter(|part| part[1] == parts[at][1] && (part[0] == "r") == is_read));
+        fitting.get(random.random_range(0..=fitting.len())).map(|part| part[2].clone())
+    };
+    let (answer, value, is_read) = (any(true), any(false).unwrap_or(json!(99)), parts[at][0] == "r");
+    match (random.random_range(0..10), &mut parts[at][2]) {
+        (0, _) => *outcome = [Outcome::Ok, Outcome::Fail, Outcome::Info][random.random_range(0..3)],
+        (1, _) => (*call, *ret) = [(0, 1), (20_000, 20_001)][random.random_range(0..2)],
+        (2, _) => parts.swap(at, other),
+        _ if !is_read => parts.reverse(),
+        (3, seen) => *seen = answer.unwrap_or(seen.clone()),
+        (how, Value::Array(list)) if how > 4 && !list.is_empty() => {
+            let (one, two) = (random.random_range(0..list.len()), random.random_range(0..list.len()));
+            match how {
+                5 => drop(list.remove(one)),
+                6 => list.truncate(one),
+                7 => list[one] = value,
+                _ => list.swap(one, two),
+            }
+        }
+        (_, Value::Array(list)) => list.insert(random.random_range(0..=list.len()), value),
+        (4, seen) => *seen = Value::Null,
+        (_, seen) => *seen = value,
+    }
+}
+
 /// Numbers the events in the order of their times, and assigns each transaction to a process that is free at its call.
-fn places(mut done: Vec<(u64, u64, Outcome, Value)>) -> Vec<Operation> {
+pub fn places(mut done: Vec<Done>) -> Vec<Operation> {
     done.sort_by_key(|(call, ..)| *call);
     let mut events: Vec<(u64, usize, bool)> =
         (0..done.len()).flat_map(|at| [(done[at].0, at, false), (done[at].1, at, true)]).collect();
     events.sort_unstable();
-    let place =
-        |at: usize, end: bool| events.iter().position(|event| (event.1, event.2) == (at, end)).unwrap_or(0) as u64;
+    let place = |at: usize, end: bool| {
+        events.partition_point(|event| *event < (if end { done[at].1 } else { done[at].0 }, at, end)) as u64
+    };
     let (mut busy, mut operations) = (Vec::<u64>::new(), Vec::new());
     for (at, (_, _, outcome, value)) in done.iter().enumerate() {
         let (call, ret) = (place(at, false), place(at, true));
@@ -126,100 +142,73 @@ fn places(mut done: Vec<(u64, u64, Outcome, Value)>) -> Vec<Operation> {
     operations
 }
 
-/// A brute-force check of whether a history satisfies a model.
-type Holds = fn(&[Operation]) -> bool;
-
-const MODELS: [(Model, Holds); 6] = [
-    (Model::ReadCommitted, is_read_committed),
-    (Model::SnapshotIsolation, |operations| has_snapshots(operations, Keeps::Nothing)),
-    (Model::StrongSessionSnapshotIsolation, |operations| has_snapshots(operations, Keeps::Processes)),
-    (Model::StrongSnapshotIsolation, |operations| has_snapshots(operations, Keeps::RealTime)),
-    (Model::Serializable, |operations| has_order(operations, Keeps::Nothing)),
-    (Model::StrongSessionSerializable, |operations| has_order(operations, Keeps::Processes)),
-];
-
-/// Pairs of counts: how many violations the checker found, and how many brute force found.
-#[derive(Debug, Default)]
-struct Found {
-    /// Histories that are not strictly serializable.
-    histories: (usize, usize),
-    /// Violated models, over all histories.
-    models: (usize, usize),
+fn holds(model: Model, operations: &[Operation]) -> bool {
+    match model {
+        Model::ReadUncommitted => is_read_uncommitted(operations),
+        Model::ReadCommitted => is_read_committed(operations),
+        Model::ConsistentView => has_views(operations),
+        Model::SnapshotIsolation => has_snapshots(operations, Keeps::Nothing),
+        Model::StrongSessionSnapshotIsolation => has_snapshots(operations, Keeps::Processes),
+        Model::StrongSnapshotIsolation => has_snapshots(operations, Keeps::RealTime),
+        Model::RepeatableRead | Model::Serializable => has_order(operations, Keeps::Nothing),
+        Model::StrongSessionSerializable => has_order(operations, Keeps::Processes),
+        Model::StrictSerializable => has_order(operations, Keeps::RealTime),
+    }
 }
 
-/// Compares the checker with brute force on `count` histories of each system.
-fn compare(kind: KeyType, count: usize) -> Found {
-    let mut found = Found::default();
-    for system in [System::Correct, System::Loose, System::Snapshot, System::Wild] {
-        let mut random = rng(7, &format!("transactions/{kind:?}/{system:?}"));
-        for _ in 0..count {
-            let operations = history(kind, system, &mut random);
-            let judgement = judged(kind, &operations);
-            let told = || format!("{system:?}: {:?}\n{operations:#?}", judgement.anomalies());
-            let is_strict = has_order(&operations, Keeps::RealTime);
-            assert_ne!(judgement.verdict(), Verdict::Unknown, "{}", told());
-            if is_strict {
-                assert_eq!(judgement.verdict(), Verdict::Valid, "{}", told());
+fn compare(kind: KeyType, repeats: bool) {
+    // These two models refuse values that are written twice.
+    let refuses = |model: &Model| repeats && matches!(model, Model::ReadUncommitted | Model::ConsistentView);
+    for model in Model::ALL.into_iter().filter(|model| !refuses(model)) {
+        let (mut random, mut tally) = (rng(7, &format!("{kind:?}/{model:?}/{repeats}")), Tally::new(100));
+        while !tally.is_full() {
+            let operations = history(kind, repeats, &mut random);
+            if repeats && read(kind, &operations).is_ok() {
                 continue;
             }
-            assert!(!matches!(system, System::Correct), "{operations:#?}");
-            found.histories.0 += usize::from(judgement.verdict() == Verdict::Invalid);
-            found.histories.1 += 1;
-            for (model, _) in MODELS.iter().filter(|(_, holds)| !holds(&operations)) {
-                found.models.0 += usize::from(judgement.broken().has(*model));
-                found.models.1 += 1;
-            }
-            for (model, holds) in MODELS.iter().filter(|(model, _)| judgement.broken().has(*model)) {
-                assert!(!holds(&operations), "{model:?} {}", told());
-            }
+            tally.add(holds(model, &operations), &operations, || {
+                let result = match model {
+                    Model::StrictSerializable => told(kind, operations.clone()),
+                    _ => promised(kind, model, &operations),
+                };
+                result.violations.iter().for_each(can_be_drawn);
+                result
+            });
         }
-    }
-    println!("{kind:?}: {found:?}");
-    found
-}
-
-#[test]
-fn lists_are_accused_only_if_they_have_no_order_and_nearly_always_then() {
-    let Found { histories: (found, wrong), models: (named, broken) } = compare(KeyType::ListAppend, 1_000);
-    assert!(wrong > 500 && found * 100 >= wrong * 95, "{found} of {wrong}");
-    assert!(named * 1_000 >= broken * 995, "{named} of {broken} models");
-}
-
-#[test]
-fn registers_are_accused_only_if_they_have_no_order_and_mostly_then() {
-    let Found { histories: (found, wrong), models: (named, broken) } = compare(KeyType::RwRegister, 1_000);
-    assert!(wrong > 500 && found * 100 >= wrong * 80, "{found} of {wrong}");
-    assert!(named * 100 >= broken * 90, "{named} of {broken} models");
-}
-
-#[test]
-fn a_promise_is_broken_only_if_brute_force_says_so_and_whenever_an_anomaly_rules_it_out() {
-    for (kind, permille) in [(KeyType::ListAppend, 995), (KeyType::RwRegister, 900)] {
-        let (mut accused, mut wrong) = (0, 0);
-        for system in [System::Correct, System::Loose, System::Snapshot, System::Wild] {
-            let mut random = rng(8, &format!("promises/{kind:?}/{system:?}"));
-            for _ in 0..1_000 {
-                let operations = history(kind, system, &mut random);
-                let judgement = judged(kind, &operations);
-                for (model, holds) in MODELS {
-                    let (result, holds) = (promised(kind, model, &operations), holds(&operations));
-                    let told = || format!("{model:?}: {}\n{operations:#?}", result.summary);
-                    assert!(!holds || result.verdict == Verdict::Valid, "{}", told());
-                    assert!(!judgement.broken().has(model) || result.verdict == Verdict::Invalid, "{}", told());
-                    assert!(!result.counts.contains_key("contradictions"), "{}", told());
-                    accused += usize::from(result.verdict == Verdict::Invalid);
-                    wrong += usize::from(!holds);
-                }
-            }
-        }
-        println!("{kind:?}: {accused} of {wrong}");
-        assert!(wrong > 5_000 && accused * 1_000 >= wrong * permille, "{kind:?}: {accused} of {wrong}");
+        println!("{}, {}, repeats {repeats}: {tally}", kind.name(), model.name());
+        // Read-uncommitted has no verdict on lists that contradict each other.
+        assert!(tally.unknown == [0, 0] || (kind, model) == (KeyType::ListAppend, Model::ReadUncommitted), "{model:?}");
     }
 }
 
 #[test]
-#[ignore = "takes minutes; TRANSACTION_HISTORIES says how many"]
-fn at_length() {
-    let count = std::env::var("TRANSACTION_HISTORIES").ok().and_then(|text| text.parse().ok()).unwrap_or(100_000);
-    println!("{:?} and {:?}", compare(KeyType::ListAppend, count), compare(KeyType::RwRegister, count));
+fn lists_are_accused_exactly_if_brute_force_finds_no_order() {
+    compare(KeyType::ListAppend, false);
+}
+
+#[test]
+fn registers_are_accused_exactly_if_brute_force_finds_no_order() {
+    compare(KeyType::RwRegister, false);
+}
+
+#[test]
+fn repeated_values_are_accused_exactly_if_brute_force_finds_no_order() {
+    KeyType::ALL.into_iter().for_each(|kind| compare(kind, true));
+}
+
+#[test]
+fn each_model_that_a_judgement_calls_broken_is_broken() {
+    for kind in KeyType::ALL {
+        let (mut random, mut named) = (rng(8, kind.name()), 0);
+        for _ in 0..300 {
+            let operations = history(kind, false, &mut random);
+            // Read-uncommitted may roll back a transaction of unknown outcome after it was read.
+            let weakest = judged(kind, &operations).broken().weakest().into_iter();
+            for model in weakest.filter(|model| *model != Model::ReadUncommitted) {
+                assert!(!holds(model, &operations), "{model:?} {operations:#?}");
+                named += 1;
+            }
+        }
+        assert!(named > 100, "{named}");
+    }
 }

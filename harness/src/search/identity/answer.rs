@@ -20,10 +20,10 @@ pub(super) fn class(checker: &str, violation: &Violation) -> Option<WrongAnswer>
         "G1a" | "dirty-update" => Aborted,
         "Duplicated Element" | "Duplicated Message" | "Unique Ids" | "duplicate-elements" => Duplicated,
         "First In First Out" | "Order of Offsets" | "Monotonic Writes" | "Writes Follow Reads" => Reordered,
-        "Fencing Tokens Grow" | "Fenced Writes" => Reordered,
+        "Fencing Tokens Grow" | "Fenced Writes" | "reordered-appends" => Reordered,
         "Convergence" | "Inconsistent Offset" | "incompatible-order" => Diverged,
         "Total" | "No Overdraft" | "Long Fork" | "internal" | "lost-update" | "cyclic-versions" => Unisolated,
-        "G0" | "G1b" | "G1c" | "G-single" | "G-nonadjacent" | "G2-item" => Unisolated,
+        "G0" | "G1b" | "G1c" | "G-single" | "G-nonadjacent" | "G2-item" | "fractured-read" | "no-order" => Unisolated,
         // Without the order in time, such a cycle would be allowed: a transaction did not see an earlier one.
         cycle if cycle.ends_with("-realtime") || cycle.ends_with("-process") => Missed,
         _ => return None,
