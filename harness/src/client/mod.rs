@@ -101,9 +101,9 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    /// Returns the node that a program has given by its name or its address, with or without a port.
+    /// Returns the node that a program has given by its name or its address, with or without a port, or in a URL.
     pub(crate) fn named<'a>(nodes: &'a [Endpoint], text: &str) -> Option<&'a Endpoint> {
-        let host = text.split(':').next()?;
+        let host = text.split_once("://").map_or(text, |(_, rest)| rest).split([':', '/']).next()?;
         nodes.iter().find(|node| node.name == host || node.address.ip().to_string() == host)
     }
 }

@@ -32,6 +32,8 @@ pub struct ProgramCommand {
 pub struct ProgramClient {
     command: ProgramCommand,
     spec: ClientSpec,
+    /// The nodes that are not among those of `spec`, but to which a program may be redirected.
+    others: Vec<Endpoint>,
     /// The running program. There is none before the first operation, and after an unknown outcome.
     program: Option<Program>,
     /// The reason why the program did not start, until an operation has reported it.
@@ -47,6 +49,7 @@ impl ProgramClient {
         ProgramClient {
             command,
             spec,
+            others: Vec::new(),
             program: None,
             start_error: None,
             start_limit: START_LIMIT_MIN,
@@ -58,6 +61,11 @@ impl ProgramClient {
     /// Allows the program more time to start.
     pub fn with_start_limit(self, limit: Duration) -> ProgramClient {
         ProgramClient { start_limit: limit.max(START_LIMIT_MIN), ..self }
+    }
+
+    /// Names the nodes to which the program may be redirected, although clients do not begin with them.
+    pub(crate) fn with_others(self, others: Vec<Endpoint>) -> ProgramClient {
+        ProgramClient { others, ..self }
     }
 
     /// Keeps the standard error of the programs.
@@ -76,10 +84,8 @@ impl ProgramClient {
         let kind = request_type(data, &operation.f).unwrap_or(&operation.f);
         let reply = program.ask(self.message(kind, fields(data, operation)), limit).await?;
         self.program = Some(program);
-        if let Reply::Done(fields) = &reply {
-            let node = fields.get("node").and_then(Value::as_str);
-            self.answered_by = node.and_then(|node| Some(Endpoint::named(&self.spec.nodes, node)?.name.clone()));
-        }
+        let named = |node| Endpoint::named(&self.spec.nodes, node).or_else(|| Endpoint::named(&self.others, node));
+        self.answered_by = reply.node().and_then(named).map(|node| node.name.clone());
         completion(data, operation, reply)
     }
 
@@ -158,7 +164,7 @@ impl Client for ProgramClient {
 
     fn knows_node(&self) -> bool {
         // A program may follow a redirection, or know all nodes.
-        self.answered_by.is_some() || self.spec.nodes.len() == 1
+        self.answered_by.is_some() || self.spec.nodes.len() + self.others.len() == 1
     }
 }
 
@@ -221,6 +227,21 @@ mod tests {
             assert_eq!(answer.completion, Completion::ok(json!(["k", expected])));
             assert_eq!(answer.node, "n2");
         }
+    }
+
+    #[tokio::test]
+    async fn a_result_or_an_error_names_the_node_that_answered_whatever_its_role() {
+        let answered = async |fields: &str| {
+            let script = format!("{INIT}read line; echo '{{\"body\": {{\"in_reply_to\": 2, {fields}}}}}'; read line");
+            let replica = Endpoint { name: "n3".to_owned(), address: "127.0.0.3:1".parse().expect("an address") };
+            let mut client = client(&script).with_others(vec![replica]);
+            (read(&mut client, LONG).await.node, client.knows_node())
+        };
+        let (result, error) = (r#""type": "read_ok", "value": 1"#, r#""type": "error", "code": 20"#);
+        for (fields, node) in [(result, "n3"), (result, "127.0.0.3:7000"), (result, "http://n3:80/kv"), (error, "n3")] {
+            assert_eq!(answered(&format!(r#"{fields}, "node": "{node}""#)).await, ("n3".to_owned(), true), "{node}");
+        }
+        assert_eq!(answered(&format!(r#"{result}, "node": "n9""#)).await, ("n2".to_owned(), false));
     }
 
     #[tokio::test]

@@ -20,6 +20,8 @@ pub(super) enum Reply {
 pub(super) struct ErrorReply {
     pub code: Option<i64>,
     pub text: String,
+    /// The node that answered, as the program names it.
+    pub node: Option<String>,
 }
 
 impl ErrorReply {
@@ -29,7 +31,19 @@ impl ErrorReply {
     }
 }
 
+fn node_of(fields: &Map<String, Value>) -> Option<&str> {
+    fields.get("node")?.as_str()
+}
+
 impl Reply {
+    /// Returns the name or the address of the node that answered, if the program gives it.
+    pub fn node(&self) -> Option<&str> {
+        match self {
+            Reply::Done(fields) => node_of(fields),
+            Reply::Error(error) => error.node.as_deref(),
+        }
+    }
+
     /// Parses the answer to the request of this type and with this number.
     ///
     /// # Errors
@@ -55,7 +69,8 @@ impl Reply {
             return Err(format!("it answers request {} and not {msg_id}", body.in_reply_to));
         }
         if body.kind == "error" {
-            return Ok(Reply::Error(ErrorReply { code: body.code, text: body.text.unwrap_or_default() }));
+            let node = node_of(&body.fields).map(str::to_owned);
+            return Ok(Reply::Error(ErrorReply { code: body.code, text: body.text.unwrap_or_default(), node }));
         }
         match body.kind.strip_suffix("_ok") {
             Some(kind) if kind == request => Ok(Reply::Done(body.fields)),
@@ -65,7 +80,7 @@ impl Reply {
 }
 
 impl From<ErrorReply> for CallError {
-    fn from(ErrorReply { code, text }: ErrorReply) -> CallError {
+    fn from(ErrorReply { code, text, .. }: ErrorReply) -> CallError {
         let text = match code {
             Some(code) => format!("error {code}: {text}"),
             None => format!("error without a code: {text}"),
@@ -117,7 +132,7 @@ mod tests {
         #[test]
         fn only_known_codes_prove_that_nothing_happened(code in prop_oneof![-5..40_i64, any::<i64>()]) {
             let is_known = [1, 10, 11, 12, 14, 20, 21, 22, 30].contains(&code);
-            let error = ErrorReply { code: Some(code), text: String::new() };
+            let error = ErrorReply { code: Some(code), text: String::new(), node: None };
             prop_assert_eq!(CallError::from(error).is_definite(), is_known);
         }
 

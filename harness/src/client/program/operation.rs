@@ -196,7 +196,7 @@ mod tests {
     }
 
     fn error(code: i64) -> Reply {
-        Reply::Error(ErrorReply { code: Some(code), text: "so it is".to_owned() })
+        Reply::Error(ErrorReply { code: Some(code), text: "so it is".to_owned(), node: None })
     }
 
     fn ok(data: DataType, f: &str, value: Value, answer: &Value) -> Value {

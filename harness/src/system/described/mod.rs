@@ -194,13 +194,16 @@ impl System for DescribedSystem {
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
+        let home = self.node(|node| node.name == spec.nodes[spec.home()].name);
         match &self.description.client.access {
             Access::Program(command) => {
-                let home = &spec.nodes[spec.home()].name;
-                let node = self.node(|node| node.name == *home).expect("clients use nodes that were started");
+                let node = home.expect("clients use nodes that were started");
                 Box::new(node.client(command, &node.values, spec))
             }
-            Access::Protocol(Protocol::Redis, port) => redis::client(*port, spec, mapping),
+            Access::Protocol(Protocol::Redis, port) => {
+                let others = home.map(|node| node.others(&spec)).unwrap_or_default();
+                redis::client(*port, spec, &others, mapping)
+            }
         }
     }
 

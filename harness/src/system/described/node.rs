@@ -81,7 +81,14 @@ impl Node {
     pub fn client(&self, command: &CommandLine, values: &Values, spec: ClientSpec) -> ProgramClient {
         let (program, arguments) = command.words(values, &self.folder);
         let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
-        ProgramClient::new(command, spec).with_start_limit(self.client_start_limit).with_log(self.client_log.clone())
+        let others = self.others(&spec);
+        let client = ProgramClient::new(command, spec).with_others(others);
+        client.with_start_limit(self.client_start_limit).with_log(self.client_log.clone())
+    }
+
+    /// Returns the nodes that a client does not begin with, such as those of a role without clients.
+    pub fn others(&self, spec: &ClientSpec) -> Vec<Endpoint> {
+        self.all.iter().filter(|node| spec.nodes.iter().all(|used| used.name != node.name)).cloned().collect()
     }
 
     pub async fn status(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
