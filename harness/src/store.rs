@@ -2,9 +2,11 @@
 
 mod directory;
 mod history;
+mod states;
 
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
+pub use states::StateChange;
 pub use whitewater_checker::reader::*;
 
 use std::path::{Path, PathBuf};
@@ -85,6 +87,10 @@ impl RunDir {
     /// Returns the path of the record of a node's roles. It exists if the node writes no trace.
     pub fn node_roles(&self, name: &str) -> PathBuf {
         self.node(name).join("roles.jsonl")
+    }
+    /// Returns the path of the record of when a node ran (see [`StateChange`]).
+    pub fn node_states(&self, name: &str) -> PathBuf {
+        self.node(name).join("states.jsonl")
     }
     /// Returns the path of a node's standard output. It contains the output of all its processes, one after the other.
     pub fn node_stdout(&self, name: &str) -> PathBuf {

@@ -10,7 +10,7 @@ use crate::{
     world::ProcessState,
 };
 use serde::{
-    Deserialize,
+    Deserialize, Serialize,
     de::value::{Error, StrDeserializer},
 };
 use std::{
@@ -19,10 +19,27 @@ use std::{
     io::{self, Write},
 };
 
-/// Writes a line to a node's file whenever its role has changed, in the format of a trace.
+/// Writes a line to a node's file whenever its role has changed, in the format of a trace. The field `since` is the time
+/// at which the node was last asked and had its former role: the change lies between that time and `t`.
 pub(super) struct RoleRecord<'a> {
     run: &'a RunDir,
-    known: BTreeMap<String, TraceEventKind>,
+    known: BTreeMap<String, Known>,
+}
+
+/// The last answer of a node.
+struct Known {
+    kind: TraceEventKind,
+    /// The process that gave it. The first answer of another process is a change, whatever the role.
+    pid: Option<u32>,
+    asked: u64,
+}
+
+#[derive(Serialize)]
+struct Line<'a> {
+    #[serde(flatten)]
+    event: &'a TraceEvent,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    since: Option<u64>,
 }
 
 impl<'a> RoleRecord<'a> {
@@ -30,10 +47,11 @@ impl<'a> RoleRecord<'a> {
         RoleRecord { run, known: BTreeMap::new() }
     }
 
-    /// Records the answers of the nodes to a request for their status at the time `t` of the machine's clock.
+    /// Records the answers of the nodes to a request for their status, which lasted from `asked` to `t` on the
+    /// machine's clock.
     pub(super) fn record(
         &mut self,
-        t: u64,
+        [asked, t]: [u64; 2],
         cluster: &Cluster,
         statuses: &[(String, io::Result<NodeStatus>)],
     ) -> io::Result<()> {
@@ -45,20 +63,20 @@ impl<'a> RoleRecord<'a> {
                 _ => None,
             };
             if let Some(kind) = kind {
-                self.write(node, TraceEvent { t, kind })?;
+                self.write(node, cluster.pid(node), asked, TraceEvent { t, kind })?;
             }
         }
         Ok(())
     }
 
-    fn write(&mut self, node: &str, event: TraceEvent) -> io::Result<()> {
-        if self.known.get(node) == Some(&event.kind) {
+    fn write(&mut self, node: &str, pid: Option<u32>, asked: u64, event: TraceEvent) -> io::Result<()> {
+        let before = self.known.insert(node.to_owned(), Known { kind: event.kind.clone(), pid, asked });
+        if before.as_ref().is_some_and(|before| before.kind == event.kind && before.pid == pid) {
             return Ok(());
         }
+        let line = Line { event: &event, since: before.map(|before| before.asked) };
         let mut file = OpenOptions::new().create(true).append(true).open(self.run.node_roles(node))?;
-        file.write_all(format!("{}\n", serde_json::to_string(&event)?).as_bytes())?;
-        self.known.insert(node.to_owned(), event.kind);
-        Ok(())
+        file.write_all(format!("{}\n", serde_json::to_string(&line)?).as_bytes())
     }
 }
 
@@ -116,7 +134,7 @@ mod tests {
             let mut roles = RoleRecord::new(&run);
             for (t, &term) in (101..).zip(terms) {
                 roles
-                    .write("n1", TraceEvent { t, kind: TraceEventKind::Role { role: Role::Leader, term } })
+                    .write("n1", None, t, TraceEvent { t, kind: TraceEventKind::Role { role: Role::Leader, term } })
                     .expect("a file");
             }
             let record = Record { nodes: vec!["n1".into()], epoch: 100, workload_end: 100, ..Record::default() };
@@ -128,20 +146,23 @@ mod tests {
     }
 
     #[test]
-    fn a_role_is_written_when_it_changes() {
+    fn a_role_is_written_when_it_or_the_process_changes() {
         let directory = tempfile::tempdir().expect("a directory");
         let run = RunDir::new(directory.path());
         fs::create_dir_all(run.node("n1")).expect("a directory");
         let mut record = RoleRecord::new(&run);
-        for (t, name, term) in [(1, "follower", 2), (2, "follower", 2), (3, "leader", 3)] {
+        for (t, pid, name, term) in
+            [(11, 7, "follower", 2), (21, 7, "follower", 2), (31, 7, "leader", 3), (41, 8, "leader", 3)]
+        {
             let status = NodeStatus { role: name.to_owned(), term, ..NodeStatus::default() };
             let kind = role(&status).expect("a role");
-            record.write("n1", TraceEvent { t, kind }).expect("a file");
+            record.write("n1", Some(pid), t - 1, TraceEvent { t, kind }).expect("a file");
         }
         assert_eq!(
             fs::read_to_string(run.node_roles("n1")).expect("a file"),
-            "{\"t\":1,\"e\":\"role\",\"role\":\"follower\",\"term\":2}\n\
-             {\"t\":3,\"e\":\"role\",\"role\":\"leader\",\"term\":3}\n"
+            "{\"t\":11,\"e\":\"role\",\"role\":\"follower\",\"term\":2}\n\
+             {\"t\":31,\"e\":\"role\",\"role\":\"leader\",\"term\":3,\"since\":20}\n\
+             {\"t\":41,\"e\":\"role\",\"role\":\"leader\",\"term\":3,\"since\":30}\n"
         );
         assert_eq!(role(&NodeStatus::default()), None);
     }

@@ -262,7 +262,8 @@ async fn ask(
         let asked = Instant::now();
         let statuses = cluster.statuses().await;
         if let Some(record) = &mut roles
-            && let Err(error) = record.record(clock.epoch() + clock.now(), cluster, &statuses)
+            && let Err(error) =
+                record.record([clock.time(asked), clock.now()].map(|time| clock.epoch() + time), cluster, &statuses)
         {
             watchers.warn(format!("the roles of the nodes cannot be written: {error}"));
             roles = None;

@@ -29,7 +29,8 @@ pub(super) struct Member {
 impl Member {
     pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher, pipes: Option<Connect>) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
-        let main = Arc::new(NodeProcess::new(spec.name.clone(), output.clone(), pipes));
+        let main = NodeProcess::new(spec.name.clone(), output.clone(), pipes);
+        let main = Arc::new(main.with_record(run.node_states(&spec.name)));
         Member { spec, main, others: Mutex::default(), killed: Mutex::default(), output, launcher }
     }
 

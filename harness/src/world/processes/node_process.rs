@@ -4,6 +4,7 @@
 use super::{Connect, POLL, last_words::last_words, launcher::Launcher};
 use crate::{
     program,
+    store::StateChange,
     threads::is_stopped,
     world::{Ended, OwnEnd, ProcessState, UnexpectedExit, WorldError, process::is_crash},
 };
@@ -33,6 +34,8 @@ pub(super) struct NodeProcess {
     stderr: PathBuf,
     /// Takes the standard input and output, if they are pipes.
     pipes: Option<Connect>,
+    /// The file in which the changes of the state are recorded.
+    record: Option<PathBuf>,
     process: Mutex<Process>,
 }
 
@@ -90,7 +93,17 @@ impl Asked {
 impl NodeProcess {
     /// Creates a process that was not started yet. `stdout` and `stderr` are the files for its output.
     pub fn new(node: String, [stdout, stderr]: [PathBuf; 2], pipes: Option<Connect>) -> NodeProcess {
-        NodeProcess { node, stdout, stderr, pipes, process: Mutex::default() }
+        NodeProcess { node, stdout, stderr, pipes, record: None, process: Mutex::default() }
+    }
+
+    /// Records each change of the state in this file.
+    pub fn with_record(self, path: PathBuf) -> NodeProcess {
+        NodeProcess { record: Some(path), ..self }
+    }
+
+    fn record(&self, state: ProcessState) {
+        // No verdict depends on the record, so a full disk must not fail a fault here.
+        let _ = self.record.as_ref().map(|path| StateChange::append(path, state));
     }
 
     /// Starts the process. `end` is a way in which it may end by itself.
@@ -108,7 +121,9 @@ impl NodeProcess {
             None => command.stdin(Stdio::null()).stdout(stdout).stderr(stderr),
         };
         let program = program::readable(&command);
+        self.record(ProcessState::Running);
         let mut child = launcher.spawn(command).map_err(|source| {
+            self.record(ProcessState::Dead);
             let node = self.node.clone();
             WorldError::Spawn { node, program, source }
         })?;
@@ -161,7 +176,7 @@ impl NodeProcess {
 
     pub async fn pause(&self) -> Result<u32, WorldError> {
         let pid = self.signal(Signal::SIGSTOP, "pause")?;
-        self.await_state(pid, ProcessState::Stopped, "SIGSTOP").await
+        self.await_state(pid, ProcessState::Stopped, "SIGSTOP").await.inspect(|_| self.record(ProcessState::Stopped))
     }
 
     pub async fn resume(&self) -> Result<u32, WorldError> {
@@ -227,6 +242,7 @@ impl NodeProcess {
         if let Some(child) = &mut process.child {
             let pid = child.id();
             if let Ok(Some(status)) = child.try_wait() {
+                self.record(ProcessState::Dead);
                 process.child = None;
                 process.last = Some((pid, status));
                 if !process.asked.explains(status) {
@@ -252,6 +268,9 @@ impl NodeProcess {
             return Err(self.wrong_state(action));
         };
         process.asked.to_end |= signal == Signal::SIGTERM;
+        if signal == Signal::SIGCONT {
+            self.record(ProcessState::Running);
+        }
         signal::kill(Pid::from_raw(pid.cast_signed()), signal)
             .map_err(|error| self.no_effect(signal.as_str(), pid, error.desc()))?;
         Ok(pid)
