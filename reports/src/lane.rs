@@ -1,5 +1,6 @@
 //! The state of each node over time, from the traces of the nodes and the faults that stopped them.
 
+use crate::life::Life;
 use harness::history::{Effect, Fault, trace::Role};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -8,6 +9,9 @@ use std::{
     io::{BufRead, BufReader, ErrorKind},
     path::Path,
 };
+
+/// How long before its line a role may have changed, in ns, if the line of an earlier version does not say it.
+const POLL_DELAY: u64 = 500_000_000;
 
 /// The state of a node during a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -23,11 +27,14 @@ pub enum State {
     Leader,
     /// The process of the node does not exist.
     Down,
+    /// The process runs, and its role is not known.
+    Running,
 }
 
 impl State {
     /// All states, in the order of legends.
-    pub const ALL: [State; 5] = [State::Leader, State::Follower, State::PreCandidate, State::Candidate, State::Down];
+    pub const ALL: [State; 6] =
+        [State::Leader, State::Follower, State::PreCandidate, State::Candidate, State::Down, State::Running];
 
     /// Returns the name that legends show.
     pub fn name(self) -> &'static str {
@@ -37,6 +44,7 @@ impl State {
             State::Candidate => "candidate",
             State::Leader => "leader",
             State::Down => "down",
+            State::Running => "running",
         }
     }
 }
@@ -71,6 +79,9 @@ pub struct Lane {
     pub spans: Vec<Span>,
     /// The periods in which the process was paused, with its memory intact.
     pub paused: Vec<(u64, u64)>,
+    /// The periods between two requests for the role in which it changed, and the time after the last request. The spans
+    /// show the former role in them.
+    pub unsure: Vec<(u64, u64)>,
 }
 
 /// The part of a trace file that is needed for a lane.
@@ -79,6 +90,8 @@ pub struct TraceFile {
     pub node: String,
     /// The lines in order, reduced to their time and change of state.
     pub marks: Vec<Mark>,
+    /// Whether the harness wrote the lines from the node's answers, so that each is later than its change.
+    pub is_polled: bool,
 }
 
 /// A line of a trace.
@@ -87,6 +100,8 @@ pub struct Mark {
     /// The time, in ns of the machine's monotonic clock.
     pub t: u64,
     pub change: Change,
+    /// The time at which the node last reported its former role.
+    pub since: Option<u64>,
 }
 
 /// The change of a node's state that a line describes.
@@ -110,11 +125,12 @@ struct Line<'a> {
     e: Cow<'a, str>,
     role: Option<Role>,
     term: Option<u64>,
+    since: Option<u64>,
 }
 
 /// Reads a trace. Incomplete lines are skipped, because a node may be killed while it writes one.
 pub fn read(path: &Path, node: String, notes: &mut Vec<String>) -> TraceFile {
-    let mut file = TraceFile { node, marks: Vec::new() };
+    let mut file = TraceFile { node, marks: Vec::new(), is_polled: false };
     let reader = match File::open(path) {
         Ok(reader) => reader,
         // The system under test may not write traces, which is no error.
@@ -136,7 +152,7 @@ pub fn read(path: &Path, node: String, notes: &mut Vec<String>) -> TraceFile {
                 break;
             }
         }
-        let Ok(Line { t, e, role, term }) = serde_json::from_slice(&line) else { continue };
+        let Ok(Line { t, e, role, term, since }) = serde_json::from_slice(&line) else { continue };
         let change = match (&*e, role) {
             ("start", _) => Change::Start(term.unwrap_or(0)),
             ("role", Some(role)) => Change::Role(role.into(), term.unwrap_or(0)),
@@ -147,7 +163,7 @@ pub fn read(path: &Path, node: String, notes: &mut Vec<String>) -> TraceFile {
             // Of several successive lines without a change, only the time of the last one is needed. The first line of
             // the trace keeps its time, because `lanes` may need it as the start of the run.
             [_, .., last] if (last.change, change) == (Change::Nothing, Change::Nothing) => last.t = t,
-            _ => file.marks.push(Mark { t, change }),
+            _ => file.marks.push(Mark { t, change, since }),
         }
     }
     file
@@ -157,9 +173,10 @@ pub fn read(path: &Path, node: String, notes: &mut Vec<String>) -> TraceFile {
 /// unknown, the lanes begin with the first line of all traces, and a note says so.
 pub fn lanes(
     files: Vec<TraceFile>,
+    lives: &[Life],
     epoch: Option<u64>,
     faults: &[Fault],
-    end: u64,
+    [asked_until, end]: [u64; 2],
     notes: &mut Vec<String>,
 ) -> Vec<Lane> {
     let first = files.iter().filter_map(|file| file.marks.first()).map(|mark| mark.t).min();
@@ -172,17 +189,43 @@ pub fn lanes(
         );
     }
     let epoch = epoch.unwrap_or(first);
-    files.into_iter().map(|file| lane(file, epoch, faults, end)).collect()
+    let with_life = |(file, life): (TraceFile, &Life)| {
+        let lane =
+            if file.is_polled { polled(file, life, epoch, [asked_until, end]) } else { lane(file, epoch, faults, end) };
+        Lane { paused: life.paused.iter().map(|(from, to)| ((*from).min(end), (*to).min(end))).collect(), ..lane }
+    };
+    files.into_iter().zip(lives).map(with_life).collect()
+}
+
+/// Creates the lane of a node that was asked for its role. After a restart, the role is unknown until the next answer.
+fn polled(file: TraceFile, life: &Life, epoch: u64, [asked_until, end]: [u64; 2]) -> Lane {
+    let (mut changes, mut unsure) = (Vec::new(), Vec::new());
+    for Mark { t, change, since } in file.marks {
+        let time = t.saturating_sub(epoch);
+        match change {
+            // The answer may be that of a process that has ended since.
+            Change::Role(state, term) if !life.is_down(time) => {
+                unsure.push((since.unwrap_or(t.saturating_sub(POLL_DELAY)).saturating_sub(epoch), time));
+                changes.push((time, state, term));
+            }
+            Change::Stop if !life.is_recorded => changes.push((time, State::Down, 0)),
+            _ => {}
+        }
+    }
+    unsure.push((asked_until, u64::MAX));
+    changes.extend(life.down.iter().flat_map(|&(from, to)| [(from, State::Down, 0), (to, State::Running, 0)]));
+    changes.sort_by_key(|(time, ..)| *time);
+    let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };
+    changes.into_iter().for_each(|(time, state, term)| builder.become_state(time, Some((state, term))));
+    builder.become_state(end, None);
+    Lane { node: file.node, spans: builder.spans, paused: Vec::new(), unsure }
 }
 
 fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
     let not_skipped = faults.iter().filter(|fault| fault.evidence.effect != Effect::Skipped);
     // `nodes_down` contains both the killed and the paused nodes.
     let of_node = not_skipped.filter(|fault| fault.nodes_down.contains(&file.node));
-    let (pauses, kills): (Vec<&Fault>, Vec<&Fault>) = of_node.partition(|fault| fault.nemesis.contains("pause"));
-    let window = |fault: &&Fault| fault.started.map(|start| (start, fault.healed.unwrap_or(end).min(end)));
-    let paused = pauses.iter().filter_map(window).collect();
-    let kills: Vec<u64> = kills.iter().filter_map(|fault| fault.started).collect();
+    let kills: Vec<u64> = of_node.filter(|fault| fault.nemesis != "pause").filter_map(|fault| fault.started).collect();
 
     let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };
     let (mut last_seen, mut last_start) = (None, 0);
@@ -214,7 +257,7 @@ fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
         builder.become_state(kill.max(last_seen), Some((State::Down, 0)));
     }
     builder.become_state(end, None);
-    Lane { node: file.node, spans: builder.spans, paused }
+    Lane { node: file.node, spans: builder.spans, paused: Vec::new(), unsure: Vec::new() }
 }
 
 struct LaneBuilder {
@@ -261,8 +304,8 @@ mod tests {
     }
 
     fn file(marks: &[(u64, Change)]) -> TraceFile {
-        let marks = marks.iter().map(|&(t, change)| Mark { t: 1000 + t, change }).collect();
-        TraceFile { node: "n1".into(), marks }
+        let marks = marks.iter().map(|&(t, change)| Mark { t: 1000 + t, change, since: None }).collect();
+        TraceFile { node: "n1".into(), marks, is_polled: false }
     }
 
     fn states(lane: &Lane) -> Vec<(u64, u64, State)> {
@@ -287,6 +330,16 @@ mod tests {
     fn a_node_that_never_came_back_is_down_to_the_end() {
         let lane = lane(file(&[(0, Change::Start(1)), (30, Change::Nothing)]), 1000, &[kill("n1", 40, None)], 100);
         assert_eq!(states(&lane), [(0, 40, State::Follower), (40, 100, State::Down)]);
+    }
+
+    #[test]
+    fn a_node_that_is_asked_runs_from_its_restart_on_and_has_no_role_until_it_answers() {
+        let file =
+            file(&[(0, Change::Role(State::Leader, 0)), (45, Change::Stop), (80, Change::Role(State::Leader, 0))]);
+        let life = Life { down: vec![(40, 50)], is_recorded: true, ..Life::default() };
+        let expected =
+            [(0, 40, State::Leader), (40, 50, State::Down), (50, 80, State::Running), (80, 100, State::Leader)];
+        assert_eq!(states(&polled(file, &life, 1000, [100, 100])), expected);
     }
 
     #[test]

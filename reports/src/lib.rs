@@ -15,6 +15,7 @@ mod headline;
 mod html;
 mod junit;
 mod lane;
+mod life;
 mod log_line;
 mod operation;
 mod outage;

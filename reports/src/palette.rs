@@ -88,6 +88,7 @@ pub fn state(state: State) -> Color {
         State::Follower => Color(0xcf, 0xe3, 0xf2),
         State::PreCandidate => YELLOW,
         State::Candidate => ORANGE,
+        State::Running => Color(0xc4, 0xc9, 0xce),
         State::Down => Color(0x4a, 0x4f, 0x54),
     }
 }

@@ -4,6 +4,7 @@
 use crate::{
     ReportError,
     lane::{self, Lane},
+    life::Life,
     violations::violations,
 };
 use harness::{
@@ -30,6 +31,8 @@ pub struct Run {
     pub faults: Vec<Fault>,
     /// The states of each node, in the order of their names.
     pub lanes: Vec<Lane>,
+    /// When each node did not run.
+    pub lives: Vec<Life>,
     /// The end of the workload phase, in ns.
     pub workload_end: u64,
     /// The end of the run in ns, at least 1. Nothing after this moment is shown.
@@ -75,11 +78,16 @@ impl Run {
         let end = last_event.max(last_heal).max(planned).max(1);
 
         let names = node_names(dir, test.as_ref());
-        let traces = |node: &str| Some(dir.node_trace(node)).filter(|trace| trace.is_file());
-        let roles = |node: &str| traces(node).unwrap_or_else(|| dir.node_roles(node));
-        let files: Vec<_> = names.into_iter().map(|node| lane::read(&roles(&node), node, &mut notes)).collect();
-        let lanes = lane::lanes(files, epoch, &faults, end, &mut notes);
-        Ok(Run { dir: dir.clone(), test, results, operations, faults, lanes, workload_end, end, epoch, notes })
+        let lives: Vec<Life> = names.iter().map(|node| Life::read(dir, node, epoch, &faults)).collect();
+        let files = names.into_iter().map(|node| match dir.node_trace(&node) {
+            trace if trace.is_file() => lane::read(&trace, node, &mut notes),
+            _ => lane::TraceFile { is_polled: true, ..lane::read(&dir.node_roles(&node), node, &mut notes) },
+        });
+        let files: Vec<_> = files.collect();
+        // Nodes are asked for their roles until the workload and its last fault have ended.
+        let asked_until = workload_end.max(last_heal);
+        let lanes = lane::lanes(files, &lives, epoch, &faults, [asked_until, end], &mut notes);
+        Ok(Run { dir: dir.clone(), test, results, operations, faults, lanes, lives, workload_end, end, epoch, notes })
     }
 
     /// Returns the violations of all checkers with the names of the checkers, the earliest first.
@@ -174,7 +182,10 @@ struct Scheduled {
 /// included if they joined the cluster.
 fn node_names(dir: &RunDir, test: Option<&Test>) -> Vec<String> {
     if let Some(test) = test {
-        let joined = test.spare_names().into_iter().filter(|name| dir.node_trace(name).is_file());
+        let joined = test
+            .spare_names()
+            .into_iter()
+            .filter(|name| dir.node_trace(name).is_file() || dir.node_states(name).is_file());
         return test.node_names().into_iter().chain(joined).collect();
     }
     let Ok(entries) = fs::read_dir(dir.path().join("nodes")) else { return Vec::new() };

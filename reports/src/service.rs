@@ -113,6 +113,7 @@ mod tests {
             operations,
             faults: Vec::new(),
             lanes: Vec::new(),
+            lives: Vec::new(),
             workload_end: 1000 * MS,
             end: 1000 * MS,
             epoch: None,

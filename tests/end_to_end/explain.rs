@@ -1,6 +1,6 @@
 //! Tests that a run with a violation is explained, on the terminal and in its report.
 
-use super::{latest, results, run, stderr, stdout, whitewater};
+use super::{latest, results, run, small_system::SmallSystem, stderr, stdout, whitewater};
 use serde_json::Value;
 
 #[test]
@@ -36,4 +36,35 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     let state = explain(&["--at", command.split(" --at ").nth(1).expect("a time")]);
     assert!(["n1", "n2", "n3", "n4", "n5"].iter().all(|node| state.contains(&format!("\n{node} "))), "{state}");
     assert!(state.contains("kill "), "the fault was in force: {state}");
+}
+
+/// Lets the client name the node to which it sends its requests.
+fn naming_its_node(system: SmallSystem) -> SmallSystem {
+    system.replace("client.py", r#""in_reply_to": "#, r#""node": sys.argv[1], "in_reply_to": "#)
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_node_that_forgets_its_data_is_told_with_its_own_restart() {
+    let server = "if is_restarted() and NAME == 'n3':\n    time.sleep(1)\nserve(in_memory())";
+    let system = naming_its_node(SmallSystem::new(server))
+        .replace("system.toml", r#""{host}"]"#, r#""n1"]"#)
+        .faults(&[r#"nemesis = "kill", target = "all", start = "1s", duration = "100ms""#]);
+    system.test("--nodes 3 --workload set --schedule faults.toml --time-limit 3s", 1);
+    let said = system.run("explain latest", 0);
+    assert!(said.contains("node n1: ") && said.contains("n1 had restarted at "), "{said}");
+    assert!(!said.contains(", down") && !said.contains("majority"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_node_of_a_role_without_clients_is_named_if_it_answered() {
+    let replica = "[roles.replica]\ncommand = [\"python3\", \"-S\", \"server.py\", \"{name}\", \"{data}\", \"{hosts}\"]\n\
+                   ready = \"tcp:7000\"\n[node]\nrole = \"primary\"\n";
+    let system = naming_its_node(SmallSystem::new("serve(lambda request: execute({}, request))"))
+        .replace("system.toml", r#""{host}"]"#, r#""{hosts:replica}"]"#)
+        .replace("system.toml", "[node]\n", replica);
+    system.test("--nemesis none --time-limit 2s", 1);
+    let said = system.run("explain latest", 0);
+    assert!(said.contains("node n2: ") && said.contains("The records do not show one."), "{said}");
 }

@@ -1,8 +1,13 @@
 //! Describes the effect of a fault on a node.
 
-use crate::{fault_row::named, text::listed};
-use harness::history::{Fault, Link};
+use super::records::Records;
+use crate::{
+    fault_row::named,
+    text::{at, listed},
+};
+use harness::history::{Effect, Fault, Link};
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// A fault, and what it did to the node that a violation or a moment is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -21,56 +26,119 @@ pub struct FaultEffect {
 }
 
 impl FaultEffect {
-    pub fn new(fault: &Fault, node: Option<&str>) -> FaultEffect {
-        FaultEffect {
-            id: fault.id,
-            nemesis: fault.nemesis.clone(),
-            fault: named(fault),
-            started: fault.started,
-            healed: fault.healed,
-            effect: node.and_then(|node| effect(fault, node)),
-        }
-    }
-}
-
-/// Returns what a fault did to a node, such as `cut n3 off from n1 and n2`, or `None` if it did not hit the node.
-pub fn effect(fault: &Fault, node: &str) -> Option<String> {
-    let is_node = |name: &String| name == node;
-    if fault.nodes_down.iter().any(is_node) {
-        let process = fault.parameters.get("process").and_then(|name| name.as_str());
-        let node = process.map_or(node.to_owned(), |process| format!("the process {process} of {node}"));
-        return Some(match fault.nemesis.as_str() {
-            "pause" => format!("stopped {node}"),
-            "power" => format!("cut the power of {node}"),
-            "disk" | "file-damage" => format!("killed {node} and damaged its data"),
-            _ => format!("killed {node}"),
+    pub fn new(records: &Records, fault: &Fault, node: Option<&str>) -> FaultEffect {
+        let effect = node.filter(|node| hits(fault, node)).map(|node| {
+            if !fault.links_cut.is_empty() {
+                return deed(records, fault, Some(node));
+            }
+            let period = (fault.started.unwrap_or(0), fault.healed.unwrap_or(u64::MAX));
+            let effect = on_nodes(fault, node);
+            match records.life(node).restarts(period)[..] {
+                [restart] if kills(fault, node) => format!("{effect}; {node} restarted at {}", at(restart)),
+                _ => effect,
+            }
         });
+        let Fault { id, started, healed, .. } = *fault;
+        FaultEffect { id, nemesis: fault.nemesis.clone(), fault: named(fault), started, healed, effect }
     }
-    let sent_to = peers(&fault.links_cut, |link| (&link.from, &link.to), node);
-    let heard_from = peers(&fault.links_cut, |link| (&link.to, &link.from), node);
-    let both: Vec<String> = sent_to.iter().filter(|peer| heard_from.contains(peer)).cloned().collect();
-    match (both.is_empty(), sent_to.is_empty(), heard_from.is_empty()) {
-        (false, ..) => return Some(format!("cut {node} off from {}", listed(&both))),
-        (_, false, _) => return Some(format!("dropped the messages of {node} to {}", listed(&sent_to))),
-        (.., false) => return Some(format!("dropped the messages to {node} from {}", listed(&heard_from))),
-        _ => {}
-    }
-    if fault.links.iter().any(|link| link.from == node || link.to == node) {
-        return Some(format!("disturbed the connections of {node}"));
-    }
-    fault.nodes.iter().any(is_node).then(|| match (fault.nemesis.as_str(), fault.kind.as_str()) {
-        ("membership", "transfer") => format!("made {node} the leader"),
-        ("membership", _) => format!("removed {node} from the members"),
-        ("action", _) => {
-            let name = fault.parameters.get("name").and_then(|name| name.as_str());
-            format!("ran {} at {node}", name.unwrap_or("an action"))
-        }
-        ("clock" | "disk", _) => format!("hit the {} of {node}", fault.nemesis),
-        _ => format!("hit {node}"),
-    })
 }
 
-/// Returns the other ends of the links that have `node` at the first end.
-fn peers(links: &[Link], ends: fn(&Link) -> (&String, &String), node: &str) -> Vec<String> {
-    links.iter().map(ends).filter(|(end, _)| *end == node).map(|(_, peer)| peer.clone()).collect()
+fn links(fault: &Fault) -> &[Link] {
+    if fault.links_cut.is_empty() { &fault.links } else { &fault.links_cut }
+}
+
+fn touches(link: &Link, node: &str) -> bool {
+    link.from == node || link.to == node
+}
+
+/// Returns the nodes that a fault without links has hit.
+fn victims(fault: &Fault) -> &[String] {
+    if fault.nodes_down.is_empty() { &fault.nodes } else { &fault.nodes_down }
+}
+
+/// Returns whether a fault has hit a node or one of its links.
+pub fn hits(fault: &Fault, node: &str) -> bool {
+    match links(fault) {
+        [] => victims(fault).iter().any(|victim| victim == node),
+        links => links.iter().any(|link| touches(link, node)),
+    }
+}
+
+/// Returns whether a fault has ended a process of the node.
+pub fn kills(fault: &Fault, node: &str) -> bool {
+    let ends_processes = match fault.nemesis.as_str() {
+        "pause" => false,
+        // These do not say which node is down, because that changes all the time.
+        "restart" | "upgrade" => true,
+        _ => !fault.nodes_down.is_empty(),
+    };
+    ends_processes && hits(fault, node)
+}
+
+/// Returns what a fault did, such as `cut n3 off from n1 and n2`. A cut is told from the side that it isolates, which is
+/// that of `node` if there is a choice.
+pub fn deed(records: &Records, fault: &Fault, node: Option<&str>) -> String {
+    let links = links(fault);
+    if links.is_empty() {
+        return on_nodes(fault, &listed(victims(fault)));
+    }
+    let ends: BTreeSet<&str> = links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]).collect();
+    let node = node.filter(|node| ends.contains(node));
+    let centres: Vec<&str> = ends.iter().copied().filter(|end| links.iter().all(|link| touches(link, end))).collect();
+    let centre = node.filter(|node| centres.contains(node)).or(centres.first().copied());
+    if fault.links_cut.is_empty() {
+        let ends: Vec<String> = ends.into_iter().map(str::to_owned).collect();
+        return match centre.or(node) {
+            Some(node) => format!("disturbed the connections of {node}"),
+            None => format!("disturbed connections between {}", listed(&ends)),
+        };
+    }
+    let isolated: Vec<String> =
+        ends.iter().filter(|end| records.isolates(fault, end)).map(|end| (*end).into()).collect();
+    match centre.or(node.filter(|node| isolated.is_empty() || isolated.iter().any(|other| other == node))) {
+        Some(node) => cut(links, node),
+        None if isolated.is_empty() => {
+            format!("cut {}", listed(&links.iter().map(Link::to_string).collect::<Vec<_>>()))
+        }
+        None => format!("cut {} off from a majority of the nodes", listed(&isolated)),
+    }
+}
+
+fn cut(links: &[Link], node: &str) -> String {
+    let peers = |ends: fn(&Link) -> (&String, &String)| -> Vec<String> {
+        links.iter().map(ends).filter(|(end, _)| *end == node).map(|(_, peer)| peer.clone()).collect()
+    };
+    let (sent_to, heard_from) = (peers(|link| (&link.from, &link.to)), peers(|link| (&link.to, &link.from)));
+    let (both, sent_to): (Vec<String>, Vec<String>) = sent_to.into_iter().partition(|peer| heard_from.contains(peer));
+    let heard_from: Vec<String> = heard_from.into_iter().filter(|peer| !both.contains(peer)).collect();
+    let parts = [
+        (format!("cut {node} off from"), both),
+        (format!("dropped the messages of {node} to"), sent_to),
+        (format!("dropped the messages to {node} from"), heard_from),
+    ];
+    let parts = parts.iter().filter(|(_, peers)| !peers.is_empty());
+    parts.map(|(what, peers)| format!("{what} {}", listed(peers))).collect::<Vec<_>>().join(", and ")
+}
+
+/// Returns what a fault without links did to the nodes with these names.
+fn on_nodes(fault: &Fault, nodes: &str) -> String {
+    let parameter = |name: &str| fault.parameters.get(name).and_then(|value| value.as_str());
+    let processes =
+        parameter("process").map_or(nodes.to_owned(), |process| format!("the process {process} of {nodes}"));
+    let (is_shown, has_ended) = (fault.evidence.effect == Effect::Installed, !fault.nodes_down.is_empty());
+    match (fault.nemesis.as_str(), fault.kind.as_str()) {
+        ("pause", _) if has_ended => format!("stopped {processes}"),
+        ("power", _) if has_ended => format!("cut the power of {nodes}"),
+        ("disk" | "file-damage", _) if has_ended && is_shown => format!("killed {nodes} and damaged the data"),
+        _ if has_ended => format!("killed {processes}"),
+        ("clients", _) => format!("cut the clients off from {nodes}"),
+        ("membership", "grow") => "was to add a member".to_owned(),
+        _ if !is_shown => format!("was aimed at {nodes}"),
+        ("restart" | "upgrade", _) => format!("restarted {nodes}"),
+        ("membership", "transfer") => format!("made {nodes} the leader"),
+        ("membership", _) => format!("removed {nodes} from the members"),
+        ("action", _) => format!("ran {} at {nodes}", parameter("name").unwrap_or("an action")),
+        ("clock" | "disk", _) => format!("hit the {} of {nodes}", fault.nemesis),
+        _ => format!("hit {nodes}"),
+    }
 }

@@ -1,18 +1,27 @@
 //! Explains a run: which guarantee was violated, when, which node answered, which faults were in force, and what the
 //! likely cause is. For a run without a violation, it says what the run shows.
 //!
+//! Each sentence states what is recorded about that node at that time. Without such facts, there is no cause.
+//!
 //! - `log`: how far the logs of the nodes reached.
-//! - `records`: the state of a node at a moment, and the faults that may explain what it did.
+//! - `records`: the state of a node at a moment, who led, and whom it could reach.
+//! - `data`: what an operation wrote and saw.
 //! - `effect`: what a fault did to a node.
 //! - `sign`: signs that a node should not have given an answer.
-//! - `loss`: the fault that lost an acknowledged write.
+//! - `missing`, `loss`: whether a write is missing, and what happened to the nodes that had it and lacked it.
+//! - `duplicate`: an element that a read returned twice.
+//! - `outage`: who led while nothing succeeded, and what the errors were.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
 
+mod data;
+mod duplicate;
 mod effect;
 mod log;
 mod loss;
+mod missing;
 mod moment;
+mod outage;
 mod proof;
 mod records;
 mod sign;
@@ -22,22 +31,29 @@ mod text;
 mod violation;
 
 pub use log::{LogPosition, NodeLog};
+pub use outage::Outage;
 pub use proof::Proof;
 pub use records::{Records, is_in_force};
-pub use text::{NO_CAUSE, describe, describe_fault};
+pub use text::{describe, describe_fault, no_cause, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at};
 use harness::{
     shell::quote,
     {
-        checker::{Violation, Witness, judge::is_gate},
+        checker::{Violation, Witness},
+        exit::Exit,
+        history::Operation,
         store::RunDir,
         test::Test,
     },
 };
 use moment::Moment;
 use serde::Serialize;
+use std::collections::BTreeMap;
+
+/// The property that an outage violates.
+const AVAILABILITY: &str = "Availability";
 
 /// The subject of an explanation.
 #[derive(Clone, Debug)]
@@ -110,15 +126,19 @@ impl Explanation {
         }
         let Some(results) = &run.results else { return Err(explanation.reason) };
         let Some((checker, violation)) = chosen(run, question)? else {
-            explanation.proof = Some(Proof::new(results));
+            // A cluster that did not recover has its last outage at the end of the workload.
+            let gaps = &results.availability.gaps;
+            let last = gaps.last().filter(|gap| Exit::of(results) == Exit::Gate && gap.end >= run.workload_end);
+            let gap = last.or_else(|| gaps.iter().max_by_key(|gap| gap.end.saturating_sub(gap.start)));
+            let outage = gap.map(|gap| with_records(run, &[], |records| Outage::new(records, (gap.start, gap.end))));
+            explanation.proof = Some(Proof::new(results, outage));
             return Ok(explanation);
         };
         let outage =
             results.availability.gaps.iter().find(|gap| (Some(gap.start)..Some(gap.end)).contains(&violation.time));
-        let outage = outage.filter(|_| is_gate(checker));
-        let until = outage.map(|gap| gap.end);
+        let outage = outage.filter(|_| violation.property == AVAILABILITY).map(|gap| (gap.start, gap.end));
         let explained = with_records(run, &moments(violation), |records| {
-            ExplainedViolation::new(records, checker, violation, until)
+            ExplainedViolation::new(records, checker, violation, outage)
         });
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.violation = Some(explained);
@@ -152,15 +172,37 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
         None => run.lanes.iter().map(|lane| lane.node.clone()).collect(),
     };
     let logs: Vec<NodeLog> = run.lanes.iter().filter_map(|lane| log(&lane.node)).collect();
-    let Run { faults, lanes, operations, .. } = run;
+    let voters = run.test.as_ref().map_or_else(|| nodes.clone(), Test::first_nodes);
+    let Run { faults, lanes, lives, operations, .. } = run;
     let fail_over = run.test.as_ref().map_or_else(|| Test::example().fail_over(), Test::fail_over);
     let are_nodes_assumed = run.test.as_ref().and_then(|test| test.clients).is_some_and(|it| it.are_nodes_assumed);
     let needs_majority = run.test.as_ref().is_none_or(|test| match &test.maelstrom {
         Some(nodes) => nodes.workload == "lin-kv",
-        None => test.workload != "broadcast",
+        None => test.workload != "broadcast" && test.consistency.as_deref() != Some("eventual"),
     });
-    let (nodes, logs) = (&nodes, &logs);
-    explain(&Records { nodes, faults, lanes, logs, operations, are_nodes_assumed, needs_majority, fail_over })
+    // A client program need not name the node with an error. The history then has the one that it was to use.
+    let is_described = run.test.as_ref().is_some_and(|test| test.system_file.is_some());
+    let are_error_nodes_assumed = is_described && are_redirected(operations);
+    let (nodes, voters, logs) = (&nodes, &voters, &logs);
+    explain(&Records {
+        nodes,
+        voters,
+        faults,
+        lanes,
+        lives,
+        logs,
+        operations,
+        are_nodes_assumed,
+        are_error_nodes_assumed,
+        needs_majority,
+        fail_over,
+    })
+}
+
+/// Returns whether the operations of some process name several nodes.
+fn are_redirected(operations: &[Operation]) -> bool {
+    let mut first = BTreeMap::new();
+    operations.iter().filter(|it| it.node.is_some()).any(|it| *first.entry(it.process).or_insert(&it.node) != &it.node)
 }
 
 /// Returns the commands that show more about a violation at this time.

@@ -12,7 +12,7 @@ pub struct Moment {
     /// The time in ns since the start of the run.
     pub time: u64,
     pub faults: Vec<FaultEffect>,
-    /// The nodes whose roles are recorded.
+    /// The nodes whose states are recorded.
     pub nodes: Vec<NodeAtMoment>,
 }
 
@@ -30,8 +30,8 @@ impl Moment {
         let node = |name: &String| Some(NodeAtMoment { name: name.clone(), state: records.state(name, time)? });
         Moment {
             time,
-            faults: faults.map(|fault| FaultEffect::new(fault, None)).collect(),
-            nodes: records.lanes.iter().filter_map(|lane| node(&lane.node)).collect(),
+            faults: faults.map(|fault| FaultEffect::new(records, fault, None)).collect(),
+            nodes: records.lives.iter().filter_map(|life| node(&life.node)).collect(),
         }
     }
 }

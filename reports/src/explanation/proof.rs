@@ -1,5 +1,6 @@
 //! Describes what a run without a violation has tested.
 
+use super::Outage;
 use crate::{
     headline::{found, sign},
     text::{count, listed},
@@ -17,10 +18,13 @@ pub struct Proof {
     pub served: Vec<String>,
     /// The situations that did not occur, about which the run says nothing.
     pub missing: Vec<String>,
+    /// The longest outage, or the last one if the cluster did not recover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
 }
 
 impl Proof {
-    pub fn new(results: &Results) -> Proof {
+    pub fn new(results: &Results, outage: Option<Outage>) -> Proof {
         // Per nemesis: the successes of each kind of operation, and how many there were.
         let mut served: BTreeMap<&str, (Vec<String>, u64)> = BTreeMap::new();
         let mut missing = Vec::new();
@@ -48,6 +52,7 @@ impl Proof {
                 .map(|(nemesis, (counts, _))| format!("{nemesis}: {}", counts.join(", ")))
                 .collect(),
             missing,
+            outage,
         }
     }
 }

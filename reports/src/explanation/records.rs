@@ -1,31 +1,42 @@
 //! The records of a run, and what they say about a node at a moment.
 
 use super::{
-    effect::effect,
+    effect::{hits, kills},
     log::{Entry, LogPosition, NodeLog},
 };
-use crate::lane::{Lane, Span, State};
+use crate::{
+    lane::{Lane, Span, State},
+    life::Life,
+};
 use harness::{
     checker::WitnessOperation,
-    history::{Effect, Fault, Operation},
+    history::{Effect, Fault, Operation, Outcome},
 };
 use serde::Serialize;
 use std::time::Duration;
 
+/// The life of a node of which nothing is recorded.
+static UNKNOWN: Life = Life { node: String::new(), down: Vec::new(), paused: Vec::new(), is_recorded: false };
+
 /// The records from which a run is explained.
 #[derive(Clone, Copy)]
 pub struct Records<'a> {
-    /// The nodes with which the cluster began.
+    /// The nodes with which the cluster began, of all roles.
     pub nodes: &'a [String],
+    /// Those of them that have the first role, which has the leader.
+    pub voters: &'a [String],
     pub faults: &'a [Fault],
     /// The roles and terms of the nodes. They may be missing.
     pub lanes: &'a [Lane],
+    pub lives: &'a [Life],
     /// The logs of the nodes that write traces.
     pub logs: &'a [NodeLog],
     /// The history, sorted by invocation.
     pub operations: &'a [Operation],
     /// Whether the operations name the nodes that their clients were to use, which may not have answered.
     pub are_nodes_assumed: bool,
+    /// The same for the operations that ended with an error.
+    pub are_error_nodes_assumed: bool,
     /// Whether a node should not answer without a majority. Some workloads ask it to.
     pub needs_majority: bool,
     /// How long a fail-over may take.
@@ -38,6 +49,7 @@ pub struct NodeState {
     pub role: State,
     /// Whether the process was stopped, with its memory intact.
     pub is_paused: bool,
+    /// The term, or 0 if none is known.
     pub term: u64,
     /// The commit index, if the node writes a trace.
     pub commit: Option<u64>,
@@ -46,18 +58,37 @@ pub struct NodeState {
 }
 
 impl<'a> Records<'a> {
-    /// Returns the state of a node, if its role is recorded.
+    pub fn life(&self, node: &str) -> &'a Life {
+        self.lives.iter().find(|life| life.node == node).unwrap_or(&UNKNOWN)
+    }
+
+    fn lane(&self, node: &str) -> Option<&'a Lane> {
+        self.lanes.iter().find(|lane| lane.node == node)
+    }
+
+    /// Returns the state of a node, if anything is recorded about it.
     pub fn state(&self, node: &str, moment: u64) -> Option<NodeState> {
-        let lane = self.lanes.iter().find(|lane| lane.node == node)?;
-        let span = lane.spans.iter().rev().find(|span| span.start <= moment)?;
+        let (life, lane) = (self.life(node), self.lane(node));
+        let span = lane.and_then(|lane| lane.spans.iter().rev().find(|span| span.start <= moment));
+        let is_unsure = lane.is_some_and(|lane| lane.unsure.iter().any(|(from, to)| *from < moment && moment < *to));
+        let (role, term) = match span {
+            _ if life.is_recorded && life.is_down(moment) => (State::Down, 0),
+            // A process runs a little before the first line of its trace.
+            Some(span) if span.state == State::Down && life.is_recorded => (State::Running, 0),
+            Some(span) if span.state == State::Down || !is_unsure => (span.state, span.term),
+            None if life.is_down(moment) => (State::Down, 0),
+            None if !life.is_recorded && !life.is_paused(moment) => return None,
+            _ => (State::Running, 0),
+        };
         let log = self.log(node, moment);
-        Some(NodeState {
-            role: span.state,
-            is_paused: lane.paused.iter().any(|(start, end)| (*start..*end).contains(&moment)),
-            term: span.term,
-            commit: log.map(|log| log.commit),
-            last: log.map(|log| log.last),
-        })
+        let (commit, last) = (log.map(|log| log.commit), log.map(|log| log.last));
+        Some(NodeState { role, is_paused: life.is_paused(moment), term, commit, last })
+    }
+
+    /// Returns the state in which a node acted in a period. It may have been killed or stopped before its answer arrived.
+    pub fn active_state(&self, node: &str, (start, end): (u64, u64)) -> Option<NodeState> {
+        let mut states = [end, start].into_iter().filter_map(|moment| self.state(node, moment));
+        states.find(|state| state.role != State::Down && !state.is_paused)
     }
 
     /// Returns the position of a node's log.
@@ -65,11 +96,37 @@ impl<'a> Records<'a> {
         self.logs.iter().find(|log| log.node == node)?.at(moment)
     }
 
-    /// Returns the leader of the latest term that had a leader before this moment, and when it was elected.
-    pub fn last_leader(&self, moment: u64) -> Option<(&'a str, &'a Span)> {
+    /// Returns each period in which a node said that it led.
+    pub fn leaderships(&self) -> impl Iterator<Item = (&'a str, &'a Span)> + use<'a> {
         let spans = self.lanes.iter().flat_map(|lane| lane.spans.iter().map(|span| (lane.node.as_str(), span)));
-        let led = spans.filter(|(_, span)| span.state == State::Leader && span.start < moment);
-        led.max_by_key(|(_, span)| (span.term, span.start))
+        spans.filter(|(_, span)| span.state == State::Leader)
+    }
+
+    /// Returns the leader of the latest term that had a leader before this moment, and when it was elected. It may no
+    /// longer lead.
+    pub fn last_leader(&self, moment: u64) -> Option<(&'a str, &'a Span)> {
+        self.leaderships().filter(|(_, span)| span.start < moment).max_by_key(|(_, span)| (span.term, span.start))
+    }
+
+    /// Returns the node that ran and led at this moment. Of several, it is the one that was elected last.
+    pub fn leader(&self, moment: u64) -> Option<(&'a str, &'a Span)> {
+        let leads = |node| self.active_state(node, (moment, moment)).is_some_and(|state| state.role == State::Leader);
+        let leaders =
+            self.leaderships().filter(|(node, span)| (span.start..=span.end).contains(&moment) && leads(node));
+        leaders.max_by_key(|(_, span)| (span.term, span.start))
+    }
+
+    /// Returns when a node was first seen as the leader, if that was after `since` and it led at this moment, or was about
+    /// to report it.
+    pub fn new_leadership(&self, node: &str, since: u64, moment: u64) -> Option<u64> {
+        let lane = self.lane(node)?;
+        let earliest = |span: &Span| {
+            lane.unsure.iter().find(|(_, seen)| *seen == span.start).map_or(span.start, |(asked, _)| *asked)
+        };
+        // The first span only tells when the node was first asked.
+        let mut led = lane.spans.iter().skip(1).filter(|span| span.state == State::Leader && span.start > since);
+        let is_same_process = |span: &Span| self.life(node).restarts((moment, span.start)).is_empty();
+        led.find(|span| (earliest(span)..=span.end).contains(&moment) && is_same_process(span)).map(|span| span.start)
     }
 
     /// Returns an operation of a witness as the history has it.
@@ -77,83 +134,80 @@ impl<'a> Records<'a> {
         self.operations.binary_search_by_key(&witness.index, |known| known.call).ok().map(|at| &self.operations[at])
     }
 
-    /// Returns the faults that began and may have had an effect.
-    pub fn felt(&self) -> impl Iterator<Item = &'a Fault> + use<'a> {
-        self.faults.iter().filter(|fault| is_felt(fault))
-    }
-
-    /// Returns the node that answered an operation. If the record does not name it, it is the one that answered the
-    /// process before.
+    /// Returns the node that answered an operation of a witness, if that is known.
     pub fn answered_by(&self, operation: &'a WitnessOperation) -> Option<&'a str> {
-        if self.are_nodes_assumed {
-            return None;
-        }
-        let until = self.operations.partition_point(|known| known.call <= operation.index);
-        let of_process = |known: &&Operation| known.process == operation.process;
-        let known = || self.operations[..until].iter().rev().filter(of_process).find_map(|known| known.node.as_deref());
-        operation.node.as_deref().or_else(known)
+        let is_assumed = self.are_nodes_assumed || operation.outcome != "ok" && self.are_error_nodes_assumed;
+        let recorded = || self.operation(operation)?.node.as_deref();
+        operation.node.as_deref().or_else(recorded).filter(|_| !is_assumed && operation.outcome != "info")
     }
 
-    /// Returns a fault because of which a node could not reach a majority of the nodes in the whole period.
+    /// The same for an operation of the history.
+    pub fn node_of(&self, operation: &'a Operation) -> Option<&'a str> {
+        let is_assumed = self.are_nodes_assumed || operation.outcome != Outcome::Ok && self.are_error_nodes_assumed;
+        operation.node.as_deref().filter(|_| !is_assumed && operation.outcome != Outcome::Info)
+    }
+
+    /// Returns for how long the end of a fault may still explain what a node does, in ns.
+    pub fn recently(&self) -> u64 {
+        (self.fail_over * 2 / 3).as_nanos() as u64
+    }
+
+    /// Returns the faults that were in force in a part of the period.
+    pub fn in_force(&self, period: (u64, u64)) -> impl Iterator<Item = &'a Fault> + use<'a> {
+        self.faults.iter().filter(move |fault| is_in_force(fault, period))
+    }
+
+    /// Returns the last fault that hit a node in a period.
+    pub fn last_hit(&self, node: &str, period: (u64, u64)) -> Option<&'a Fault> {
+        self.in_force(period).filter(|fault| hits(fault, node)).max_by_key(|fault| fault.started)
+    }
+
+    /// Returns the fault that had ended the process of a node which was down, or started, at this moment.
+    pub fn killer(&self, node: &str, moment: u64) -> Option<&'a Fault> {
+        self.in_force((moment, moment)).filter(|fault| kills(fault, node)).max_by_key(|fault| fault.started)
+    }
+
+    /// Returns whether a node has no majority without these nodes: neither of all nodes, nor of those that elect.
+    fn lacks_majority(&self, node: &str, is_lost: impl Fn(&str) -> bool) -> bool {
+        let reached = |nodes: &[String]| nodes.iter().filter(|other| *other == node || !is_lost(other)).count();
+        let is_member = self.nodes.iter().any(|member| member == node);
+        is_member && [self.nodes, self.voters].into_iter().all(|nodes| 2 * reached(nodes) <= nodes.len())
+    }
+
+    /// Returns whether the links that one fault cuts keep a node from a majority.
+    pub fn isolates(&self, fault: &Fault, node: &str) -> bool {
+        self.lacks_majority(node, |other| cuts(fault, node, other))
+    }
+
+    /// Returns a fault because of which a node could not reach a majority of the nodes in the whole period. Each other
+    /// node counts as lost only while its link was cut or it did not run itself.
     pub fn isolating(&self, node: &str, period: (u64, u64)) -> Option<&'a Fault> {
-        let lasts = |fault: &&Fault| {
-            is_felt(fault) && fault.started <= Some(period.0) && fault.healed.is_none_or(|healed| healed >= period.1)
-        };
-        let faults: Vec<&Fault> = self.faults.iter().filter(lasts).collect();
-        let cuts = |fault: &Fault, other: &str| {
-            fault
-                .links_cut
-                .iter()
-                .any(|link| (link.from == node && link.to == other) || (link.from == other && link.to == node))
-        };
-        let separates =
-            |fault: &Fault, other: &String| *other != node && (fault.nodes_down.contains(other) || cuts(fault, other));
-        let is_reached = |other: &&String| !faults.iter().any(|fault| separates(fault, other));
-        if 2 * self.nodes.iter().filter(is_reached).count() > self.nodes.len() {
+        if self.in_force(period).any(|fault| fault.nemesis == "membership" && fault.kind != "transfer") {
             return None;
         }
-        let separating = faults.into_iter().filter(|fault| self.nodes.iter().any(|other| separates(fault, other)));
-        separating.max_by_key(|fault| (!fault.links_cut.is_empty(), fault.started))
-    }
-
-    /// Returns the faults that may explain what a node did in a period, the likeliest first: those in force before those
-    /// that had ended, and those that hit the node, or damaged data, before those that hit only `others`.
-    pub fn suspects(&self, node: Option<&str>, others: &[&str], (start, end): (u64, u64)) -> Vec<&'a Fault> {
-        // A fault that ended longer ago explains a violation only if it restarted the node.
-        let recently = (self.fail_over * 2 / 3).as_nanos() as u64;
-        let rank = |fault: &Fault| {
-            let hits = |node: &str| effect(fault, node).is_some();
-            let (hits_node, hits_others) = (node.is_some_and(hits), others.iter().copied().any(hits));
-            let damages = match fault.nemesis.as_str() {
-                "power" | "file-damage" => true,
-                nemesis => nemesis == "disk" && !fault.nodes_down.is_empty(),
-            };
-            let is_restart = node.is_some_and(|node| fault.nodes_down.iter().any(|down| down == node));
-            let since = fault.healed.map_or(0, |healed| start.saturating_sub(healed));
-            match (since, hits_node, hits_others) {
-                (0, true, _) => 6,
-                (0, ..) if damages => 6,
-                (0, _, true) => 5,
-                (0, ..) => 4,
-                (_, true, _) if since <= recently => 3,
-                (_, _, true) if since <= recently => 2,
-                _ => u8::from(is_restart && fault.nemesis != "pause"),
-            }
+        // Of a fault that is never healed, some links may be restored at its planned end.
+        let lasts =
+            |fault: &&Fault| fault.started <= Some(period.0) && fault.healed.unwrap_or(fault.planned.1) >= period.1;
+        let faults: Vec<&Fault> = self.in_force(period).filter(lasts).collect();
+        let is_absent = |other: &str| self.life(other).is_absent(period);
+        if !self.lacks_majority(node, |other| is_absent(other) || faults.iter().any(|fault| cuts(fault, node, other))) {
+            return None;
+        }
+        let separates = |fault: &&Fault| {
+            let mut others = self.nodes.iter().filter(|other| *other != node);
+            others.any(|other| cuts(fault, node, other) || fault.nodes_down.contains(other) && is_absent(other))
         };
-        let begun = self.faults.iter().filter(|fault| is_felt(fault) && fault.started <= Some(end));
-        let mut suspects: Vec<(u8, &Fault)> = begun.map(|fault| (rank(fault), fault)).collect();
-        suspects.retain(|(rank, _)| *rank > 0);
-        suspects.sort_by_key(|(rank, fault)| std::cmp::Reverse((*rank, fault.started)));
-        suspects.into_iter().map(|(_, fault)| fault).collect()
+        faults.into_iter().filter(separates).max_by_key(|fault| (!fault.links_cut.is_empty(), fault.started))
     }
 }
 
-/// Returns whether a fault began and may have had an effect.
-fn is_felt(fault: &Fault) -> bool {
-    fault.started.is_some() && fault.evidence.effect != Effect::Skipped
+/// Returns whether a fault cuts the link between two nodes in at least one direction.
+pub fn cuts(fault: &Fault, one: &str, other: &str) -> bool {
+    fault.links_cut.iter().any(|link| (link.from == one && link.to == other) || (link.from == other && link.to == one))
 }
 
 /// Returns whether a fault was in force in a part of the period.
 pub fn is_in_force(fault: &Fault, (start, end): (u64, u64)) -> bool {
-    is_felt(fault) && fault.started <= Some(end) && fault.healed.is_none_or(|healed| healed >= start)
+    let has_begun = fault.started.is_some_and(|started| started <= end) && fault.evidence.effect != Effect::Skipped;
+    has_begun && fault.healed.is_none_or(|healed| healed >= start)
 }

@@ -1,7 +1,7 @@
 //! Formats an explanation for a terminal: at most 25 lines of 80 columns.
 
 use super::{
-    Explanation, NextCommand,
+    Explanation, NextCommand, Outage,
     effect::FaultEffect,
     moment::Moment,
     proof::Proof,
@@ -18,9 +18,6 @@ const LINES_MAX: usize = 25;
 const BESIDE: usize = 14;
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 3;
-/// The sentence for a violation without a cause.
-pub const NO_CAUSE: &str = "The records do not show one. No fault was in force or had ended shortly before, so it may \
-                            happen without faults.";
 
 impl Explanation {
     pub fn text(&self) -> String {
@@ -52,13 +49,39 @@ fn violation(violation: &ExplainedViolation) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let node = violation.node.as_ref().map_or_else(|| "not recorded".to_owned(), describe);
-    let cause = violation.cause.as_ref().map_or(NO_CAUSE, |cause| &cause.text);
+    let cause = violation.cause.as_ref().map_or(no_cause(violation), |cause| &cause.text);
     let mut lines = row("violated", &format!("{}{time}{key}", violation.property), 1);
-    lines.extend(row("", &violation.summary, 4));
-    lines.extend(row("node", &node, 3));
-    lines.extend(faults(&violation.faults, FAULTS_MAX));
-    lines.extend(row("likely cause", cause, 4));
+    lines.extend(row("", &violation.summary, 5));
+    lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), outage));
+    let cause = row("likely cause", cause, 7);
+    // Each fault takes two lines at most, and the number of the others takes one.
+    let most = (LINES_MAX.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
+    match violation.faults.is_empty() {
+        true => lines.extend(row("faults", no_faults(violation), 1)),
+        false => lines.extend(faults(&violation.faults, most)),
+    }
+    lines.extend(cause);
     lines
+}
+
+fn outage(outage: &Outage) -> Vec<String> {
+    [row("leader", &outage.who_led(), 2), row("errors", &outage.what_failed(), 4)].concat()
+}
+
+/// Returns the sentences for a violation without a cause.
+pub fn no_cause(violation: &ExplainedViolation) -> &'static str {
+    match violation.is_before_faults {
+        true => "The records do not show one. No fault had begun, so it happens without faults.",
+        false => "The records do not show one.",
+    }
+}
+
+/// Returns the words for a violation that lists no faults.
+pub fn no_faults(violation: &ExplainedViolation) -> &'static str {
+    match violation.time.is_some() || violation.key.is_some() || violation.is_before_faults {
+        true => "none was in force",
+        false => "not known, because the violation has no time",
+    }
 }
 
 /// Describes what a node did, and its state then, such as `n3: read → 3, as the leader of term 4, with commit index 120
@@ -72,7 +95,6 @@ pub fn describe(node: &DecisiveNode) -> String {
 
 fn describe_state(state: &NodeState) -> String {
     let mut text = role(state);
-    // A node without a trace has term 0 while it does not answer.
     if state.term > 0 {
         text += &format!(" in term {}", state.term);
     }
@@ -116,7 +138,7 @@ fn moment(moment: &Moment) -> Vec<String> {
     lines.extend(faults(&moment.faults, most));
     lines.push(String::new());
     if moment.nodes.is_empty() {
-        lines.push("The roles of the nodes were not recorded.".to_owned());
+        lines.push("The states of the nodes were not recorded.".to_owned());
         return lines;
     }
     let cells = |name: &str, role: &str, [term, commit, last]: [String; 3]| {
@@ -125,9 +147,8 @@ fn moment(moment: &Moment) -> Vec<String> {
     lines.push(cells("node", "role", ["term", "commit index", "last entry"].map(str::to_owned)));
     for node in &moment.nodes {
         let NodeState { term, commit, last, .. } = node.state;
-        let [commit, last] =
-            [commit.map(count), last.map(|last| last.to_string())].map(|cell| cell.unwrap_or("–".into()));
-        lines.push(cells(&node.name, &role(&node.state), [count(term), commit, last]));
+        let known = [(term > 0).then(|| count(term)), commit.map(count), last.map(|last| last.to_string())];
+        lines.push(cells(&node.name, &role(&node.state), known.map(|cell| cell.unwrap_or("–".into()))));
     }
     lines
 }
@@ -137,8 +158,13 @@ fn proof(proof: &Proof) -> Vec<String> {
         let names = [name.to_owned()].into_iter().chain(std::iter::repeat(String::new()));
         items.iter().zip(names).flat_map(|(item, name)| row(&name, item, 1)).take(lines_max).collect::<Vec<_>>()
     };
-    let mut lines = list("checked", &proof.checked, 10);
-    lines.extend(list("succeeded", &proof.served, 6));
+    let mut lines = list("checked", &proof.checked, 12);
+    if let Some(outage) = &proof.outage {
+        lines.extend(row("outage", &outage.period(), 1));
+        lines.extend(row("leader", &outage.who_led(), 2));
+        lines.extend(row("errors", &outage.what_failed(), 2));
+    }
+    lines.extend(list("succeeded", &proof.served, 18_usize.saturating_sub(lines.len()).clamp(1, 6)));
     lines.extend(row("never seen", &proof.missing.join(" · "), 4));
     lines
 }

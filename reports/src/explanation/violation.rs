@@ -1,18 +1,20 @@
 //! Explains a violation: who answered, under which faults, and the likely cause.
 
 use super::{
-    effect::{FaultEffect, effect},
-    loss::{self, Loss},
-    records::{NodeState, Records, is_in_force},
-    sign::{self, Answer, Sign},
+    duplicate,
+    effect::{FaultEffect, deed},
+    loss, missing,
+    outage::Outage,
+    records::{NodeState, Records},
+    sign::{self, Answer, Blame, Sign},
 };
-use crate::text::{at, between};
+use crate::text::at;
 use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
-    history::Fault,
     runner::PROCESS_LIVENESS,
 };
 use serde::Serialize;
+use std::cmp::Reverse;
 
 /// A violation with its circumstances.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -31,6 +33,11 @@ pub struct ExplainedViolation {
     pub node: Option<DecisiveNode>,
     /// The fault that explains the violation, followed by the others that were in force.
     pub faults: Vec<FaultEffect>,
+    /// Who led and how operations ended, if the violation is an outage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
+    /// Whether it is known that no fault had begun when it happened.
+    pub is_before_faults: bool,
     /// The likely cause, or `None` if the records do not show one.
     pub cause: Option<Cause>,
 }
@@ -50,189 +57,140 @@ pub struct DecisiveNode {
 /// The likely cause of a violation.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Cause {
-    /// The cause in one sentence.
+    /// The cause in a few sentences.
     pub text: String,
     /// The number of the fault that led to it, if there is one.
     pub fault: Option<u64>,
 }
 
-/// The answer or the step of a node that completed the violation, with a sign that it was wrong, if there is one.
-struct DecisiveStep<'a> {
-    node: Option<&'a str>,
-    did: Option<&'a str>,
-    time: u64,
-    /// The period in which a fault may have led to it.
-    period: (u64, u64),
-    sign: Option<Sign<'a>>,
-    /// Other nodes that took part.
-    others: Vec<&'a str>,
-}
-
 impl ExplainedViolation {
-    /// Explains a violation. If it is an outage, `until` is its end.
-    pub fn new(records: &Records, checker: &str, violation: &Violation, until: Option<u64>) -> ExplainedViolation {
-        let mut step = DecisiveStep::of(records, violation, until);
-        // Faults that hit the leader before have led to the election of the present one.
-        step.others.extend(records.last_leader(step.period.0).map(|(leader, _)| leader));
-        let mut suspects = records.suspects(step.node, &step.others, step.period);
-        if let Some(node) = step.node.filter(|_| violation.property == PROCESS_LIVENESS) {
-            // The node has ended by itself. Data that other nodes lost explains wrong answers, but seldom that.
-            suspects.sort_by_key(|fault| !(is_in_force(fault, step.period) && effect(fault, node).is_some()));
-        }
-        let loss = match &violation.witness {
-            Witness::Operations { operations, .. } if step.sign.is_none() => loss::find(records, operations),
-            _ => None,
+    /// Explains a violation. If it is an outage, `outage` is its period.
+    pub fn new(records: &Records, checker: &str, violation: &Violation, outage: Option<(u64, u64)>) -> Self {
+        let outage = outage.map(|period| Outage::new(records, period));
+        let (key, blame) = match &violation.witness {
+            Witness::Operations { key, operations, context, .. } => {
+                (Some(key.clone()), of_operations(records, violation, operations, context))
+            }
+            Witness::Nodes { events } => (None, of_protocol(records, events, violation.time)),
+            Witness::None if outage.is_some() => (None, None),
+            Witness::None => (None, of_summary(records, violation)),
         };
-        let fault = step.sign.as_ref().and_then(|sign| sign.fault).or(loss.as_ref().map(|loss| loss.fault));
-        let fault = fault.or(suspects.first().copied());
-        let others = suspects.into_iter().filter(|suspect| is_in_force(suspect, (step.time, step.time)));
-        let others = others.filter(|suspect| fault.is_none_or(|fault| fault.id != suspect.id));
-        let key = match &violation.witness {
-            Witness::Operations { key, .. } => Some(key.clone()),
-            _ => None,
-        };
+        let (answer, sign) = blame.map_or((None, None), |Blame { answer, sign }| (Some(answer), sign));
+        let sign = sign.or_else(|| outage.as_ref()?.sign(records));
+        // A violation without a time has no moment at which faults or states could be looked up.
+        let is_timed = violation.time.is_some() || violation.witness != Witness::None;
+        let moment = answer.as_ref().map(|answer| answer.end).or(violation.time).filter(|_| is_timed);
+        let period = outage.as_ref().map(|outage| (outage.start, outage.end)).or(moment.map(|moment| (moment, moment)));
+        let (node, fault) = (answer.as_ref().and_then(|answer| answer.node), sign.as_ref().and_then(|sign| sign.fault));
+        let others = period.into_iter().flat_map(|period| records.in_force(period));
+        let others = others.filter(|other| fault.is_none_or(|fault| fault.id != other.id));
+        let until = period.map_or(u64::MAX, |(_, end)| end.max(violation.time.unwrap_or(0)));
         ExplainedViolation {
             checker: checker.to_owned(),
             property: violation.property.clone(),
             summary: violation.summary.clone(),
             time: violation.time,
             key,
-            node: step.node.map(|node| DecisiveNode {
+            node: answer.zip(node).map(|(answer, node)| DecisiveNode {
                 name: node.to_owned(),
-                did: step.did.map(str::to_owned),
-                time: step.time,
-                state: records.state(node, step.time),
+                state: records.active_state(node, answer.period()).filter(|_| is_timed),
+                did: Some(answer.text).filter(|text| !text.is_empty()),
+                time: answer.end,
             }),
-            faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(fault, step.node)).collect(),
-            cause: loss.map(|loss| Cause::of_loss(records, &loss)).or_else(|| step.cause(fault)),
+            faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(records, fault, node)).collect(),
+            outage,
+            is_before_faults: records.in_force((0, until)).next().is_none(),
+            cause: sign.map(|sign| Cause { text: sign.text, fault: fault.map(|fault| fault.id) }),
         }
     }
 }
 
-impl Cause {
-    fn of_loss(records: &Records, Loss { write, node, fault, is_at_write }: &Loss) -> Cause {
-        let (text, time) = (&write.text, write.end.unwrap_or(write.start));
-        let acknowledged = match node {
-            Some(node) => format!("{node} acknowledged `{text}` at {}", at(time)),
-            None => format!("`{text}` was acknowledged at {}", at(time)),
-        };
-        let leader = records.last_leader(time).map(|(leader, _)| leader);
-        let hit = node.iter().copied().chain(leader).find_map(|node| effect(fault, node));
-        let hit =
-            hit.or_else(|| fault.nodes.first().and_then(|node| effect(fault, node)).filter(|_| fault.nodes.len() == 1));
-        let hit = hit.unwrap_or_else(|| format!("hit {}", fault.nodes.join(" and ")));
-        let text = match is_at_write {
-            true => format!("{acknowledged}, under a fault that {hit}. Later, it was missing."),
-            false => format!("{acknowledged}. It was missing after a fault that {hit}."),
-        };
-        Cause { text, fault: Some(fault.id) }
-    }
+/// Blames the answer that should not have been given, or the last one if there is no sign of that.
+fn of_operations<'a>(
+    records: &Records<'a>,
+    violation: &Violation,
+    operations: &'a [WitnessOperation],
+    context: &'a [WitnessOperation],
+) -> Option<Blame<'a>> {
+    // The answer that shows the violation comes first, and then the others, the latest first.
+    let mut ended: Vec<&WitnessOperation> = operations.iter().filter(|operation| operation.end.is_some()).collect();
+    ended.sort_by_key(|operation| (operation.end != violation.time, Reverse(operation.end)));
+    let last = *ended.first()?;
+    let answers: Vec<Answer> = ended.into_iter().filter_map(|operation| Answer::of(records, operation)).collect();
+    let blame = (duplicate::explain(records, last))
+        .or_else(|| sign::find_denied(records, last, context))
+        .or_else(|| Some(loss::explain(records, &missing::find(records, violation, operations, last)?)))
+        .or_else(|| sign::find(records, &answers, &[sign::isolated]))
+        .or_else(|| sign::find(records, &answers, &sign::IN_TRACES));
+    blame.or_else(|| by_circumstances(records, &answers, Answer::told))
 }
 
-impl<'a> DecisiveStep<'a> {
-    fn of(records: &Records<'a>, violation: &'a Violation, until: Option<u64>) -> DecisiveStep<'a> {
-        let time = violation.time.unwrap_or(0);
-        let nothing = DecisiveStep {
-            node: None,
-            did: None,
-            time,
-            period: (time, until.unwrap_or(time)),
-            sign: None,
-            others: Vec::new(),
-        };
-        match &violation.witness {
-            Witness::Operations { operations, context, .. } => {
-                // The data of the first answer may have been lost at any time since then.
-                let first = operations.iter().filter_map(|operation| operation.end).min().unwrap_or(time);
-                let unknown = DecisiveStep { period: (first.min(time), time), ..nothing };
-                DecisiveStep::answer(records, operations, context, time).unwrap_or(unknown)
-            }
-            Witness::Nodes { events } => DecisiveStep::of_protocol(records, events, time).unwrap_or(nothing),
-            Witness::None => {
-                let words = violation.summary.split(|letter: char| !letter.is_alphanumeric());
-                let mut named: Vec<&str> = words.filter(|word| records.nodes.iter().any(|node| node == word)).collect();
-                named.dedup();
-                let leader = records.last_leader(nothing.period.1).map(|(leader, _)| leader);
-                let node = if let [node] = named[..] { Some(node) } else { leader };
-                DecisiveStep { node, ..nothing }
-            }
+/// Blames the first answer. The cause is what had happened to its node, or else to that of another answer.
+fn by_circumstances<'a>(
+    records: &Records<'a>,
+    answers: &[Answer<'a>],
+    told: impl Fn(&Answer<'a>) -> String,
+) -> Option<Blame<'a>> {
+    let (last, first) = (answers.first()?, answers.iter().map(|answer| answer.end).min()?);
+    let of_node = |answer: &Answer<'a>| {
+        let Sign { text, fault } = sign::circumstance(records, answer.node?, first, answer.period())?;
+        Some(Sign { text: format!("{}, {text}.", told(answer)), fault })
+    };
+    let of_time = || {
+        let since = first.min(last.start.saturating_sub(records.recently()));
+        let fault = sign::only_fault(records, (since, last.end)).filter(|_| last.node.is_none())?;
+        let text = format!("{}, after the start of a fault that {}.", told(last), deed(records, fault, None));
+        Some(Sign { text, fault: Some(fault) })
+    };
+    Some(Blame { answer: last.clone(), sign: answers.iter().find_map(of_node).or_else(of_time) })
+}
+
+/// Blames the step of the protocol with which the violation was complete.
+fn of_protocol<'a>(records: &Records<'a>, events: &'a [WitnessEvent], time: Option<u64>) -> Option<Blame<'a>> {
+    let event = events.iter().rfind(|event| Some(event.time) == time).or(events.last())?;
+    let step = |WitnessEvent { node, time, text, .. }: &'a WitnessEvent| Answer {
+        node: Some(node),
+        text: text.clone(),
+        start: *time,
+        end: *time,
+        is_update: false,
+    };
+    let sign = match records.log(&event.node, event.time).filter(|position| position.time == event.time) {
+        // A start violates only one rule: that data survives a restart.
+        Some(position) if position.is_start => {
+            let fault = records.killer(&event.node, event.time);
+            let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, None)));
+            Some(Sign { text: format!("{} lost data in a restart{}.", event.node, after.unwrap_or_default()), fault })
         }
+        Some(position) if position.is_removal => sign::replaced(records, &event.node, event.time),
+        _ => None,
+    };
+    if sign.is_some() {
+        return Some(Blame { answer: step(event), sign });
     }
+    let steps: Vec<Answer> = [event].into_iter().chain(events.iter().rev()).map(step).collect();
+    by_circumstances(records, &steps, |step| {
+        format!("{} made its step at {}", step.node.unwrap_or_default(), at(step.end))
+    })
+}
 
-    /// Returns the answer that should not have been given, or the last one if there is no sign of that.
-    fn answer(
-        records: &Records<'a>,
-        operations: &'a [WitnessOperation],
-        context: &'a [WitnessOperation],
-        time: u64,
-    ) -> Option<DecisiveStep<'a>> {
-        let answer = |operation: &'a WitnessOperation| {
-            Some(Answer { node: records.answered_by(operation)?, operation, end: operation.end? })
-        };
-        let mut answers: Vec<Answer> = operations.iter().filter_map(answer).collect();
-        // The answer that shows the violation comes first, and then the others, the latest first.
-        answers.sort_by_key(|answer| (answer.end != time, std::cmp::Reverse(answer.end)));
-        let (last, first) = (*answers.first()?, answers.iter().map(|answer| answer.end).min()?);
-        let others = answers.iter().map(|answer| answer.node).collect();
-        let given = |Answer { node, operation, end }: Answer<'a>, period, sign| DecisiveStep {
-            node: Some(node),
-            did: Some(&operation.text),
-            time: end,
-            period,
-            sign,
-            others,
-        };
-        let found = sign::find_denied(records, operations, context).or_else(|| sign::find(records, &answers));
-        Some(match found {
-            Some((answer, sign)) => given(answer, (answer.operation.start, answer.end), Some(sign)),
-            // The data of the first answer may have been lost at any time since then.
-            None => given(last, (first, last.end), None),
-        })
-    }
-
-    /// Returns the step of the protocol with which the violation was complete.
-    fn of_protocol(records: &Records<'a>, events: &'a [WitnessEvent], time: u64) -> Option<DecisiveStep<'a>> {
-        let event = events.iter().rfind(|event| event.time == time).or(events.last())?;
-        let position = records.log(&event.node, event.time).filter(|position| position.time == event.time);
-        let mut others: Vec<&str> = events.iter().map(|event| event.node.as_str()).collect();
-        let sign = match position {
-            // A start violates only one rule: that data survives a restart.
-            Some(position) if position.is_start => {
-                Some(Sign { text: format!("{} lost data in a restart", event.node), fault: None })
-            }
-            Some(position) if position.is_removal => {
-                sign::replaced(records, &event.node, event.time).map(|(sign, former)| {
-                    others.push(former);
-                    sign
-                })
-            }
-            _ => None,
-        };
-        Some(DecisiveStep {
-            node: Some(&event.node),
-            did: Some(&event.text),
-            time: event.time,
-            period: (event.time, event.time),
-            sign,
-            others,
-        })
-    }
-
-    /// Describes the likely cause: the sign, if there is one, and the fault under which it happened.
-    fn cause(&self, fault: Option<&Fault>) -> Option<Cause> {
-        let sign = self.sign.as_ref().map(|sign| sign.text.as_str());
-        let Some(fault) = fault else { return sign.map(|sign| Cause { text: format!("{sign}."), fault: None }) };
-        let hit = self.node.and_then(|node| effect(fault, node));
-        let hit = hit.or_else(|| self.others.iter().find_map(|node| effect(fault, node)));
-        let hit = hit.unwrap_or_else(|| format!("hit {}", fault.nodes.join(" and ")));
-        let when = match fault.healed.filter(|healed| *healed < self.period.0) {
-            Some(healed) => format!("{} after the end of a fault that {hit}", between(healed, self.period.0)),
-            None if fault.started > Some(self.period.1) => format!("after a fault that {hit}"),
-            None => format!("under a fault that {hit}"),
-        };
-        let text = sign.map_or_else(|| format!("It happened {when}."), |sign| format!("{sign}, {when}."));
-        Some(Cause { text, fault: Some(fault.id) })
-    }
+/// Blames the node with whose name a summary begins, as in `n3 printed …` and `node n3 ended …`. Other names may be part
+/// of what it quotes.
+fn of_summary<'a>(records: &Records<'a>, violation: &'a Violation) -> Option<Blame<'a>> {
+    let subject = violation.summary.strip_prefix("node ").unwrap_or(&violation.summary);
+    let mut words = subject.split([' ', ':']);
+    let is_node =
+        |word: &&str| records.nodes.iter().chain(records.lives.iter().map(|it| &it.node)).any(|it| it == word);
+    let node = words.next().filter(is_node).filter(|_| words.next() != Some("and"))?;
+    let end = violation.time.unwrap_or(0);
+    let has_ended = violation.property == PROCESS_LIVENESS;
+    // The state that matters is the last one before the end.
+    let death = records.life(node).down.iter().map(|(death, _)| *death).rfind(|death| has_ended && *death <= end);
+    let start = death.map_or(end, |death| death.saturating_sub(1));
+    let answer = Answer { node: Some(node), text: String::new(), start, end, is_update: false };
+    let sign = violation.time.and_then(|_| sign::circumstance(records, node, start, (start, start)));
+    let what = if has_ended { "ended" } else { "did this" };
+    Some(Blame { answer, sign: sign.map(|sign| Sign { text: format!("{node} {what} {}.", sign.text), ..sign }) })
 }
 
 /// Returns the moments at which an explanation needs the state of the nodes, in order.

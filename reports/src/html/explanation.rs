@@ -2,7 +2,7 @@
 
 use super::violation::anchor;
 use crate::{
-    explanation::{ExplainedViolation, Explanation, NO_CAUSE, Proof, describe, describe_fault},
+    explanation::{ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, no_cause, no_faults},
     text::{at, clip},
     wrap::options,
 };
@@ -31,19 +31,33 @@ fn violation(violation: &ExplainedViolation) -> Markup {
         dd { a href={ "#" (anchor(0)) } { (violation.property)
             @if let Some(time) = violation.time { ", at " (at(time)) } }
             @if let Some(key) = &violation.key { ", on " code { (clip(key, KEY)) } } }
-        dt { "Node" }
-        dd { @match &violation.node { Some(node) => (describe(node)), None => "not recorded" } }
+        @if let Some(outage) = &violation.outage { (self::outage(outage)) } @else {
+            dt { "Node" }
+            dd { @match &violation.node { Some(node) => (describe(node)), None => "not recorded" } }
+        }
         dt { "Faults" }
-        dd { @if violation.faults.is_empty() { "none was in force" }
+        dd { @if violation.faults.is_empty() { (no_faults(violation)) }
             @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (describe_fault(fault)) } }
             @if violation.faults.len() > FAULTS_MAX { a href="#faults" { "and " (violation.faults.len() - FAULTS_MAX) " more" } } }
         dt { "Likely cause" }
-        dd { @match &violation.cause { Some(cause) => strong { (cause.text) }, None => (NO_CAUSE) } }
+        dd { @match &violation.cause { Some(cause) => strong { (cause.text) }, None => (no_cause(violation)) } }
+    }
+}
+
+fn outage(outage: &Outage) -> Markup {
+    html! {
+        dt { "Outage" }
+        dd { (outage.period()) }
+        dt { "Leader" }
+        dd { (outage.who_led()) }
+        dt { "Errors" }
+        dd { (outage.what_failed()) }
     }
 }
 
 fn proof(proof: &Proof) -> Markup {
     html! {
+        @if let Some(outage) = &proof.outage { (self::outage(outage)) }
         @if !proof.served.is_empty() {
             dt { "Succeeded" }
             dd { @for served in &proof.served { div { "during " (served) } } }

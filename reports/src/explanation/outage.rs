@@ -1,0 +1,149 @@
+//! Describes an outage: who led, and how the operations ended.
+
+use super::{
+    effect::{deed, hits},
+    records::Records,
+    sign::Sign,
+};
+use crate::text::{at, between, clip, count, duration};
+use harness::history::{MISMATCH, Operation, Outcome};
+use serde::Serialize;
+use std::{cmp::Reverse, collections::BTreeMap};
+
+/// The number of errors, and of leaders, that are listed.
+const LISTED_MAX: usize = 3;
+/// The greatest length of an error.
+const ERROR_MAX: usize = 70;
+/// The number of moments of an outage at which its leader is looked up.
+const SAMPLES: u64 = 100;
+
+/// A period in which no operation succeeded.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Outage {
+    /// The start, in ns since the start of the run.
+    pub start: u64,
+    pub end: u64,
+    /// The nodes that said that they led, in order. `None` if no roles are recorded.
+    pub leaders: Option<Vec<Leadership>>,
+    /// The errors with which operations ended, the most frequent first.
+    pub errors: Vec<Errors>,
+    /// The number of operations that were still waiting at the end.
+    pub unanswered: u64,
+}
+
+/// The part of an outage in which a node said that it led.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Leadership {
+    pub node: String,
+    pub start: u64,
+    pub end: u64,
+    /// Why it could not serve in the middle of that time: `stopped` or `without a majority`.
+    pub obstacle: Option<&'static str>,
+}
+
+/// The operations that ended with one error.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Errors {
+    pub error: String,
+    pub count: u64,
+}
+
+fn obstacle(records: &Records, node: &str, moment: u64) -> Option<&'static str> {
+    let is_isolated = || records.isolating(node, (moment, moment)).is_some();
+    records.life(node).is_paused(moment).then_some("stopped").or_else(|| is_isolated().then_some("without a majority"))
+}
+
+impl Outage {
+    pub fn new(records: &Records, (start, end): (u64, u64)) -> Outage {
+        let led = records.leaderships().filter(|(_, span)| span.start < end && span.end > start);
+        let led = led.map(|(node, span)| {
+            let (start, end) = (span.start.max(start), span.end.min(end));
+            Leadership { node: node.to_owned(), start, end, obstacle: obstacle(records, node, start.midpoint(end)) }
+        });
+        let mut leaders: Vec<Leadership> = led.collect();
+        leaders.sort_by_key(|leadership| leadership.start);
+
+        let (mut counts, mut unanswered) = (BTreeMap::<&str, u64>::new(), 0);
+        for Operation { outcome, error, end_time, .. } in records.operations.iter().take_while(|it| it.call_time < end)
+        {
+            match end_time.filter(|time| *time <= end) {
+                None => unanswered += 1,
+                Some(time) if time <= start || *outcome == Outcome::Ok || error.as_deref() == Some(MISMATCH) => {}
+                Some(_) => *counts.entry(error.as_deref().unwrap_or("no text")).or_default() += 1,
+            }
+        }
+        let errors = counts.into_iter().map(|(error, count)| Errors { error: error.to_owned(), count });
+        let mut errors: Vec<Errors> = errors.collect();
+        errors.sort_by_key(|errors| Reverse(errors.count));
+        Outage { start, end, leaders: (!records.lanes.is_empty()).then_some(leaders), errors, unanswered }
+    }
+
+    /// Returns the period, such as `from 1.000 s to 3.500 s (2.50 s)`.
+    pub fn period(&self) -> String {
+        format!("from {} to {} ({})", at(self.start), at(self.end), between(self.start, self.end))
+    }
+
+    /// Returns the leaders, such as `n1 led until 1.400 s (without a majority); n2 led from 1.500 s on`.
+    pub fn who_led(&self) -> String {
+        let Some(leaders) = &self.leaders else { return "not recorded".to_owned() };
+        let told = |Leadership { node, start, end, obstacle }: &Leadership| {
+            let when = match (*start == self.start, *end == self.end) {
+                (true, true) => "all that time".to_owned(),
+                (true, false) => format!("until {}", at(*end)),
+                (false, true) => format!("from {} on", at(*start)),
+                (false, false) => format!("from {} to {}", at(*start), at(*end)),
+            };
+            format!("{node} led {when}{}", obstacle.map(|obstacle| format!(" ({obstacle})")).unwrap_or_default())
+        };
+        let mut parts: Vec<String> = leaders.iter().take(LISTED_MAX).map(told).collect();
+        parts.extend((leaders.len() > LISTED_MAX).then(|| format!("and {} more", leaders.len() - LISTED_MAX)));
+        if parts.is_empty() { "no node said that it led".to_owned() } else { parts.join("; ") }
+    }
+
+    /// Returns the errors, such as ``230× `no leader` · 2× `timeout` ``.
+    pub fn what_failed(&self) -> String {
+        let (listed, others) = self.errors.split_at(self.errors.len().min(LISTED_MAX));
+        let told = |Errors { error, count: times }: &Errors| format!("{}× `{}`", count(*times), clip(error, ERROR_MAX));
+        let mut parts: Vec<String> = listed.iter().map(told).collect();
+        let others: u64 = others.iter().map(|errors| errors.count).sum();
+        parts.extend((others > 0).then(|| format!("{}× other errors", count(others))));
+        parts.extend((self.unanswered > 0).then(|| format!("{}× no answer yet", count(self.unanswered))));
+        if parts.is_empty() { "none".to_owned() } else { parts.join(" · ") }
+    }
+
+    /// Returns the fault with which the outage began, and whether the cluster had a leader that could have served.
+    pub(super) fn sign<'a>(&self, records: &Records<'a>) -> Option<Sign<'a>> {
+        let (start, end) = (self.start, self.end);
+        let former = records.leader(start).or_else(|| records.last_leader(start)).map(|(leader, _)| leader);
+        // The outage counts from the last success, which may come a little before its fault, or after.
+        let faults = records.in_force((start, start.saturating_add(records.recently()).min(start.midpoint(end))));
+        let distance = |started: Option<u64>| Reverse(started.unwrap_or(0).abs_diff(start));
+        let fault = faults.max_by_key(|it| (former.is_some_and(|leader| hits(it, leader)), distance(it.started)));
+        let began = fault.map(|fault| {
+            let when = if fault.started <= Some(start) { "The outage began under" } else { "Nothing succeeded after" };
+            format!("{when} a fault that {}.", deed(records, fault, former))
+        });
+
+        let step = end.saturating_sub(start) / SAMPLES;
+        let mut able: BTreeMap<&str, u64> = BTreeMap::new();
+        for moment in (0..SAMPLES).map(|sample| start + sample * step + step / 2) {
+            let leader = records.leader(moment).filter(|(node, _)| obstacle(records, node, moment).is_none());
+            leader.into_iter().for_each(|(node, _)| *able.entry(node).or_default() += 1);
+        }
+        let without = SAMPLES - able.values().sum::<u64>();
+        let led = match able.into_iter().max_by_key(|(_, samples)| *samples) {
+            Some((node, samples)) if 2 * samples > SAMPLES => {
+                let error = self.errors.first().map(|it| format!(", most often with `{}`", clip(&it.error, ERROR_MAX)));
+                let (length, failed) = (duration(samples * step), error.map(|error| format!("failed{error}")));
+                let failed = failed.unwrap_or_else(|| "got no answer".to_owned());
+                Some(format!("{node} led for about {length} of it, and operations still {failed}."))
+            }
+            _ if self.leaders.is_some() && 2 * without > SAMPLES => {
+                Some(format!("For about {} of it, no node was seen to lead with a majority.", duration(without * step)))
+            }
+            _ => None,
+        };
+        let sentences: Vec<String> = began.into_iter().chain(led).collect();
+        (!sentences.is_empty()).then(|| Sign { text: sentences.join(" "), fault })
+    }
+}
