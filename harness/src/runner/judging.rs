@@ -180,7 +180,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let stats = checker::stats(&record);
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
-    facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats));
+    facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats, &record.operations));
     facts.warnings.extend(nemesis::clock_warning(&record.faults));
     facts.warnings.extend(announced(&record.stops));
     facts.warnings.extend(forgetful(&coverage));

@@ -1,11 +1,32 @@
 //! Warnings about runs that tested less than it seems, although no check failed.
 
-use crate::checker::{SURVIVAL, Situation, Stats};
+use crate::{
+    checker::{SURVIVAL, Situation, Stats},
+    history::{MISMATCH, Operation, Outcome},
+};
+use std::collections::BTreeMap;
 
-/// Returns a warning if clients completed less than half of the requested operations per second.
-pub(super) fn slow(asked: Option<f64>, stats: &Stats) -> Option<String> {
-    let asked = asked.filter(|asked| stats.rate < asked / 2.0)?;
-    Some(format!("clients did {:.0} operations a second, and not the {asked} that --rate asks for", stats.rate))
+/// Refusals explain a low rate if they are one in so many operations, or more.
+const REFUSED_SHARE: usize = 4;
+
+/// Returns a warning if clients completed less than half of the requested operations per second. A client waits after
+/// a refusal, so many refusals are named as the reason.
+pub(super) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) -> Option<String> {
+    let (asked, rate) = (asked.filter(|asked| stats.rate < asked / 2.0)?, stats.rate);
+    let mut errors: BTreeMap<&str, usize> = BTreeMap::new();
+    let failed = operations.iter().filter(|operation| operation.outcome == Outcome::Fail);
+    for error in failed.filter_map(|operation| operation.error.as_deref()).filter(|error| *error != MISMATCH) {
+        *errors.entry(error).or_default() += 1;
+    }
+    let refused: usize = errors.values().sum();
+    Some(match errors.into_iter().max_by_key(|(_, count)| *count) {
+        Some((error, _)) if refused * REFUSED_SHARE >= operations.len() => format!(
+            "{} % of the operations were refused, most often with `{error}`. Clients wait after a refusal, and did \
+             {rate:.0} operations a second, not {asked}. If only the leader serves, let the client follow it",
+            100 * refused / operations.len()
+        ),
+        _ => format!("clients did {rate:.0} operations a second, and not the {asked} that --rate asks for"),
+    })
 }
 
 /// Returns a warning if the machine stood still in these intervals, in ns.
@@ -39,11 +60,35 @@ mod tests {
 
     #[test]
     fn less_than_half_of_the_rate_is_slow() {
-        let slow = |asked, rate| slow(asked, &Stats { rate, ..Stats::default() });
+        let slow = |asked, rate| slow(asked, &Stats { rate, ..Stats::default() }, &[]);
         let said = "clients did 610 operations a second, and not the 2000 that --rate asks for";
         assert_eq!(slow(Some(2000.0), 610.4).as_deref(), Some(said));
         assert_eq!(slow(Some(2000.0), 1000.0), None);
         assert_eq!(slow(None, 1.0), None, "as many as they can");
+    }
+
+    #[test]
+    fn many_refusals_are_named_instead_of_the_rate() {
+        let said = |errors: [Option<&str>; 3]| {
+            let operation = |error: Option<&str>| Operation {
+                process: 0,
+                f: "cas".into(),
+                input: serde_json::Value::Null.into(),
+                outcome: if error.is_some() { Outcome::Fail } else { Outcome::Ok },
+                output: serde_json::Value::Null.into(),
+                error: error.map(Into::into),
+                found: None,
+                node: None,
+                call: 0,
+                ret: Some(1),
+                call_time: 0,
+                end_time: Some(1),
+            };
+            slow(Some(500.0), &Stats { rate: 90.0, ..Stats::default() }, &errors.map(operation)).expect("a warning")
+        };
+        let refused = said([Some("not the leader"), Some("not the leader"), None]);
+        assert!(refused.starts_with("66 % of the operations were refused, most often with `not the leader`"));
+        assert!(!refused.contains("--rate") && said([Some(MISMATCH), Some(MISMATCH), None]).contains("--rate"));
     }
 
     #[test]
