@@ -212,7 +212,7 @@ fn polled(file: TraceFile, life: &Life, epoch: u64, [asked_until, end]: [u64; 2]
             _ => {}
         }
     }
-    unsure.push((asked_until, u64::MAX));
+    unsure.push((changes.last().map_or(asked_until, |(time, ..)| asked_until.max(*time)), u64::MAX));
     changes.extend(life.down.iter().flat_map(|&(from, to)| [(from, State::Down, 0), (to, State::Running, 0)]));
     changes.sort_by_key(|(time, ..)| *time);
     let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };

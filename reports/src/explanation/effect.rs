@@ -34,7 +34,7 @@ impl FaultEffect {
             let period = (fault.started.unwrap_or(0), fault.healed.unwrap_or(u64::MAX));
             let effect = on_nodes(fault, node);
             match records.life(node).restarts(period)[..] {
-                [restart] if kills(fault, node) => format!("{effect}; {node} restarted at {}", at(restart)),
+                [restart, ..] if kills(fault, node) => format!("{effect}; {node} restarted at {}", at(restart)),
                 _ => effect,
             }
         });
