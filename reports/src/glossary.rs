@@ -19,7 +19,7 @@ const ANOMALIES: [(&str, &str); 11] = [
 ];
 
 const ALLOWED_MEANS: &str = "this happened as often as the number says, and the promise of the system permits it";
-const GATE_MEANS: &str = "no answer was wrong, but the system missed a limit for service, recovery or cost";
+const GATE_MEANS: &str = "no checker of safety found a violation, but a limit for service or cost was missed";
 
 /// Returns a sentence for each term that these results use, such as `G1a: a transaction read …`.
 pub fn of_checkers<'a>(results: impl IntoIterator<Item = &'a CheckResult>) -> Vec<String> {

@@ -61,7 +61,9 @@ fn a_node_that_forgets_its_data_is_told_with_its_own_restart() {
 fn a_node_of_a_role_without_clients_is_named_if_it_answered() {
     let replica = "[roles.replica]\ncommand = [\"python3\", \"-S\", \"server.py\", \"{name}\", \"{data}\", \"{hosts}\"]\n\
                    ready = \"tcp:7000\"\n[node]\nrole = \"primary\"\n";
-    let system = naming_its_node(SmallSystem::new("serve(lambda request: execute({}, request))"))
+    // The server keeps only the key with which Whitewater sees that it serves.
+    let server = "kept = {}\nserve(lambda request: execute({} if request['key'].startswith('k') else kept, request))";
+    let system = naming_its_node(SmallSystem::new(server))
         .replace("system.toml", r#""{host}"]"#, r#""{hosts:replica}"]"#)
         .replace("system.toml", "[node]\n", replica);
     system.test("--nemesis none --time-limit 2s", 1);
