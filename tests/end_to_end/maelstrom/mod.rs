@@ -51,7 +51,7 @@ const CUT: &str = "--nemesis partition --wait 0";
 fn each_workload_without_final_wait_has_a_right_node_and_a_wrong_one() {
     right_and_wrong("echo", "", &[("loud", "got \"PLEASE ECHO"), ("refusing", "`echo` requests did not succeed")]);
     right_and_wrong("unique-ids", "--nemesis partition --availability total", &[("local", "Unique Ids violated")]);
-    right_and_wrong("lin-kv", "--concurrency 2n", &[("sequential", "Linearizability violated")]);
+    right_and_wrong("lin-kv", "--concurrency 2n --time-limit 6", &[("sequential", "Linearizability violated")]);
     right_and_wrong("txn-list-append", "--rate 100", &[("blind", "✗ transactions")]);
     right_and_wrong("txn-rw-register", "--rate 100", &[("blind", "✗ transactions")]);
 }
@@ -86,8 +86,8 @@ fn offsets_and_write_cycles_are_checked() {
 fn what_maelstrom_fails_fails_without_a_note_and_what_it_passes_has_one() {
     let table = [
         ("broadcast", "wordy", "--wait 0", "`broadcast_ok` may not have the field `message`", false),
-        ("lin-kv", "sequential", "--concurrency 2n --rate 200", "Linearizability violated", false),
-        ("lin-kv", "conflicts", "--concurrency 2n --rate 200", "Linearizability violated", true),
+        ("lin-kv", "constant", "--node-count 1", "✗ linearizability", false),
+        ("lin-kv", "conflicts", "--node-count 1", "Linearizability violated", true),
         ("txn-rw-register", "zero", "--consistency-models monotonic-view", "such as 0 for a missing key", true),
     ];
     thread::scope(|scope| {

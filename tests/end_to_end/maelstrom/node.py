@@ -11,7 +11,7 @@ import time
 WORKLOAD, FLAW = sys.argv[1], "".join(sys.argv[2:3])
 output, numbers, waiting = threading.Lock(), itertools.count(1), {}
 me, peers, elements, registers, commits, hung = None, [], set(), {}, {}, threading.Event()
-sums = [0]
+sums, refused = [0], []
 
 
 def send(dest, body):
@@ -74,8 +74,12 @@ def answer(body):
     kind = body["type"]
     if kind == "echo" and FLAW == "refusing" and body["msg_id"] == 2:
         return {"type": "error", "code": 11}
-    if kind == "cas" and FLAW == "conflicts" and body["msg_id"] % 2:
-        return {"type": "error", "code": 22}
+    if kind == "cas" and FLAW == "conflicts" and not refused:
+        if ask("lin-kv", type="read", key=body["key"]).get("value") == body["from"]:
+            refused.append(body)
+            return {"type": "error", "code": 22}
+    if kind == "read" and FLAW == "constant":
+        return {"value": 7}
     if kind == "generate" and FLAW == "numbered":
         return {"id": f"{me}-{body['msg_id']}"}
     if kind == "echo":
