@@ -232,6 +232,9 @@ pub struct TestOptions {
     /// The average duration of a fault [default: half of --nemesis-interval]
     #[arg(long, value_name = "DURATION")]
     pub nemesis_duration: Option<Span>,
+    /// End the workload this long after the last fault is over, unless the time limit comes first. Use it for faults that wait for events
+    #[arg(long, value_name = "DURATION")]
+    pub end_after_faults: Option<Span>,
     /// How severe faults may be, from 0 (the mildest) to 1 (the most severe)
     #[arg(long, value_name = "SHARE")]
     pub nemesis_intensity: Option<f64>,

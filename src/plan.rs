@@ -186,6 +186,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
         rate: (rate > 0.0).then_some(rate),
         time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
+        end_after_faults_ms: settings.end_after_faults.map(|time| ms("--end-after-faults", Some(time))).transpose()?,
         operation_timeout_ms: ms("--operation-timeout", Some(times.operation_timeout))?,
         nemesis_interval_ms: ms("--nemesis-interval", Some(times.nemesis_interval))?,
         nemesis_duration_ms: duration,
@@ -387,6 +388,7 @@ fn reproduce_over(test: &Test, faults: &str, mut of_files: Table) -> String {
         ("concurrency", test.concurrency.to_string()),
         ("rate", test.rate.unwrap_or(0.0).to_string()),
         ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
+        ("end_after_faults", test.end_after_faults_ms.map(time).unwrap_or_default()),
         ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
         ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
         ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
@@ -488,7 +490,7 @@ mod tests {
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
              --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
-             --consistency eventual --may-lose-commits --keep-data failed --process main",
+             --consistency eventual --may-lose-commits --end-after-faults 1s --keep-data failed --process main",
         );
         let folder = tempfile::tempdir().expect("a folder");
         let described = options(&format!(

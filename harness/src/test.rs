@@ -72,6 +72,9 @@ pub struct Test {
     pub rate: Option<f64>,
     /// How long clients work under faults, in ms.
     pub time_limit_ms: u64,
+    /// The time after the last fault at which the workload ends, in ms, unless the time limit comes first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end_after_faults_ms: Option<u64>,
     /// How long a client waits for a reply, in ms.
     pub operation_timeout_ms: u64,
     /// Whether the nemeses, and the parameters of each in this run, are drawn from the seed.
@@ -349,6 +352,7 @@ impl Test {
             swarm: false,
             nemesis_interval_ms: 1_000,
             nemesis_duration_ms: None,
+            end_after_faults_ms: None,
             pacing: None,
             nemesis_intensity: None,
             beyond_contract: false,

@@ -69,6 +69,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "process",
             "upgrade_to",
             "schedule",
+            "end_after_faults",
             "nemesis_interval",
             "nemesis_duration",
             "nemesis_intensity",

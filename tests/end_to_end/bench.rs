@@ -5,6 +5,7 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use serde_json::Value;
 use std::{
     path::Path,
     process::{Output, Stdio},
@@ -15,6 +16,18 @@ fn bench(arguments: &str, data: &Path) -> Output {
     whitewater().arg("bench").args(arguments.split_whitespace()).arg("--data").arg(data).output().expect("it starts")
 }
 
+/// Returns the report of a benchmark in which each of the `rounds` has more than ten operations. On a busy machine, that
+/// needs longer rounds.
+fn measured(arguments: &str, data: &Path, rounds: fn(&Value) -> Vec<&Value>) -> Value {
+    let reports = ["500ms", "3s", "15s"].into_iter().map(|duration| {
+        let output = bench(&format!("{arguments} --duration {duration} --format json"), data);
+        assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+        serde_json::from_str(&stdout(&output)).expect("standard output is JSON")
+    });
+    let is_enough = |report: &Value| rounds(report).iter().all(|round| round["operations"].as_u64() > Some(10));
+    { reports }.find(is_enough).expect("more than ten operations in each round")
+}
+
 fn left_in(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).expect("the folder is there").flatten();
     entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
@@ -23,9 +36,9 @@ fn left_in(folder: &Path) -> Vec<String> {
 #[test]
 fn puts_and_gets_are_measured_at_each_number_of_clients() {
     let data = crate::folder();
-    let output = bench("--clients 1,8 --keys 500 --duration 500ms --rounds 2 --format json --seed 5", data.path());
-    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    let report = measured("--clients 1,8 --keys 500 --rounds 2 --seed 5", data.path(), |report| {
+        report["rows"].as_array().unwrap().iter().flat_map(|row| row["rounds"].as_array().unwrap()).collect()
+    });
     assert_eq!((&report["nodes"], &report["value_bytes"]), (&3.into(), &256.into()));
     let rows = report["rows"].as_array().unwrap();
     let loads: Vec<_> = rows.iter().map(|row| (row["operation"].as_str(), row["connections"].as_u64())).collect();
@@ -33,7 +46,7 @@ fn puts_and_gets_are_measured_at_each_number_of_clients() {
     assert_eq!(loads, expected.map(|(operation, clients)| (Some(operation), Some(clients))));
     for found in rows.iter().flat_map(|row| row["rounds"].as_array().unwrap()) {
         let number = |name: &str| found[name].as_f64().unwrap();
-        assert!(number("operations") > 10.0 && number("throughput") > 10.0, "{found}");
+        assert!(number("throughput") > number("operations") / 30.0, "{found}");
         assert!(number("latency_ms_p50") > 0.0 && number("latency_ms_p50") <= number("latency_ms_p99"), "{found}");
         assert!(number("latency_ms_p99") <= number("latency_ms_max"), "{found}");
     }
@@ -44,15 +57,12 @@ fn puts_and_gets_are_measured_at_each_number_of_clients() {
 #[test]
 fn delays_are_put_on_a_minority_and_on_all() {
     let data = crate::folder();
-    let arguments = "delay --nodes 3 --slow-by 100ms --delays 20ms --clients 4 --keys 500 --duration 500ms --rounds 1 --format json";
-    let output = bench(arguments, data.path());
-    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
-    let minority = &report["minority"];
-    assert_eq!(minority["slow_nodes"], 1);
-    for measured in [&minority["undisturbed"], &minority["with_slow_nodes"]] {
-        assert!(measured[0]["operations"].as_u64().unwrap() > 10, "{measured}");
-    }
+    let arguments = "delay --nodes 3 --slow-by 100ms --delays 20ms --clients 4 --keys 500 --rounds 1";
+    let report = measured(arguments, data.path(), |report| {
+        let everywhere = report["everywhere"].as_array().unwrap().iter().map(|row| &row["measured"]);
+        everywhere.chain(["undisturbed", "with_slow_nodes"].map(|name| &report["minority"][name][0])).collect()
+    });
+    assert_eq!(report["minority"]["slow_nodes"], 1);
     let rows = report["everywhere"].as_array().unwrap();
     let rows: Vec<_> = rows.iter().map(|row| (row["operation"].as_str(), row["delay_ms"].as_f64())).collect();
     let (put, get) = (Some("put"), Some("get"));
@@ -122,7 +132,7 @@ fn a_sandbox_is_compared_with_a_kernel_bridge_and_its_disks_with_the_disk_below(
     let output =
         bench("switch --nodes 2 --clients 4 --keys 500 --duration 300ms --rounds 1 --format json", data.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    let report: Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
     assert!([0, 1].iter().all(|way| report["round_trips_us"][0][way].as_f64() > Some(0.0)), "{report}");
     for row in report["rows"].as_array().unwrap() {
         assert!(
@@ -143,7 +153,7 @@ fn crashed_leaders_are_replaced_and_the_curves_drawn() {
     let options = format!("election --nodes 3 --trials 3 --spread 100ms..200ms,150ms..300ms --out {}", path.display());
     let output = bench(&format!("{options} --format json"), data.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    let report: Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
     for spread in report["spreads"].as_array().unwrap() {
         assert_eq!(spread["times_ms"].as_array().unwrap().len(), 3, "each leader was replaced: {spread}");
         assert_eq!(spread["heartbeat_ms"].as_u64().unwrap(), spread["timeout_ms_min"].as_u64().unwrap() / 2);
@@ -158,7 +168,7 @@ fn killed_follower_comes_back_with_all_that_it_had() {
     let data = crate::folder();
     let output = bench("restart --keys 3000 --rounds 2 --format json", data.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    let report: Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
     let restarts = report["systems"][0]["restarts"].as_array().unwrap();
     assert_eq!((restarts.len(), &report["keys"]), (2, &3000.into()));
     for restart in restarts {
@@ -177,7 +187,7 @@ fn new_keys_are_timed_in_a_filled_store_and_in_an_empty_one() {
     let data = crate::folder();
     let output = bench("growth --nodes 1 --keys 60000 --rounds 1 --format json", data.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let report: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+    let report: Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
     for time in ["empty_ms", "large_ms"] {
         assert!(report["rounds"][0][time].as_f64().unwrap() > 0.0, "{report}");
     }

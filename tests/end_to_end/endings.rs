@@ -5,7 +5,7 @@ use harness::{
     checker::{Checker, Results, Verdict},
     client::{Command as Request, Reply},
     generator::{Generator, Invocation, Next},
-    history::{Event, ProcessId},
+    history::{Event, EventType, ProcessId},
     outcome::Completion,
     runner::{self, Observer, Phase, RunEvent},
     store::read_history,
@@ -169,18 +169,24 @@ enum Panics {
 /// The register workload with an additional panic, and the number of replies so far.
 struct Panicking(Panics, AtomicU32);
 
-/// A generator that panics when it is asked for the final operations.
-struct Unfinished(Box<dyn Generator>);
+/// A generator that ends after a number of successes, and may panic when it is asked for the final operations.
+struct Counted {
+    generator: Box<dyn Generator>,
+    successes_left: u32,
+    panics: bool,
+}
 
-impl Generator for Unfinished {
+impl Generator for Counted {
     fn next(&mut self, now: u64, process: ProcessId) -> Next {
-        self.0.next(now, process)
+        if self.successes_left == 0 { Next::Done } else { self.generator.next(now, process) }
     }
     fn complete(&mut self, event: &Event) {
-        self.0.complete(event);
+        self.successes_left = self.successes_left.saturating_sub(u32::from(event.kind == EventType::Ok));
+        self.generator.complete(event);
     }
-    fn final_operations(&mut self, _now: u64) -> Vec<Invocation> {
-        panic!("this panic is part of a test")
+    fn final_operations(&mut self, now: u64) -> Vec<Invocation> {
+        assert!(!self.panics, "this panic is part of a test");
+        self.generator.final_operations(now)
     }
 }
 
@@ -194,7 +200,7 @@ impl Workload for Panicking {
     fn generator(&self, test: &Test) -> Box<dyn Generator> {
         assert!(self.0 != Panics::InGenerator, "this panic is part of a test");
         let generator = Register.generator(test);
-        if self.0 == Panics::InFinalOperations { Box::new(Unfinished(generator)) } else { generator }
+        Box::new(Counted { generator, successes_left: 100, panics: self.0 == Panics::InFinalOperations })
     }
     fn command(&self, invocation: &Invocation) -> Request {
         Register.command(invocation)
@@ -221,11 +227,11 @@ impl Observer for PanickingObserver {
 /// Returns the plan of a short test, as the program creates it.
 fn short_test() -> Test {
     let out = crate::folder();
-    let mut command = whitewater();
-    command.args(["test", "--nemesis", "none", "--time-limit", "1s", "--rate", "100", "--out"]).arg(out.path());
-    let output = command.output().unwrap();
+    let output = super::run("test --nemesis none --time-limit 1s --rate 100", out.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    serde_json::from_slice(&std::fs::read(latest(out.path()).join("test.json")).unwrap()).unwrap()
+    let test = serde_json::from_slice(&std::fs::read(latest(out.path()).join("test.json")).unwrap()).unwrap();
+    // The generator ends the workload.
+    Test { time_limit_ms: 120_000, rate: None, ..test }
 }
 
 /// Runs a test in this process.
@@ -259,7 +265,9 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
         assert_eq!(judged.checkers["linearizability"].verdict, Verdict::Valid);
         if panics == Panics::Never {
             assert_eq!((judged.verdict, judged.exit_code), (Verdict::Valid, 0), "whoever watches cannot harm a run");
-            assert_eq!(judged.warnings, ["somebody who watches the run panicked"]);
+            let mut warnings = judged.warnings;
+            warnings.retain(|warning| !warning.starts_with("this machine stood still"));
+            assert_eq!(warnings, ["somebody who watches the run panicked"]);
         } else {
             assert_eq!((judged.verdict, judged.exit_code), (Verdict::Unknown, 255), "{panics:?}");
             assert!(judged.reason.contains("this panic is part of a test"), "{}", judged.reason);

@@ -1,6 +1,6 @@
 //! Faults that wait for events of nodes.
 
-use super::{bad_input::refused, latest, results, run, small_system::SmallSystem, stderr, stdout};
+use super::{ALL_FAULTS, bad_input::refused, latest, results, run, small_system::SmallSystem, stderr, stdout};
 use std::fs;
 
 /// A store that also takes a file through all steps, again and again. Each start notes what the last one has left.
@@ -58,7 +58,7 @@ fn faults_follow_a_new_leader_a_start_and_a_line_in_each_round() {
         ]";
     fs::write(&schedule, text).expect("a file");
     let output =
-        run(&format!("test --nodes 3 --rate 50 --time-limit 5s --schedule {}", schedule.display()), folder.path());
+        run(&format!("test --nodes 3 --rate 50 {ALL_FAULTS} --schedule {}", schedule.display()), folder.path());
     assert!(matches!(output.status.code(), Some(0 | 4)), "{}\n{}", stdout(&output), stderr(&output));
     let faults = results(&latest(folder.path()))["faults"].take();
     // The plan is in the order of the earliest starts.

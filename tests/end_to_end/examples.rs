@@ -173,9 +173,9 @@ fn postgres_without_synchronous_commit_loses_commits() {
     let folder = crate::folder();
     init(folder.path(), &["postgres"]);
     let (system, out) = (folder.path().join("postgres.toml"), folder.path().join("runs"));
-    let text = std::fs::read_to_string(&system).expect("the example");
+    let text = fs::read_to_string(&system).expect("the example");
     let careless = text.replace(r#""--deadlock_timeout"#, r#""--synchronous_commit=off", "--deadlock_timeout"#);
-    std::fs::write(&system, careless).expect("a file");
+    fs::write(&system, careless).expect("a file");
     let output = run(&format!("test --system {} --rate 500 --time-limit 8s --seed 2", system.display()), &out);
     assert_exit(&output, 1);
     assert_eq!(results(&latest(&out))["checkers"]["durability"]["verdict"], "invalid");

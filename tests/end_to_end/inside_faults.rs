@@ -1,7 +1,7 @@
 //! Tests of faults that the nodes inject themselves. Each kind must take effect and be healed, and a correct node must
 //! pass the test.
 
-use super::{latest, results, run, stderr, stdout};
+use super::{ALL_FAULTS, latest, results, run, stderr, stdout};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 
@@ -16,7 +16,7 @@ fn carry_out(faults: &[Value], options: &str, out: &Path) -> Vec<Value> {
             if fault["start"].is_null() {
                 fault["start"] = json!("300ms");
                 if number > 0 {
-                    fault["when"] = json!(format!("fault {number} is healed"));
+                    fault["when"] = json!([format!("fault {number} is healed"), "there is a leader".to_owned()]);
                 }
             }
             if fault["duration"].is_null() {
@@ -26,9 +26,7 @@ fn carry_out(faults: &[Value], options: &str, out: &Path) -> Vec<Value> {
         })
         .collect();
     fs::write(&file, json!({"version": 1, "faults": scheduled}).to_string()).unwrap();
-    let limit = 1500 * faults.len() + 1000;
-    let output =
-        run(&format!("test --schedule {} --time-limit {limit}ms --rate 500 --seed 3 {options}", file.display()), out);
+    let output = run(&format!("test --schedule {} {ALL_FAULTS} --rate 500 --seed 3 {options}", file.display()), out);
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out);
     assert_eq!(results(&run)["verdict"], "valid");

@@ -67,6 +67,8 @@ use std::{
 /// The only exit code after which a run may be repeated. No other run of a correct system gets a second try.
 const PROVED_NOTHING: i32 = 4;
 const REPETITIONS_MAX: usize = 2;
+/// The options of a test that lasts as long as the faults of its schedule do, however slow the machine is.
+const ALL_FAULTS: &str = "--time-limit 2m --end-after-faults 500ms";
 
 /// Returns a command that runs the program without colours.
 fn whitewater() -> Command {
@@ -88,19 +90,43 @@ fn run_once(arguments: &str, out: &Path) -> Output {
     command.output().expect("the program starts")
 }
 
-/// As [`run_once`], but repeats a test that proved nothing. On a busy machine, clients may get no answer during a short fault.
+/// As [`run_once`], but repeats a test that proved nothing, each time more slowly. On a busy machine, clients may get no
+/// answer between two faults.
 fn run(arguments: &str, out: &Path) -> Output {
+    run_until(arguments, out, |_| true)
+}
+
+/// As [`run`], and also repeats a valid test as long as its results have less evidence than `is_enough` demands.
+fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value) -> bool) -> Output {
+    let entries = || Vec::from_iter(std::fs::read_dir(out).into_iter().flatten().flatten().map(|entry| entry.path()));
+    let (older, mut arguments) = (entries(), arguments.to_owned());
     for _ in 0..REPETITIONS_MAX {
-        let output = run_once(arguments, out);
-        if output.status.code() != Some(PROVED_NOTHING)
-            || !arguments.starts_with("test ")
-            || !out.join("latest").exists()
-        {
+        let output = run_once(&arguments, out);
+        let is_vain = match output.status.code() {
+            Some(0) => arguments.starts_with("test ") && !is_enough(&results(&latest(out))),
+            code => code == Some(PROVED_NOTHING),
+        };
+        if !is_vain {
             return output;
         }
-        std::fs::remove_dir_all(latest(out)).expect("the run can be removed");
+        for folder in entries().into_iter().filter(|entry| !older.contains(entry) && !entry.is_symlink()) {
+            std::fs::remove_dir_all(folder).expect("the run can be removed");
+        }
+        arguments = slower(&arguments);
     }
-    run_once(arguments, out)
+    run_once(&arguments, out)
+}
+
+/// Returns the arguments with three times the time limit, and three times the time between faults.
+fn slower(arguments: &str) -> String {
+    let mut words: Vec<String> = arguments.split_whitespace().map(str::to_owned).collect();
+    for place in 1..words.len() {
+        if ["--time-limit", "--nemesis-interval"].contains(&words[place - 1].as_str()) {
+            let harness::span::Span(time) = words[place].parse().expect("a duration");
+            words[place] = format!("{}ms", 3 * time.as_millis());
+        }
+    }
+    words.join(" ")
 }
 
 fn stdout(output: &Output) -> String {

@@ -1,6 +1,6 @@
 //! Faults reach all processes of a node, and upgraded nodes keep their new program.
 
-use super::{latest, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, latest, run, stderr, stdout, whitewater};
 use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
@@ -85,7 +85,7 @@ fn nodes_are_upgraded_one_by_one_and_keep_the_new_program() {
         format!("#!/bin/sh\necho $3 >> {}\nexec {} \"$@\"\n", starts.display(), env!("CARGO_BIN_EXE_whitewater"));
     fs::write(&program, script).unwrap();
     fs::set_permissions(&program, Permissions::from_mode(0o755)).unwrap();
-    let options = format!("--upgrade-to whitewater={} --nodes 3 --time-limit 6s", program.display());
+    let options = format!("--upgrade-to whitewater={} --nodes 3 {ALL_FAULTS}", program.display());
     carry_out(UPGRADE_AND_KILL, &options, out.path());
     assert_eq!(fs::read_to_string(&starts).unwrap(), "n1\nn2\nn3\nn1\n");
     let schedule = fs::read_to_string(latest(out.path()).join("schedule.json")).unwrap();

@@ -5,7 +5,12 @@ use super::{latest, processes_of, results, run, stderr, stdout};
 #[test]
 fn the_main_job_ends_valid_with_a_report() {
     let out = crate::folder();
-    let output = run("test --nemesis partition --time-limit 6s --nemesis-interval 2s --seed 11", out.path());
+    let is_enough = |results: &serde_json::Value| {
+        results["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(500)
+            && results["checkers"]["raft-safety"]["counts"]["entries"].as_u64() > Some(100)
+    };
+    let options = "test --nemesis partition --time-limit 6s --nemesis-interval 2s --seed 11";
+    let output = super::run_until(options, out.path(), is_enough);
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stderr(&output).starts_with("seed 11"), "the seed is printed first: {}", stderr(&output));
     assert!(stdout(&output).contains("VALID"));
@@ -15,8 +20,7 @@ fn the_main_job_ends_valid_with_a_report() {
     for checker in ["linearizability", "raft-safety", "availability", "record", "processes"] {
         assert_eq!(results["checkers"][checker]["verdict"], "valid", "{checker}");
     }
-    assert!(results["checkers"]["linearizability"]["counts"]["operations"].as_u64().unwrap() > 500);
-    assert!(results["checkers"]["raft-safety"]["counts"]["entries"].as_u64().unwrap() > 100);
+    assert!(is_enough(&results), "{}", results["checkers"]);
     let dropped = |fault: &serde_json::Value| fault["evidence"]["numbers"]["messages_dropped"].as_u64().unwrap_or(0);
     let faults = results["faults"].as_array().unwrap();
     assert!(faults.iter().any(|fault| fault["evidence"]["effect"] == "installed" && dropped(fault) > 0), "{faults:?}");

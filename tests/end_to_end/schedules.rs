@@ -1,6 +1,6 @@
 //! Tests that a schedule can be read and executed, and that the schedule that a run leaves can be executed again.
 
-use super::{latest, results, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, latest, results, run, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -54,7 +54,7 @@ fn a_schedule_in_toml_is_carried_out_and_what_it_leaves_is_a_schedule_too() {
     let file = out.path().join("by-hand.toml");
     fs::write(&file, TOML).unwrap();
     let test = |file: &Path| {
-        let options = format!("test --schedule {} --time-limit 4s --seed 3", file.display());
+        let options = format!("test --schedule {} {ALL_FAULTS} --seed 3", file.display());
         let output = run(&options, out.path());
         assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
         latest(out.path())
@@ -91,7 +91,7 @@ nemesis = "partition"
 nodes = ["n2"]
 when = "there is a leader"
 start = "200ms"
-duration = "2s"
+duration = "4s"
 
 [[faults]]
 nemesis = "kill"
@@ -106,16 +106,9 @@ target = "leader"
 when = ["fault 2 is healed", "there is a leader"]
 start = "100ms"
 duration = "300ms"
-
-[[faults]]
-nemesis = "kill"
-target = "one"
-when = "fault 3 has begun"
-start = "8s"
-duration = "100ms"
 "#;
     fs::write(&file, steps).unwrap();
-    let options = format!("test --schedule {} --time-limit 9s --rate 500 --seed 3", file.display());
+    let options = format!("test --schedule {} {ALL_FAULTS} --rate 500 --snapshot-bytes 1KiB --seed 3", file.display());
     let output = run(&options, out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out.path());
@@ -137,9 +130,21 @@ duration = "100ms"
     let lines = trace.lines().map(|line| serde_json::from_str::<Value>(line).expect("a line"));
     let installed = lines.filter(|line| line["e"] == "install").map(|line| line["t"].as_u64().unwrap()).next();
     assert!(installed.expect("a snapshot") - epoch.unwrap() < at(&kill, "started"));
-    // If a fault never begins, its outcome contains the reason.
-    let late = by("kill", "8s");
-    assert_eq!(late["outcome"]["evidence"]["note"], "the workload ended before the fault began");
+}
+
+#[test]
+fn the_outcome_of_a_fault_that_never_begins_has_the_reason() {
+    let out = crate::folder();
+    let file = out.path().join("late.toml");
+    let late = "nemesis = 'kill', target = 'one', when = 'fault 1 has begun', start = '1h', duration = '100ms'";
+    let first = "nemesis = 'clients', target = 'one', start = 0, duration = '10ms'";
+    fs::write(&file, format!("version = 1\nfaults = [{{ {first} }}, {{ {late} }}]")).unwrap();
+    let output = super::run_once(&format!("test --schedule {} --nodes 1 --time-limit 2s", file.display()), out.path());
+    assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
+    assert_eq!(
+        faults(&latest(out.path()))[1]["outcome"]["evidence"]["note"],
+        "the workload ended before the fault began"
+    );
 }
 
 #[test]
@@ -240,9 +245,9 @@ const CHANGES: &str = r#"
 version = 1
 faults = [
     { nemesis = "membership", kind = "grow", target = "one", start = "300ms", duration = "700ms" },
-    { nemesis = "membership", kind = "replace", nodes = ["n2"], start = "1s500ms", duration = "700ms" },
-    { nemesis = "membership", kind = "remove-leader", target = "leader", start = "3s", duration = "700ms" },
-    { nemesis = "membership", kind = "transfer", target = "one", start = "4s500ms", duration = "1s" },
+    { nemesis = "membership", kind = "replace", nodes = ["n2"], when = "fault 1 is healed", start = "300ms", duration = "700ms" },
+    { nemesis = "membership", kind = "remove-leader", target = "leader", when = "fault 2 is healed", start = "300ms", duration = "700ms" },
+    { nemesis = "membership", kind = "transfer", target = "one", when = "fault 3 is healed", start = "300ms", duration = "1s" },
 ]
 "#;
 
@@ -251,7 +256,7 @@ fn members_are_changed_and_brought_back_while_clients_work() {
     let out = crate::folder();
     let file = out.path().join("changes.toml");
     fs::write(&file, CHANGES).unwrap();
-    let output = run(&format!("test --nodes 3 --schedule {} --time-limit 7s", file.display()), out.path());
+    let output = run(&format!("test --nodes 3 --schedule {} {ALL_FAULTS}", file.display()), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let left = latest(out.path());
     let faults = faults(&left);

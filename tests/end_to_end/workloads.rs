@@ -45,7 +45,10 @@ valid! {
 fn reads_of_followers_are_stale_behind_a_partition_which_breaks_no_promise() {
     let out = crate::folder();
     let options = "test --workload stale-read --nemesis partition --time-limit 5s --nemesis-interval 2s --seed 42";
-    let output = run(options, out.path());
+    let output = super::run_until(options, out.path(), |results| {
+        let count = |checker: &str, name: &str| results["checkers"][checker]["counts"][name].as_u64();
+        count("session-guarantees", "operations") > Some(100) && count("staleness", "stale_reads") > Some(0)
+    });
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let results = results(&latest(out.path()));
     let [guarantees, staleness] = ["session-guarantees", "staleness"].map(|name| &results["checkers"][name]);

@@ -8,8 +8,10 @@
 //! continues with the data that is left.
 
 use super::{
-    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, file_damage, kill::bring_all_back,
-    reservation::Reservation, run::NemesisContext,
+    Aims, Domain, FaultKind, Need, Parameter, PlannedFault, Target, file_damage,
+    kill::bring_all_back,
+    reservation::Reservation,
+    run::{NemesisContext, POLL_NS},
 };
 use crate::{
     cluster::Cluster,
@@ -97,14 +99,12 @@ pub(super) async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault,
     fault.started = Some(context.now());
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));
     fault.nodes_down.clone_from(&nodes);
-    let limit = Duration::from_nanos(planned.end_ns.saturating_sub(context.now()));
     let is_lasting = cluster.test().beyond_contract;
     // All nodes are down before the first one is started again, so that nodes that have lost their data cannot learn
     // their former identity from each other.
     let spoilt = join_all(nodes.iter().map(|node| spoil(cluster, node, &planned, damage))).await;
     let starts =
-        join_all(nodes.iter().zip(spoilt).map(|(node, start)| go_on(cluster, node, &planned, damage, limit, start)))
-            .await;
+        join_all(nodes.iter().zip(spoilt).map(|(node, start)| go_on(context, node, &planned, damage, start))).await;
     let refused = starts.iter().filter(|start| start.is_refused()).count() as u64;
     notes.extend(nodes.iter().zip(&starts).map(|(node, start)| format!("{node}: {}", start.what)));
     let may_stay = is_lasting || is_unknown(&planned);
@@ -244,17 +244,17 @@ fn locate(cluster: &Cluster, data: &Path, planned: &PlannedFault, random: u64) -
 
 /// Starts a node with its damaged data, and waits to see whether it refuses the data.
 async fn go_on(
-    cluster: &Cluster,
+    context: &NemesisContext<'_>,
     node: &str,
     planned: &PlannedFault,
     damage: Damage,
-    limit: Duration,
     mut start: Start,
 ) -> Start {
     if !start.is_spoilt {
         return start;
     }
-    let (begun, is_lasting) = (cluster.now(), cluster.test().beyond_contract);
+    let cluster = context.cluster;
+    let is_lasting = cluster.test().beyond_contract;
     let pid = match cluster.restart_wounded(node, damage != Damage::Loss || is_lasting, start.wound.take()) {
         Ok(pid) => pid,
         Err(error) => {
@@ -265,8 +265,14 @@ async fn go_on(
     // Wait for an answer however short the fault is. A process that still exists may not have read its data yet, but a
     // node that answers has.
     let answers = cluster.wait_answering(node, cluster.restart_limit()).await.is_ok();
-    let left = if answers { limit.saturating_sub(cluster.now() - begun) } else { Duration::ZERO };
-    start.end = cluster.await_own_end(node, pid, left).await.map(|end| end.status);
+    // A node learns that it has lost all its data only from the others, after its start.
+    let must_end = damage == Damage::Loss && !is_lasting && !is_unknown(planned);
+    let has_time = || if must_end { context.may_wait(planned) } else { context.now() < planned.end_ns };
+    let end_within = async |time| cluster.await_own_end(node, pid, time).await.map(|end| end.status);
+    start.end = end_within(Duration::ZERO).await;
+    while answers && start.end.is_none() && has_time() {
+        start.end = end_within(Duration::from_nanos(POLL_NS)).await;
+    }
     start.is_accepted = answers && start.end.is_none();
     // If the damage remains, the node may still detect it later.
     if start.is_accepted && damage != Damage::Loss && !is_lasting && !is_unknown(planned) {

@@ -115,8 +115,7 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         // These changes take seconds.
         context.tell(fault);
     }
-    let left = Duration::from_nanos(planned.end_ns.saturating_sub(context.now()));
-    let reached = operator.reach(&wanted, left).await;
+    let reached = operator.reach(&wanted, || context.may_wait(planned)).await;
     // If no request was necessary, the members were already as wanted.
     let is_changed = reached.is_ok() && operator.requests > 0;
     fault.evidence.effect = if is_changed { Effect::Installed } else { Effect::Indeterminate };
@@ -132,7 +131,8 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         return;
     }
 
-    let restored = operator.reach(&founders, UNDO_TIMEOUT).await;
+    let undoing = cluster.now();
+    let restored = operator.reach(&founders, || cluster.now() - undoing < UNDO_TIMEOUT).await;
     *are_changed = restored.is_err();
     fault.healed = restored.is_ok().then(|| context.now());
     fault.evidence.numbers.insert("requests until undone".to_owned(), operator.requests);
@@ -162,9 +162,9 @@ async fn transfer(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &
     let mut has_led_before = before.as_ref() == Some(target);
     let is_up = |node: &&String| *node != target && context.cluster.state(node) == ProcessState::Running;
     if has_led_before && let Some(other) = context.cluster.nodes().iter().find(is_up) {
-        has_led_before = operator.let_lead(other, planned.end_ns).await.is_err();
+        has_led_before = operator.let_lead(other, planned).await.is_err();
     }
-    let outcome = operator.let_lead(target, planned.end_ns).await;
+    let outcome = operator.let_lead(target, planned).await;
     let is_taken = outcome.is_ok() && !has_led_before && operator.requests > 0;
     fault.evidence.effect = if is_taken { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
@@ -216,13 +216,13 @@ impl<'a> Operator<'a> {
     }
 
     /// Repeats the request until this node leads, or until the time is over.
-    async fn let_lead(&mut self, target: &String, end_ns: u64) -> Result<(), String> {
+    async fn let_lead(&mut self, target: &String, planned: &PlannedFault) -> Result<(), String> {
         let mut last = "there was no time to ask".to_owned();
         loop {
             let leader = self.context.cluster.leader().await.map(|(leader, _)| leader);
             match &leader {
                 Some(leader) if leader == target => return Ok(()),
-                _ if self.context.now() >= end_ns => return Err(last),
+                _ if !self.context.may_wait(planned) => return Err(last),
                 Some(leader) => {
                     let asked = self.ask(leader, &Change::Transfer(target)).await;
                     last = asked.err().unwrap_or_else(|| format!("{leader} leads"));
@@ -237,16 +237,15 @@ impl<'a> Operator<'a> {
     /// Requests one change after the other until exactly the wanted nodes vote, and there are no other members. Nodes
     /// are removed before others are added. This keeps the number of voters low, so a majority of the nodes that stay
     /// is always sufficient.
-    async fn reach(&mut self, wanted: &Members, limit: Duration) -> Result<(), String> {
+    async fn reach(&mut self, wanted: &Members, has_time: impl Fn() -> bool) -> Result<(), String> {
         if let Some(rejoiner) = &mut self.rejoiner {
             let reached = rejoiner.reach(wanted).await;
             self.requests = rejoiner.requests;
             return reached;
         }
         let cluster = self.context.cluster;
-        let start = cluster.now();
         let mut last = "there was no time to ask".to_owned();
-        while cluster.now() - start < limit {
+        while has_time() {
             if self.context.leaves() {
                 // The core is being chosen from the nodes that may vote now, so the members must not change any more.
                 return Err("the workload was over".to_owned());

@@ -281,6 +281,15 @@ impl NemesisContext<'_> {
         }
     }
 
+    /// Returns whether a fault may go on waiting for its effect. After its planned end it may do so for the time of a start,
+    /// unless another fault is in force: a busy machine is then the likely cause of the delay.
+    pub(super) fn may_wait(&self, planned: &PlannedFault) -> bool {
+        let is_other = |(id, stage): (usize, &Stage)| id as u64 != planned.id && *stage == Stage::Begun;
+        let is_alone = !self.stages.borrow().iter().enumerate().any(is_other);
+        let overtime = if is_alone && !self.is_over() { self.cluster.restart_limit().as_nanos() as u64 } else { 0 };
+        self.now() < planned.end_ns.saturating_add(overtime)
+    }
+
     /// Reports that a fault is in force.
     pub fn tell(&self, fault: &Fault) {
         self.sink.started(fault);

@@ -16,28 +16,32 @@ use tokio::{
     time::timeout,
 };
 
-/// The number of measured round trips. All of them together take only a moment.
+/// The greatest number of measured round trips. All of them together take only a moment.
 const ROUND_TRIPS: u32 = 200;
 /// The number of round trips before the measurement, in which connections are opened and threads wake up.
 const WARM_UP: u32 = 50;
 /// As long as a heartbeat, or slightly longer.
 const PAYLOAD: [u8; 64] = [7; 64];
-/// The time limit for the whole measurement. Only an overloaded machine exceeds it.
-const LIMIT: Duration = Duration::from_secs(2);
+/// The time after which a busy machine ends the warm-up, and then the measurement, with fewer round trips.
+const ENOUGH: Duration = Duration::from_millis(250);
+/// The time after which a message counts as lost.
+const LIMIT: Duration = Duration::from_secs(60);
 
 /// Measures the round-trip times, with both ends in the current runtime.
 ///
 /// # Errors
-/// Returns an error if the loopback network does not work, or if the measurement takes longer than two seconds.
+/// Returns an error if the loopback network does not work.
 pub async fn measure_cost() -> io::Result<ProxyCost> {
     let both = async {
-        let direct_us = round_trip(false).await?;
-        Ok(ProxyCost { direct_us, through_us: round_trip(true).await?, round_trips: ROUND_TRIPS })
+        let (direct, through) = (round_trips(false).await?, round_trips(true).await?);
+        let round_trips = direct.len().min(through.len()) as u32;
+        Ok(ProxyCost { direct_us: direct[direct.len() / 2], through_us: through[through.len() / 2], round_trips })
     };
     timeout(LIMIT, both).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
-async fn round_trip(has_proxies: bool) -> io::Result<f64> {
+/// Returns the sorted times of at least one round trip, in µs.
+async fn round_trips(has_proxies: bool) -> io::Result<Vec<f64>> {
     let (here, there) = (listen().await?, listen().await?);
     let (mut to_there, mut to_here) = (there.local_addr()?, here.local_addr()?);
     let names = ["here", "there"].map(str::to_owned);
@@ -70,7 +74,7 @@ async fn echo(listener: TcpListener, back: SocketAddr) -> io::Result<()> {
     }
 }
 
-async fn measure(listener: TcpListener, there: SocketAddr) -> io::Result<f64> {
+async fn measure(listener: TcpListener, there: SocketAddr) -> io::Result<Vec<f64>> {
     let mut target = connect(there).await?;
     let mut buffer = frame();
     // The other end opens its connection when it receives the first one.
@@ -78,16 +82,18 @@ async fn measure(listener: TcpListener, there: SocketAddr) -> io::Result<f64> {
     let (mut source, _) = listener.accept().await?;
     source.read_exact(&mut buffer).await?;
     let mut times = Vec::new();
-    for round in 0..WARM_UP + ROUND_TRIPS {
-        let start = Instant::now();
-        target.write_all(&buffer).await?;
-        source.read_exact(&mut buffer).await?;
-        if round >= WARM_UP {
+    for most in [WARM_UP, ROUND_TRIPS] {
+        times.clear();
+        let begun = Instant::now();
+        while times.is_empty() || times.len() < most as usize && begun.elapsed() < ENOUGH {
+            let start = Instant::now();
+            target.write_all(&buffer).await?;
+            source.read_exact(&mut buffer).await?;
             times.push(start.elapsed().as_secs_f64() * 1e6);
         }
     }
     times.sort_by(f64::total_cmp);
-    Ok(times[times.len() / 2])
+    Ok(times)
 }
 
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
@@ -111,6 +117,9 @@ mod tests {
     #[tokio::test]
     async fn both_ways_are_measured() {
         let cost = measure_cost().await.expect("the loopback network works");
-        assert!(cost.direct_us > 0.0 && cost.through_us > 0.0 && cost.round_trips == ROUND_TRIPS, "{cost:?}");
+        assert!(
+            cost.direct_us > 0.0 && cost.through_us > 0.0 && (1..=ROUND_TRIPS).contains(&cost.round_trips),
+            "{cost:?}"
+        );
     }
 }

@@ -97,10 +97,17 @@ impl TestRun<'_> {
         };
         let (is_finished, finished) = flag::channel(false);
         let pace = Pace { life: self, log, counts: &clients.counts, is_finished };
+        let (are_healed, healed) = flag::channel(false);
+        let after_faults = async {
+            let Some(ms) = self.test.end_after_faults_ms else { return pending().await };
+            told(&healed).await;
+            sleep(Duration::from_millis(ms)).await;
+        };
         let early = async {
             let time_over = tokio::time::sleep_until(clock.instant(planned).into());
             tokio::select! {
                 _ = async { tokio::join!(time_over, told(&finished)) }, if limit > planned => {}
+                () = after_faults => {}
                 () = told(&self.interrupt) => {}
                 _ = self.cluster.await_mistake() => {}
                 found = self.find_violation(clients) => {
@@ -120,7 +127,10 @@ impl TestRun<'_> {
         };
         let hurt = async {
             tokio::select! {
-                faults = injected => faults,
+                faults = injected => {
+                    are_healed.send_replace(true);
+                    faults
+                }
                 // A node may take long to start again.
                 () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
             }
