@@ -152,7 +152,7 @@ fn the_same_seed_gives_the_same_faults() {
     let out = crate::folder();
     let test = || {
         let options = "test --nemesis partition,kill,pause --time-limit 3s --nemesis-interval 600ms --seed 5";
-        let output = run(options, out.path());
+        let output = super::run_once(options, out.path());
         assert!(matches!(output.status.code(), Some(0 | 2..=4)), "{}", stderr(&output));
         faults(&latest(out.path()))
     };
@@ -177,7 +177,7 @@ fn the_same_seed_gives_the_same_faults_of_all_nemeses() {
     let out = crate::folder();
     let test = || {
         // This test does not check whether the cluster recovers from so many faults within three seconds.
-        let output = run("test --nemesis all --time-limit 3s --nemesis-interval 2s --seed 6", out.path());
+        let output = super::run_once("test --nemesis all --time-limit 3s --nemesis-interval 2s --seed 6", out.path());
         assert!(matches!(output.status.code(), Some(0 | 3 | 4)), "{}\n{}", stdout(&output), stderr(&output));
         faults(&latest(out.path()))
     };

@@ -37,6 +37,8 @@ pub struct Eventual {
 enum Outcome<'a> {
     /// The nodes may agree on a value that is older than another acknowledged one.
     Converged(Option<Survivor<'a>>),
+    /// The nodes agree, but their answer was compared only with its bounds.
+    Bounded,
     /// The key has no final read, or the nodes may still catch up. The value is the key.
     Open(Value),
     Violated(Box<Violation>),
@@ -86,6 +88,7 @@ fn outcome<'a, O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, al
     let Some(newest) = finals.last() else { return Outcome::Open(key.clone()) };
     match shortfall(history, &answers(&|read| read.operation.node.is_some() || read.entry == newest.entry)) {
         Some(_) => Outcome::Open(key.clone()),
+        None if !O::is_exact(history, newest) => Outcome::Bounded,
         None => Outcome::Converged(survivor(history.name(), all, &newest.operation.output[1])),
     }
 }
@@ -129,9 +132,11 @@ impl Checker for Eventual {
             Err(reason) => return CheckResult::unfit(reason),
         };
         let (keys, mut open, mut violations) = (outcomes.len() as u64, 0, Vec::new());
+        let mut limit = "";
         for outcome in outcomes {
             match outcome {
                 Outcome::Converged(_) => {}
+                Outcome::Bounded => limit = "; not examined: whether each addition of unknown outcome counts whole",
                 Outcome::Open(_) => open += 1,
                 Outcome::Violated(violation) => violations.push(*violation),
             }
@@ -139,7 +144,7 @@ impl Checker for Eventual {
         let strongest = Linearizability { initial: self.initial.clone(), kind: self.kind };
         let allowed = super::not_linearizable(&strongest, record, budget).saturating_sub(violations.len() as u64);
         let mut result = CheckResult::of(violations, [("keys", keys), ("keys_unknown", open)], || {
-            format!("nothing was invented or lost, and the last answers agree ({keys} keys)")
+            format!("nothing was invented or lost, and the last answers agree ({keys} keys){limit}")
         });
         if result.verdict == Verdict::Valid && open > 0 {
             result.verdict = Verdict::Unknown;

@@ -17,6 +17,11 @@ pub(super) trait Replicated: Object {
 
     /// Returns the violation of a read that follows all updates, if it lacks one that was acknowledged.
     fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation>;
+
+    /// Returns whether [`Replicated::lost`] finds every loss that the read shows.
+    fn is_exact(_history: &ObjectHistory<'_, Self>, _read: &Step<'_, Self>) -> bool {
+        true
+    }
 }
 
 fn accuse<O: Object>(
@@ -87,19 +92,29 @@ fn widened((least, most): (i128, i128), delta: i128) -> (i128, i128) {
     (least + delta.min(0), most + delta.max(0))
 }
 
-/// Returns whether some of the sizes of these additions make this sum. If there are too many choices, it assumes so.
-fn may_add_up(deltas: impl Iterator<Item = i128>, sum: i128) -> bool {
+/// Returns whether some of the sizes of these additions make this sum, or `None` if there are too many choices.
+fn adds_up(deltas: impl Iterator<Item = i128>, sum: i128) -> Option<bool> {
     const STEPS_MAX: i128 = 10_000_000;
     let sizes: Vec<i128> = deltas.map(i128::abs).filter(|size| *size <= sum).collect();
     if sum.saturating_mul(sizes.len() as i128 + 1) > STEPS_MAX {
-        return true;
+        return None;
     }
     let mut is_reached = vec![false; sum as usize + 1];
     is_reached[0] = true;
     for size in sizes.into_iter().map(|size| size as usize) {
         (size..is_reached.len()).rev().for_each(|to| is_reached[to] |= is_reached[to - size]);
     }
-    is_reached[sum as usize]
+    Some(is_reached[sum as usize])
+}
+
+fn deltas<'a>(history: &'a ObjectHistory<'_, Counter>, are_acknowledged: bool) -> impl Iterator<Item = i128> + 'a {
+    history.steps.iter().filter(move |step| step.entry.required == are_acknowledged).map(delta)
+}
+
+/// Returns the sum of the acknowledged additions, and its bounds with those of unknown outcome.
+fn last_bounds(history: &ObjectHistory<'_, Counter>) -> (i128, (i128, i128)) {
+    let certain = history.object.initial() + deltas(history, true).sum::<i128>();
+    (certain, deltas(history, false).fold((certain, certain), widened))
 }
 
 impl Replicated for Counter {
@@ -121,10 +136,9 @@ impl Replicated for Counter {
     }
 
     fn lost(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> Option<Violation> {
-        let deltas = |required| history.steps.iter().filter(move |step| step.entry.required == required).map(delta);
-        let certain = history.object.initial() + deltas(true).sum::<i128>();
-        let (least, most) = deltas(false).fold((certain, certain), widened);
-        let is_possible = |sum: &i128| (least..=most).contains(sum) && may_add_up(deltas(false), sum - least);
+        let (certain, (least, most)) = last_bounds(history);
+        let is_possible =
+            |sum: &i128| (least..=most).contains(sum) && adds_up(deltas(history, false), sum - least) != Some(false);
         let sum = sum(read).filter(|sum| !is_possible(sum))?;
         let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
         let name = history.name();
@@ -136,5 +150,11 @@ impl Replicated for Counter {
             format!("{}, after all updates and after the time for recovery.", history.told(read)),
         ];
         Some(history.accuse("Lost Addition", summary, explanation, &[read]))
+    }
+
+    fn is_exact(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> bool {
+        let (_, (least, most)) = last_bounds(history);
+        sum(read)
+            .is_none_or(|sum| !(least..=most).contains(&sum) || adds_up(deltas(history, false), sum - least).is_some())
     }
 }

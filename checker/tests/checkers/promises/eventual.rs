@@ -124,3 +124,14 @@ fn the_last_sum_has_each_addition_of_unknown_outcome_whole_or_not_at_all() {
     };
     assert_eq!(Vec::from_iter((-9..9).filter(is_valid)), [-2, 1, 2, 5]);
 }
+
+#[test]
+fn a_sum_with_too_many_choices_is_compared_only_with_its_bounds_and_the_line_says_so() {
+    let summary = |size: u64| {
+        let mut story = Story::default();
+        (1..=2).for_each(|process| end_as(story.add(process, "add", size, size), Outcome::Info));
+        story.add(3, "read", (), size);
+        story.check(&Eventual { kind: ObjectKind::Counter, ..Eventual::default() }).summary
+    };
+    assert_eq!([10, 1 << 40].map(|size| summary(size).contains("not examined")), [false, true]);
+}
