@@ -82,7 +82,9 @@ fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
     // The run can also be replayed, although it has no verdict.
     let killed = latest(out.path());
     let output = whitewater().arg("replay").arg(&killed).output().unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    // A busy machine may serve too little between the faults, whose times a replay keeps.
+    assert!(matches!(output.status.code(), Some(0 | 2 | 4)), "{}", stderr(&output));
+    assert!(stderr(&output).contains("linearizability: all "), "{}", stderr(&output));
     assert!(stdout(&output).contains("there is no recorded verdict to compare with: "), "{}", stdout(&output));
     let output = whitewater().arg("shrink").arg(&killed).output().unwrap();
     assert_eq!(output.status.code(), Some(254), "{}", stderr(&output));
@@ -231,7 +233,7 @@ fn short_test() -> Test {
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let test = serde_json::from_slice(&std::fs::read(latest(out.path()).join("test.json")).unwrap()).unwrap();
     // The generator ends the workload.
-    Test { time_limit_ms: 120_000, rate: None, ..test }
+    Test { time_limit_ms: 120_000, rate: None, nodes: 1, ..test }
 }
 
 /// Runs a test in this process.

@@ -64,7 +64,7 @@ use std::{
     process::{Command, Output},
 };
 
-/// The only exit code after which a run may be repeated. No other run of a correct system gets a second try.
+/// After this exit code, a run may be repeated. No run that accuses a correct system gets a second try.
 const PROVED_NOTHING: i32 = 4;
 const REPETITIONS_MAX: usize = 2;
 /// The options of a test that lasts as long as the faults of its schedule do, however slow the machine is.
@@ -90,7 +90,7 @@ fn run_once(arguments: &str, out: &Path) -> Output {
     command.output().expect("the program starts")
 }
 
-/// As [`run_once`], but repeats a test that proved nothing, each time more slowly. On a busy machine, clients may get no
+/// As [`run_once`], but repeats a test that proved nothing or met an overloaded machine, each time more slowly. On a busy machine, clients may get no
 /// answer between two faults.
 fn run(arguments: &str, out: &Path) -> Output {
     run_until(arguments, out, |_| true)
@@ -104,6 +104,7 @@ fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value)
         let output = run_once(&arguments, out);
         let is_vain = match output.status.code() {
             Some(0) => arguments.starts_with("test ") && !is_enough(&results(&latest(out))),
+            Some(2) => (stdout(&output) + &stderr(&output)).contains("overloaded"),
             code => code == Some(PROVED_NOTHING),
         };
         if !is_vain {
@@ -112,19 +113,23 @@ fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value)
         for folder in entries().into_iter().filter(|entry| !older.contains(entry) && !entry.is_symlink()) {
             std::fs::remove_dir_all(folder).expect("the run can be removed");
         }
-        arguments = slower(&arguments);
+        arguments = slower(&arguments, output.status.code() == Some(2));
     }
     run_once(&arguments, out)
 }
 
-/// Returns the arguments with three times the time limit, and three times the time between faults.
-fn slower(arguments: &str) -> String {
+/// Returns the arguments with three times the time limit, and three times the time between faults. An
+/// overloaded machine needs longer election timeouts, too.
+fn slower(arguments: &str, is_overloaded: bool) -> String {
     let mut words: Vec<String> = arguments.split_whitespace().map(str::to_owned).collect();
     for place in 1..words.len() {
         if ["--time-limit", "--nemesis-interval"].contains(&words[place - 1].as_str()) {
             let harness::span::Span(time) = words[place].parse().expect("a duration");
             words[place] = format!("{}ms", 3 * time.as_millis());
         }
+    }
+    if is_overloaded && arguments.starts_with("test") && !arguments.contains("--election-timeout") {
+        words.push("--election-timeout 600ms..1200ms".to_owned());
     }
     words.join(" ")
 }

@@ -136,8 +136,8 @@ duration = "300ms"
 fn the_outcome_of_a_fault_that_never_begins_has_the_reason() {
     let out = crate::folder();
     let file = out.path().join("late.toml");
-    let late = "nemesis = 'kill', target = 'one', when = 'fault 1 has begun', start = '1h', duration = '100ms'";
-    let first = "nemesis = 'clients', target = 'one', start = 0, duration = '10ms'";
+    let late = "nemesis = 'kill', target = 'one', when = 'fault 1 has begun', start = '1950ms', duration = '100ms'";
+    let first = "nemesis = 'clients', target = 'one', start = '200ms', duration = '10ms'";
     fs::write(&file, format!("version = 1\nfaults = [{{ {first} }}, {{ {late} }}]")).unwrap();
     let output = super::run_once(&format!("test --schedule {} --nodes 1 --time-limit 2s", file.display()), out.path());
     assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));

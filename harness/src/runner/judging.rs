@@ -5,6 +5,7 @@ use super::{
     exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code, obstacles},
     fail_over::{self, Leaders},
     logs::{self, LOGS},
+    overload::Load,
     roles::ReportedElections,
     shown::{Service, never_succeeded, untested, unused_disks},
     traces::Traces,
@@ -64,6 +65,7 @@ pub(super) struct Facts {
     pub(super) own_check: Option<CheckResult>,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
+    pub(super) load: Load,
     pub(super) workload_end: u64,
     pub(super) not_recovered: Option<String>,
     /// Sentences for the verdict line that do not change the exit code.
@@ -105,6 +107,10 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
     let mut results = checker::judge(&record, &facts.checkers, Budget::default()).1;
+    // A search confirms the outages of its trials by replays.
+    if let Some(outages) = results.get_mut(AvailabilityRule.name()).filter(|_| !facts.sources.test.notes_events) {
+        facts.load.excuse(outages, &record);
+    }
     let (processes, network) = (
         processes(&facts.exits, facts.clock, facts.trouble.as_deref()),
         network(facts.sources.test.network, &facts.faults, &facts.scans),

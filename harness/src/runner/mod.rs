@@ -18,6 +18,7 @@ mod judging;
 mod logs;
 mod messages;
 mod offered;
+mod overload;
 mod record;
 mod recovery;
 mod roles;

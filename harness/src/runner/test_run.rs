@@ -12,6 +12,7 @@ use super::{
     judging::{self, Facts, Sources},
     messages,
     offered::offered,
+    overload::Load,
     recovery::wait_for_service,
     setup::{NotUp, await_cluster},
     watch::{FaultLog, Watchers},
@@ -282,6 +283,7 @@ struct Progress {
     faults: Vec<Fault>,
     /// The end of the workload phase, in ns since its start.
     workload_end: Option<u64>,
+    load: Load,
     not_recovered: Option<String>,
     remarks: Vec<String>,
     aftermath: Option<Aftermath>,
@@ -375,6 +377,7 @@ impl TestRun<'_> {
             own_check: progress.own_check,
             clock,
             scans: self.watchers.scans(),
+            load: progress.load,
             workload_end: progress.workload_end.unwrap_or_else(|| clock.now()),
             not_recovered: progress.not_recovered,
             remarks: progress.remarks,

@@ -131,7 +131,7 @@ fn a_sum_with_too_many_choices_is_compared_only_with_its_bounds_and_the_line_say
         let mut story = Story::default();
         (1..=2).for_each(|process| end_as(story.add(process, "add", size, size), Outcome::Info));
         story.add(3, "read", (), size);
-        story.check(&Eventual { kind: ObjectKind::Counter, ..Eventual::default() }).summary
+        story.check(&Eventual { kind: Counter, ..Eventual::default() }).summary
     };
     assert_eq!([10, 1 << 40].map(|size| summary(size).contains("not examined")), [false, true]);
 }
