@@ -84,7 +84,12 @@ impl Conflict<'_, CasRegister> {
         }
         let is_built_on = again.iter().any(|(reader, _)| model.makes(&reader.op).is_some());
         let is_last = all[at..].iter().all(|entry| model.needs(&entry.op) == Some(old));
-        let stays = again.len() > 2 || is_last;
+        // After two concurrent writes, either of two different answers may be the wrong one.
+        let is_replaced = written(old).is_some_and(|(_, replaced)| {
+            let mut others = writes.iter().filter(|(value, _)| **value != old).filter_map(|(_, write)| *write);
+            others.any(|(call, ret)| replaced <= call && ret < wrong.call)
+        });
+        let stays = is_replaced && (again.len() > 2 || is_last);
         (is_built_on || stays && !readers().any(|(reader, value)| is_stale(reader, value))).then_some(WrongAnswer::Lost)
     }
 }

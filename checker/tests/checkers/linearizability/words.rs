@@ -388,6 +388,14 @@ fn later_operations_show_the_class_of_a_wrong_answer() {
 }
 
 #[test]
+fn a_value_that_stays_after_concurrent_writes_shows_no_loss() {
+    let mut operations = vec![operation(0, "write", json!(1), 0, 2), operation(1, "write", json!(2), 1, 3)];
+    let reads = (2..).zip([1, 2, 2, 2]).map(|(n, value)| operation(n, "read", json!(value), 2 * n, 2 * n + 1));
+    operations.extend(reads);
+    assert_eq!(WrongAnswer::marked_in(&violation(ObjectKind::CasRegister, Value::Null, &operations)), None);
+}
+
+#[test]
 fn many_violations_of_one_class_hide_none_of_another() {
     let reading = |value| {
         let steps = [("write", json!(1)), ("write", json!(2)), ("read", json!(value))];
