@@ -1,6 +1,6 @@
 //! `whitewater search`.
 
-use super::{bad_input::refused, small_system::SmallSystem, stderr, stdout, whitewater};
+use super::{PROVED_NOTHING, bad_input::refused, small_system::SmallSystem, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{
     fs,
@@ -19,6 +19,15 @@ fn state(folder: &Path) -> Value {
 fn single(server: &str) -> SmallSystem {
     let defaults = "[test]\nnodes = 1\nconcurrency = 3\nrate = 100\n[client]";
     SmallSystem::new(server).node("fail_over = '1s'").replace("system.toml", "[client]", defaults)
+}
+
+/// Searches with growing budgets until one is enough for this machine, and returns the summary, which must be valid.
+fn valid_search(system: &SmallSystem, options: &str) -> String {
+    let search = |budget| system.command(&format!("{options} --budget {budget}")).output().expect("the program starts");
+    let mut outputs = ["20s", "1m", "3m"].into_iter().map(search);
+    let output = outputs.find(|output| output.status.code() != Some(PROVED_NOTHING)).expect("a budget is enough");
+    assert_eq!(output.status.code(), Some(0), "{}{}", stderr(&output), stdout(&output));
+    stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -63,7 +72,7 @@ fn wrong_options_are_refused_before_anything_starts() {
 #[ignore = "needs a sandbox, FUSE and Python"]
 fn a_correct_store_has_no_finding() {
     let system = single("serve(on_disk())");
-    let said = system.run("search --system system.toml --nemesis kill,power,pause --budget 20s --seed 1", 0);
+    let said = valid_search(&system, "search --system system.toml --nemesis kill,power,pause --seed 1");
     assert!(said.contains("no finding in"), "{said}");
 }
 
@@ -87,7 +96,7 @@ fn a_killed_search_keeps_its_finding_and_an_accepted_one_hides_no_other() {
 
     let system = system.file("known.toml", "[[accepted]]\nkind = 'wrong answers'\nnemeses = ['kill']");
     let go_on = "--resume runs/search --accept known.toml";
-    let said = system.run(&format!("{options} kill {go_on} --budget 15s"), 0);
+    let said = valid_search(&system, &format!("{options} kill {go_on}"));
     assert!(said.contains(") under kill (accepted)") && said.contains("is too wide"), "{said}");
     assert!(state(system.folder())["trials"].as_u64() > before["trials"].as_u64());
 
