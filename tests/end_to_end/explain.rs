@@ -28,7 +28,8 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     let page = std::fs::read_to_string(recorded.join("report.html")).unwrap();
     assert!(page.contains(cause), "{cause}");
     let messages = std::fs::read_to_string(recorded.join("messages.jsonl")).unwrap();
-    assert!(messages.contains("accepts up to entry "), "{messages}");
+    // The nodes may have been in an election during all the time around the violation.
+    assert!(["accepts up to entry ", "asks for a pre-vote "].iter().any(|it| messages.contains(it)), "{messages}");
     assert!(page.contains("Last messages to others"));
 
     // The command that shows the state of the nodes works as it was printed.
