@@ -9,7 +9,7 @@ use super::models::Model;
 use super::{Cycle, Judgement, KeyType, Versions, counts};
 use crate::history::Operation;
 use crate::ordering::not_examined;
-use crate::{CheckResult, Precedence, Verdict, Violation, verdict::VIOLATIONS_MAX};
+use crate::{CheckResult, Precedence, Verdict, Violation, verdict::limit};
 
 /// Describes a cycle. Derives each edge again from its two transactions, and returns `None` if that fails for any edge.
 pub fn circle(history: &History, versions: &Versions<'_>, cycle: &Cycle) -> Option<Finding> {
@@ -98,7 +98,7 @@ pub fn result(history: &History, judgement: &Judgement, operations: &[Operation]
     crate::sort::by_key(&mut findings, |finding| (finding.transactions.len(), end(finding, operations)));
     let mut violations: Vec<Violation> =
         findings.iter().map(|finding| violation(history, finding, operations, &models)).collect();
-    violations.truncate(VIOLATIONS_MAX);
+    limit(&mut violations);
     let summary = match (verdict, &judgement.undecided) {
         (Verdict::Invalid, _) => {
             let names: Vec<String> =

@@ -62,7 +62,7 @@ pub fn page(state: &State, folder: &Path) -> String {
                 (chart(state))
                 h2 { "Never reached" }
                 @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
-                    p { b { (what) ": " } @if names.is_empty() { "none" } @else { (names.join(", ")) } }
+                    p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| reports::glossary::situation(name))).join(", ")) } }
                 }
                 @if !untested_variants(state).is_empty() { p { b { "Variants: " } (untested_variants(state).join(", ")) } }
                 h2 { "Tried" }

@@ -108,7 +108,11 @@ fn an_invented_element_is_found_at_the_end_of_a_long_history() {
     calls.push(Call::answered(7, ms(400)..ms(401), Input::Peek, Some(9)));
     let result = check(&stack, &calls, Budget::default());
     assert_eq!(result.verdict, Verdict::Invalid, "{}", result.summary);
-    assert!(result.summary.contains("process 7 got an impossible answer from the object at 0.401 s: Peek → Some(9)"), "{}", result.summary);
+    assert!(
+        result.summary.contains("process 7 got an impossible answer from the object at 0.401 s: Peek → Some(9)"),
+        "{}",
+        result.summary
+    );
 }
 
 #[test]

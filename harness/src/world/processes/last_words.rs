@@ -28,6 +28,12 @@ pub(super) fn last_words(path: &Path, from: u64) -> String {
     telling(&String::from_utf8_lossy(&bytes), path)
 }
 
+/// Returns the last words on standard error, unless there are none, or only those on standard output report a crash.
+pub(super) fn more_telling(errors: String, output: String) -> String {
+    let has_report = |words: &str| Report::fatal(&words.lines().map(plain).collect::<Vec<_>>()).is_some();
+    if errors.trim().is_empty() || has_report(&output) && !has_report(&errors) { output } else { errors }
+}
+
 /// Returns the last lines without Rust's backtraces and with the tops of Java's. If the report of a crash is further back,
 /// returns the lines from there on. The lines that tell this crash from others are always among them.
 fn telling(text: &str, path: &Path) -> String {
@@ -83,6 +89,14 @@ mod tests {
 
     fn lines(numbers: std::ops::Range<u32>) -> String {
         numbers.map(|number| format!("line {number}\n")).collect()
+    }
+
+    #[test]
+    fn a_crash_on_standard_output_is_shown_in_place_of_other_errors() {
+        let (crash, noise) = ("panic: no log\n\ngoroutine 1 [running]:\nmain.main()", "warning: an old flag");
+        let shown = |errors: &str, output: &str| more_telling(errors.to_owned(), output.to_owned());
+        assert_eq!([shown(noise, crash), shown(crash, noise)], [crash; 2]);
+        assert_eq!([shown(noise, "ready"), shown("", noise)], [noise; 2]);
     }
 
     #[test]

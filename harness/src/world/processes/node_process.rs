@@ -1,7 +1,11 @@
 //! One process of a node, through all of its starts and ends. A signal is sent only while the process is known not to
 //! have been reaped. Otherwise it could reach another process that was given the same ID.
 
-use super::{Connect, POLL, last_words::last_words, launcher::Launcher};
+use super::{
+    Connect, POLL,
+    last_words::{last_words, more_telling},
+    launcher::Launcher,
+};
 use crate::{
     program,
     store::StateChange,
@@ -232,8 +236,7 @@ impl NodeProcess {
     }
 
     fn last_output_of(&self, process: &Process) -> String {
-        let errors = last_words(&self.stderr, process.stderr_from);
-        if errors.trim().is_empty() { last_words(&self.stdout, process.stdout_from) } else { errors }
+        more_telling(last_words(&self.stderr, process.stderr_from), last_words(&self.stdout, process.stdout_from))
     }
 
     /// Locks the process, and updates its state. Only this method detects and records that the process has ended.
