@@ -5,7 +5,9 @@ mod marks;
 mod read;
 
 pub(crate) use marks::{mark, mark_of_lines};
+pub(crate) use read::is_logged;
 
+use crate::mask::masked;
 use frame::Owner;
 use nix::sys::signal::Signal;
 use std::collections::BTreeSet;
@@ -25,20 +27,8 @@ const CONSEQUENCES: [&str; 7] = [
     "fatal runtime error: failed to initiate panic",
 ];
 /// The beginnings of words with which a program says why it gives up.
-const ERRORS: [&str; 12] = [
-    "fatal",
-    "panic",
-    "crit",
-    "error",
-    "exception",
-    "fail",
-    "cannot",
-    "could",
-    "unable",
-    "corrupt",
-    "abort",
-    "invalid",
-];
+const ERRORS: &str = "fatal panic crit error exception fail cannot could unable corrupt abort invalid mismatch exceeded \
+    unexpected inconsistent violat damaged";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -94,11 +84,13 @@ impl Report {
     pub fn fatal(lines: &[String]) -> Option<Report> {
         let (mut last, mut at) = (None::<Report>, 0);
         while at < lines.len() {
-            let report = Report::at(lines, at);
+            let start = at;
+            let report = Report::at(lines, start);
             at = report.as_ref().map_or(at + 1, |report| report.end);
             let Some(report) = report else { continue };
             let is_consequence = last.is_some() && CONSEQUENCES.iter().any(|part| report.message.contains(part));
-            if !is_consequence && (!report.may_be_caught() || lines.len() - at <= LINES_AFTER_MAX) {
+            let is_last = lines.len() - at <= LINES_AFTER_MAX && (at == lines.len() || !is_logged(lines, start));
+            if !is_consequence && (!report.may_be_caught() || is_last) {
                 last = Some(report);
             }
         }
@@ -131,14 +123,17 @@ pub(crate) fn status_in(text: &str) -> String {
 }
 
 /// Returns the last line of a process without a report, if it names an error with which the process can have ended.
+/// Go's `log.Fatal` and similar calls print any words and end with 1. Such a line counts unless a like one came before.
 pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a str> {
     let names_error = |line: &&String| {
         let lower = line.to_lowercase();
         let mut words = lower.split(|letter: char| !letter.is_alphabetic());
-        words.any(|word| ERRORS.iter().any(|start| word.starts_with(start)) || word.ends_with("error"))
+        words.any(|word| ERRORS.split(' ').any(|start| word.starts_with(start)) || word.ends_with("error"))
     };
-    let mut last = lines.iter().rev().filter(|line| !line.trim().is_empty()).take(2);
-    last.find(names_error).map(String::as_str).filter(|_| !is_silent(status))
+    let backwards = || lines.iter().rev().filter(|line| !line.trim().is_empty());
+    let is_new = |last: &&String| status == "1" && backwards().skip(1).all(|line| masked(line) != masked(last));
+    let (last, named) = (backwards().next(), backwards().take(2).find(names_error));
+    named.or(last.filter(is_new)).map(String::as_str).filter(|_| !is_silent(status))
 }
 
 #[cfg(test)]

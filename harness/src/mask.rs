@@ -1,7 +1,7 @@
 //! Replaces the words of a line that change from run to run: times, numbers, addresses, IDs, folders and threads.
 
 const MASK: &str = "#";
-const CHARACTERS_MAX: usize = 400;
+const CHARACTERS_MAX: usize = 2000;
 /// Words that are a part of a time if they stand beside a number.
 const CALENDAR: &str = "Mon Tue Tues Wed Thu Thur Thurs Fri Sat Sun Monday Tuesday Wednesday Thursday Friday Saturday Sunday \
     Jan Feb Mar Apr May Jun Jul Aug Sep Sept Oct Nov Dec January February March April June July August September October \
@@ -120,7 +120,8 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
     if word.contains(|letter: char| letter.is_ascii_digit()) {
         let is_os_error = |key: &Word<'_>| key.text == "error" && back(2).is_some_and(|it| it.text == "os");
         let is_code = key.is_some_and(|key| has(CODES, key.text) || is_os_error(key)) && word.len() <= 5;
-        return !is_code && !has(NAMES_WITH_DIGITS, word);
+        let versioned = word.strip_suffix(|letter: char| letter.is_ascii_digit()).and_then(|it| it.strip_suffix('V'));
+        return !is_code && !has(NAMES_WITH_DIGITS, word) && !versioned.is_some_and(is_identifier);
     }
     let is_key = |key: &&Word<'_>| has(KEYS, key.text) || key.text.ends_with("Id") || key.text.ends_with("ID");
     let is_value = key.filter(is_key).is_some_and(|key| {
@@ -130,11 +131,19 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
         // The value of `request` or `connection` may well be a word that names the bug.
         is_name || is_assigned && !has("request req connection conn transaction trace span", key.text)
     });
-    is_value || is_random(word) || word == "MainThread"
+    is_value || is_random(word) && !is_identifier(word) || word == "MainThread"
 }
 
 fn is_hexadecimal(word: &str) -> bool {
     !word.is_empty() && word.chars().all(|letter| letter.is_ascii_hexdigit())
+}
+
+/// Returns whether a word is a name such as `DeleteRangeTxn`: its parts begin with capitals, and one of them is a word.
+fn is_identifier(word: &str) -> bool {
+    let parts: Vec<&str> = word.split(|letter: char| letter.is_ascii_uppercase()).collect();
+    let is_part = |rest: &&str| rest.len() >= 2 && rest.bytes().all(|letter| letter.is_ascii_lowercase());
+    let is_word = |rest: &&str| rest.len() >= 4 && rare_pairs(rest) == 0;
+    parts.len() > 1 && parts.iter().skip(usize::from(parts[0].is_empty())).all(is_part) && parts.iter().any(is_word)
 }
 
 fn is_random(word: &str) -> bool {
@@ -173,7 +182,9 @@ fn belongs_to_neighbour(words: &[Word<'_>], at: usize) -> bool {
     is_zone
         || gaps.any(|gap| {
             let is_in_id = ["-", ":"].contains(&gap) && (is_hexadecimal(word) || word.len() == 1);
-            joins(gap) && is_calendar(word) || is_in_id || gap == "-" && has("thread pool worker", word)
+            let has_mixed_case = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);
+            let is_in_base64 = ["/", "+"].contains(&gap) && has_mixed_case && !is_identifier(word) || gap == "+";
+            joins(gap) && is_calendar(word) || is_in_id || is_in_base64 || gap == "-" && has("thread pool worker", word)
         })
         || before == Some(" ") && has(UNITS, word)
 }
@@ -208,6 +219,7 @@ mod tests {
             ("member 8e9e05c5 left", "member deadbeef left"),
             ("lost 550e8400-e29b-41d4-a716-446655440000", "lost abcdefab-cafe-4bad-face-0123456789ab"),
             ("bad frame qzkxwvbn", "bad frame xKqPzRtwAb"),
+            ("bad token YfPW7/EaJ+AlLdTe", "bad token q8+Zr/xKq4"),
             ("session=apple expired", "session=melon expired"),
             ("session wqert expired", "session 17 expired"),
             ("cannot open /tmp/tmpab_cd", "cannot open /tmp/.tmpMelon"),
@@ -227,6 +239,7 @@ mod tests {
             "the sha256 of the snapshot differs; the checksum is wrong",
             "KeyError: 'term' in AppendEntries, InstallSnapshot or RequestVote",
             "session expired, request rejected, connection refused, transaction aborted",
+            "op=DeleteRangeTxn in AppendEntriesV2",
             "POST /keys/write gave status 500",
             "java.lang.ArrayIndexOutOfBoundsException, IllegalStateException, IOException and ZeroDivisionError",
             "the deadline of the heartbeat, the bookkeeping of fdatasync, the watchdog and the background checkpoint",

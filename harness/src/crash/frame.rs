@@ -22,6 +22,8 @@ const PACKAGES: [&str; 8] =
     ["-packages/", "/node_modules/", "/pkg/mod/", "/vendor/", "/.cargo/", "/cargo/registry/", "/gems/", "/gocode/"];
 const GO: &str = "bufio bytes compress container context crypto database encoding errors fmt hash internal io iter log maps math \
     net os panic path reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode";
+/// These panic on behalf of their callers.
+const GO_LOGGERS: [&str; 6] = ["go.uber.org/zap", "/logrus.", "/capnslog.", "/zerolog.", "k8s.io/klog", "/glog."];
 const JAVA: [&str; 8] = ["java.", "javax.", "jdk.", "sun.", "com.sun.", "kotlin.", "scala.", "clojure."];
 const NATIVE: [&str; 9] = [
     "libsanitizer",
@@ -81,7 +83,7 @@ pub(super) fn go(line: &str, next: &str) -> Option<Frame> {
     let name = name.split('.').filter(is_named).collect::<Vec<_>>().join(".");
     // A module may have the name of a standard package, but not its folder.
     let is_standard = GO.split(' ').any(|it| it == root) && (root == "panic" || root == "runtime" || is_in(next, root));
-    Some(frame(name, next, is_standard))
+    Some(frame(name, next, is_standard || GO_LOGGERS.iter().any(|logger| function.contains(logger))))
 }
 
 fn is_in(place: &str, package: &str) -> bool {
@@ -140,7 +142,13 @@ pub(super) fn ruby(line: &str) -> Option<Frame> {
 }
 
 /// `#1 0x55d2 in db::append(int) /src/log.cc:5` of sanitizers, and `@ 0x55d2 db::append()` of glog.
+/// Also `server(append+0x1d)[0x55d2]` of glibc.
 pub(super) fn native(line: &str) -> Option<Frame> {
+    if let Some((call, _)) = line.strip_suffix(']').and_then(|line| line.rsplit_once(")[0x")) {
+        let (file, name) = call.rsplit_once('+')?.0.rsplit_once('(')?;
+        let is_standard = name.is_empty() || name.starts_with('_') && !name.starts_with("_Z");
+        return Some(frame(name, file, is_standard || NATIVE.iter().any(|part| file.contains(part))));
+    }
     let (number, rest) = line.trim_start().split_once(' ')?;
     if number != "@" {
         number.strip_prefix('#')?.parse::<u32>().ok()?;

@@ -65,6 +65,7 @@ const PARTS: &[&str] = &[
     ") was terminated by signal 11",
     "=== ASSERTION FAILED ===",
     " crashed by signal: ",
+    " Guru Meditation: ",
     // Java
     ": java.lang.AssertionError",
     " java.lang.OutOfMemoryError: ",
@@ -78,6 +79,8 @@ const PARTS: &[&str] = &[
 const UNDEFINED_BEHAVIOUR: &str = "FILE:LINE:COLUMN: runtime error: ";
 const RUBY: &str = "FILE:LINE:in 'METHOD': MESSAGE (CLASS)";
 const NODE: &str = "FILE:LINE, a line of code, and ^";
+/// The values with which a line such as `panic: off` prints a setting or a count.
+const SETTINGS: [&str; 9] = ["on", "off", "true", "false", "enabled", "disabled", "none", "no", "0"];
 /// The levels that may stand between the time and the report.
 const LEVELS: [&str; 7] = ["error", "err", "fatal", "crit", "critical", "severe", "stderr"];
 
@@ -85,7 +88,8 @@ const LEVELS: [&str; 7] = ["error", "err", "fatal", "crit", "critical", "severe"
 pub(crate) fn mark(line: &str) -> Option<&'static str> {
     let body = body(line);
     let first = |pattern: &'static str| pattern.split('*').next().unwrap_or(pattern);
-    let starts = |it: &&'static str| body.starts_with(first(it)) && pattern::occurs(it, body);
+    let is_setting = |it| SETTINGS.iter().any(|value| body[first(it).len()..].eq_ignore_ascii_case(value));
+    let starts = |it: &&'static str| body.starts_with(first(it)) && pattern::occurs(it, body) && !is_setting(it);
     // `contains` is much faster than a pattern, and nearly all lines fail it.
     let occurs = |it: &&'static str| line.contains(first(it)) && pattern::occurs(it, line);
     let listed = STARTS.iter().copied().find(starts).or_else(|| PARTS.iter().copied().find(occurs));

@@ -120,8 +120,9 @@ pub(super) fn read(lines: &[String], at: usize) -> Option<Whole> {
     } else if next.contains("what():") || mark.starts_with("=== ASSERTION") {
         let detail = from(next, &["what():", "==> "]).unwrap_or_default();
         native(&format!("{} {detail}", from(first, &["==="]).unwrap_or(body)), at + 1)
+            .with_stack(lines, |line, _| frame::native(line))
     } else {
-        let message = from(first, &["has overflowed", "TRAP: ", "[BUG] "]).unwrap_or(body);
+        let message = from(first, &["has overflowed", "TRAP: ", "[BUG] ", "Guru "]).unwrap_or(body);
         // Rust says it twice.
         let last = at + usize::from(next.starts_with("fatal runtime error: "));
         native(message, last).with_stack(lines, |line, _| frame::native(line))
@@ -141,11 +142,15 @@ fn logged(lines: &[String], at: usize) -> Option<Whole> {
 
 /// Reads the exception that ends a chain. The earlier ones were handled, unless they are named as its cause.
 fn python(lines: &[String], at: usize) -> Whole {
+    if let Some(first) = first_of_group(lines, at) {
+        return first;
+    }
     // A logger may put the same prefix before each line.
     let indent = lines[at].find("Traceback").unwrap_or_default();
+    let is_in_group = lines[at].trim_start().starts_with('|');
     let text = |at: usize| {
         let line = line(lines, at);
-        if line.starts_with("  ") && indent > 4 { line } else { line.get(indent..).unwrap_or_default() }
+        if line.starts_with("  ") && indent > 4 && !is_in_group { line } else { line.get(indent..).unwrap_or_default() }
     };
     let has_frames = frame::python(line(lines, at + 1)).is_some();
     let is_in_stack = |&at: &usize| text(at).starts_with(' ') || frame::python(&lines[at]).is_some();
@@ -153,7 +158,10 @@ fn python(lines: &[String], at: usize) -> Whole {
         return Whole::new(Kind::Exception, body(&lines[at]), [at]);
     };
     let message = if indent > 0 && lines[at + 1].starts_with("  File") { &lines[said] } else { text(said) };
-    let mut whole = Whole::new(Kind::Exception, message, [at, said]);
+    // A message may begin with a line break.
+    let last = said + usize::from(message.ends_with(':') && said + 1 < lines.len());
+    let message = if last > said { format!("{message} {}", text(last).trim()) } else { message.to_owned() };
+    let mut whole = Whole::new(Kind::Exception, &message, [at, said, last]);
     whole.frames = (at..said).rev().filter_map(|at| Some((frame::python(&lines[at])?, [at; 2]))).collect();
     let follows = |words: &str| line(lines, said + 2).contains(words) && line(lines, said + 4).contains("Traceback (");
     if follows("During handling of the above exception") {
@@ -165,6 +173,30 @@ fn python(lines: &[String], at: usize) -> Whole {
         whole.end = python(lines, said + 4).end;
     }
     whole
+}
+
+/// Reads the first exception of a group, as Python's `TaskGroup` raises it. All groups have the same message.
+fn first_of_group(lines: &[String], at: usize) -> Option<Whole> {
+    lines[at].find("Exception Group Traceback")?;
+    let border = (at + 1..lines.len() - 1).find(|&at| !lines[at].trim_start().starts_with('|'))?;
+    let first = lines[border + 1].trim_start().strip_prefix('|').filter(|_| lines[border].contains("+-+-"))?;
+    let mut whole = match first.contains("Traceback (") {
+        true => python(lines, border + 1),
+        false => Whole::new(Kind::Exception, first, [border + 1]),
+    };
+    whole.head.extend([at, border]);
+    Some(whole)
+}
+
+/// Returns whether a Python program has caught this exception in a function of its own, and has given it to its logger.
+pub(crate) fn is_logged(lines: &[String], at: usize) -> bool {
+    let record = at.checked_sub(1).map_or("", |before| &lines[before]);
+    let has_level = ["DEBUG", "INFO", "WARNING", "ERROR"].iter().any(|level| record.contains(level));
+    let is_uncaught = ["unhandled", "uncaught", "unexpected"].iter().any(|word| record.to_lowercase().contains(word));
+    // The stack of an uncaught exception begins in the module, or in the runtime's code for threads and servers.
+    let catcher = frame::python(line(lines, at + 1)).filter(|it| it.owner == frame::Owner::System);
+    let is_caught = catcher.is_some_and(|it| !it.name.starts_with("<module>"));
+    lines[at].starts_with("Traceback (") && has_level && !is_uncaught && is_caught
 }
 
 fn rust(lines: &[String], at: usize) -> Whole {

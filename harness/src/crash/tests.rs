@@ -29,6 +29,32 @@ pub(crate) const REPORTS: &[(&str, &str, &str)] = &[
         "append (a.py)",
     ),
     (
+        "  + Exception Group Traceback (most recent call last):\n  |   File \"a.py\", line 9, in main\n  \
+         | ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception)\n  +-+---------------- 1 ----------------\n    \
+         | Traceback (most recent call last):\n    |   File \"a.py\", line NUMBER, in FUNCTION\n    |     load()\n    \
+         | KeyError: 'term'\n    +------------------------------------",
+        "KeyError: 'term'",
+        "append (a.py)",
+    ),
+    (
+        "Traceback (most recent call last):\n  File \"a.py\", line NUMBER, in FUNCTION\nRuntimeError:\nno log",
+        "RuntimeError: no log",
+        "append (a.py)",
+    ),
+    (
+        "15:M 26 Dec 2026 18:01:15.832 # Guru Meditation: no log\n\n------ STACK TRACE ------\n\nBacktrace:\n\
+         server *:7001(FUNCTION+0xNUMBER)[0x55b1]\nserver *:7001(+0x13c334)[0x55b2]\nserver *:7001(call+0xdb)[0x55b3]\n\
+         /lib/libc.so.6(__libc_start_main+0x85)[0x7f23]",
+        "Guru Meditation: no log",
+        "append, call",
+    ),
+    (
+        "panic: no log\n\ngoroutine 1 [running]:\ngo.uber.org/zap.(*Logger).Panic(0x1)\n\t/gocode/src/go.uber.org/zap/a.go:1\n\
+         example.org/db.FUNCTION()\n\t/gocode/src/example.org/db/a.go:NUMBER",
+        "panic: no log",
+        "db.append",
+    ),
+    (
         "Fatal Python error: Segmentation fault\n\nCurrent thread 0xNUMBER (most recent call first):\n  \
          File \"/app/a.py\", line NUMBER in FUNCTION",
         "Fatal Python error: Segmentation fault",
@@ -167,6 +193,7 @@ fn the_marks_match_reports_and_no_harmless_line() {
         "2026/12/26 17:04:27 recovered from a fatal error: none",
         "INFO on_panic: restart",
         "kernel.panic: 0",
+        "panic: disabled",
         "Health Check failed: timeout",
         "Assertion checks: 12 passed, 0 failed",
         "the user's script failed: runtime error: no such table",
@@ -179,6 +206,28 @@ fn the_marks_match_reports_and_no_harmless_line() {
     ] {
         assert_eq!(mark(line), None, "{line}");
     }
+}
+
+#[test]
+fn a_last_line_explains_the_exit_code_1_unless_the_process_prints_such_lines_all_the_time() {
+    let said = |output: &str, status| last_error(&lines(output), status).map(str::to_owned);
+    assert_eq!(said("put 1\ntocommit is out of range", "1").as_deref(), Some("tocommit is out of range"));
+    assert_eq!([said("put 1\nget 2\nput 3", "1"), said("ready", "3"), said("ready", "SIGSEGV")], [None, None, None]);
+}
+
+#[test]
+fn an_exception_is_caught_if_its_stack_begins_in_the_function_that_has_logged_it() {
+    let is_caught = |before: &str, function: &str| {
+        is_logged(
+            &lines(&format!("{before}\nTraceback (most recent call last):\n  File \"a.py\", line 1, in {function}")),
+            1,
+        )
+    };
+    assert!(is_caught("ERROR:root:the peer is gone", "dial"));
+    assert!(!is_caught("ERROR:root:the peer is gone", "<module>") && !is_caught("future: <Task>", "dial"));
+    assert!(!is_caught("ERROR unhandled exception", "serve"));
+    let logged = "ERROR gone\nTraceback (most recent call last):\n  File \"a.py\", line 1, in dial\nKeyError: 1";
+    assert!(cause(logged).is_some() && cause(&format!("{logged}\nfatal: no log")).is_none());
 }
 
 proptest! {

@@ -152,6 +152,12 @@ fn search<'a>(
         for (at, &(number, matched)) in facts[..done].iter().enumerate() {
             let of_lines = || crash::mark_of_lines(&lines, at).and_then(|it| rules.judge_with(&lines[at], || Some(it)));
             let Some(matched) = matched.or_else(of_lines) else { continue };
+            let matched = match matched {
+                LogMatch::Violation(mark) if crash::mark(&lines[at]) == Some(mark) && crash::is_logged(&lines, at) => {
+                    LogMatch::Shown(mark)
+                }
+                matched => matched,
+            };
             let report = Report::at(&lines, at);
             if let Some(report) = &report {
                 // A report may have several lines that match.

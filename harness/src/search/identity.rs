@@ -21,7 +21,7 @@ use std::{collections::BTreeSet, fmt};
 pub enum Identity {
     /// A process has ended by itself, or has reported a panic.
     Crash {
-        /// The message of the report, or else a last line that names an error.
+        /// The message of the report, or else a last line that may say why the process ended.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         message: String,
         /// The first functions of the system's own code, the innermost first.
@@ -78,7 +78,10 @@ impl Identity {
     }
 
     fn of_report(report: Report) -> Identity {
-        Identity::Crash { message: masked(&report.message), frames: report.frames, status: String::new() }
+        // C prints the source of an assertion, whose numbers are the same in all runs.
+        let is_source = report.message.starts_with("Assertion `");
+        let message = if is_source { report.message.replace('*', "") } else { masked(&report.message) };
+        Identity::Crash { message, frames: report.frames, status: String::new() }
     }
 
     fn of_end(summary: &str, output: &[String]) -> Identity {

@@ -18,6 +18,10 @@ const CHARACTERS_MAX: usize = 2000;
 const DENIALS: [&str; 10] = ["false", "no", "n", "f", "0", "none", "null", "nil", "off", "never"];
 /// The words that cast doubt on `valid` if they follow it.
 const DOUBTS: [&str; 8] = ["not", "but", "except", "maybe", "fail", "failed", "error", "skipped"];
+/// The beginnings of the words that cast doubt on `valid` if they follow a number other than 0.
+const FLAWS: [&str; 9] = ["corrupt", "lost", "missing", "differ", "mismatch", "fail", "error", "bad", "wrong"];
+/// With these words after `invalid`, a tool complains of its own input.
+const MISUSES: &str = "argument arguments option options parameter syntax usage command choice input literal number";
 
 /// A line that begins with a verdict.
 struct Said<'a> {
@@ -57,7 +61,20 @@ fn said(line: &str) -> Option<Said<'_>> {
     };
     let is_doubted = verdict == Verdict::Valid
         && (DOUBTS.contains(&first) || words.len() == 1 && is_count(first) || (0..words.len()).any(names_other));
-    let is_ambiguous = is_denied || is_label || is_doubted || is_asked && !is_affirmed;
+    let counts_flaws = |at: usize| match words[at..] {
+        [part, "of", whole, ..] if is_count(part) && is_count(whole) => part != whole && part != "0",
+        [count, ..] if is_count(count) && count != "0" => words[at + 1..]
+            .iter()
+            .take(2)
+            .take_while(|it| !is_count(it) && !["no", "none"].contains(it))
+            .any(|it| FLAWS.iter().any(|flaw| it.starts_with(flaw))),
+        _ => false,
+    };
+    let is_empty_value =
+        rest.is_empty() && gap.split_once([':', '=']).is_some_and(|(_, value)| !value.trim().is_empty());
+    let is_doubted = is_doubted || verdict == Verdict::Valid && (0..words.len()).any(counts_flaws);
+    let is_misuse = verdict == Verdict::Invalid && is_adjective && MISUSES.split(' ').any(|word| word == first);
+    let is_ambiguous = is_empty_value || is_misuse || is_denied || is_label || is_doubted || is_asked && !is_affirmed;
     // A sentence may begin with a quotation mark, a bracket or a path.
     let sentence = gap.rfind(' ').map_or(rest, |space| &after[space + 1..]);
     let sentence = if rest.is_empty() || is_affirmed && words.len() == 1 { "" } else { sentence };
@@ -160,12 +177,13 @@ mod tests {
     #[test]
     fn a_verdict_is_read_in_any_spelling_and_an_ambiguous_one_is_unknown() {
         let valid = "Valid.|VALID!|\u{feff}valid|✓ valid|\u{1b}[32mvalid\u{1b}[0m|[valid]|valid: true|{\"valid\": true}|\
-            valid: no key differs|valid: 0 keys differ|valid; no invalid entry|valid\t3 nodes agree|invalid keys: 0\nvalid";
+            valid: 3 of 3 agree, 0 lost|valid: 9 rows, none lost|valid: no key differs|valid: 0 keys differ|valid; no invalid entry|valid\t3 nodes agree|invalid keys: 0\nvalid";
         let invalid = "INVALID!|Invalid.|**invalid**|invalid - n1 differs|invalid;n1 differs|invalid\tn1 differs|\
             invalid: true|invalid: no leader|invalid: unknown key, not valid|invalid the hashes differ|invalid: 3";
         let unknown = "valid: false|valid=False|Valid: no|valid 0|{:valid? false}|{\"valid\": false, \"lost\": 3}|valid?|\
             !valid|valid: 3, invalid: 2|valid=0 lost=3|valid keys: 0|valid_count 7|valid: unknown|valid but slow|not valid|\
-            invalid: false|invalid: 0|invalid: 0, valid: 9|invalid keys: 0|invalid: n1 differs\nvalid|Unknown.";
+            invalid: false|invalid: 0|invalid: 0, valid: 9|invalid keys: 0|invalid: n1 differs\nvalid|Unknown.|valid: []|\
+            valid: 98 of 100 agree|valid: 98 agree, 2 rows lost|Invalid option --foo";
         for (lines, verdict) in [(valid, Verdict::Valid), (invalid, Verdict::Invalid), (unknown, Verdict::Unknown)] {
             for line in lines.split('|') {
                 assert_eq!(printed(line).verdict, verdict, "{line}");

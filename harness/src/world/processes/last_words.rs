@@ -144,6 +144,8 @@ mod tests {
         use crate::crash::tests::{REPORTS, cause};
         let deep = "  File \"/usr/lib/python3/a.py\", line 1, in f\n    f()\n".repeat(40);
         for (report, ..) in REPORTS {
+            // In a group of exceptions, each line has a border.
+            let deep = if report.contains("Exception Group") { "" } else { &deep };
             let report = report.replace("NUMBER", "7").replace("call last):\n", &format!("call last):\n{deep}"));
             let output = format!("{}{report}\n{}", lines(0..30), lines(0..5));
             assert_eq!(cause(&telling(&output, Path::new("stderr"))), cause(&report), "{report}");
