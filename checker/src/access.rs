@@ -19,7 +19,7 @@ pub(crate) enum Kind {
     Read,
     /// Replaces the value.
     Write,
-    /// Adds to a list, a set or a counter.
+    /// Adds to a list, a set, a queue or a counter.
     Add,
 }
 
@@ -28,7 +28,7 @@ pub(crate) enum Kind {
 pub(crate) fn accesses(operation: &Operation) -> Vec<Access<'_>> {
     let value: &Value = match operation.outcome {
         Outcome::Fail => return Vec::new(),
-        Outcome::Ok if operation.f == "read" || operation.f == "txn" => &operation.output,
+        Outcome::Ok if ["read", "txn", "dequeue"].contains(&operation.f.as_str()) => &operation.output,
         _ => &operation.input,
     };
     let mut all: Vec<Access<'_>> = if has_steps(operation) {
@@ -37,10 +37,10 @@ pub(crate) fn accesses(operation: &Operation) -> Vec<Access<'_>> {
         let Some((key, value)) = keyed(value) else { return Vec::new() };
         let access = |kind, value| Access { kind, key, value };
         match operation.f.as_str() {
-            "read" => vec![access(Kind::Read, value)],
+            "read" | "dequeue" => vec![access(Kind::Read, value)],
             "write" => vec![access(Kind::Write, value)],
             "cas" => vec![access(Kind::Read, &value[0]), access(Kind::Write, &value[1])],
-            "add" | "add-and-get" => vec![access(Kind::Add, value)],
+            "add" | "add-and-get" | "enqueue" => vec![access(Kind::Add, value)],
             _ => Vec::new(),
         }
     };

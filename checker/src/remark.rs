@@ -49,19 +49,22 @@ impl Survivor<'_> {
         )
     }
 
-    /// Returns the remark on the survivors that no fault separates from their later update. `what` is such as `value`.
+    /// Returns the remark on these survivors. `what` is such as `value`. Those that no fault separates from their later update
+    /// say more about the system, so the others count only if there are none.
     pub fn remark(survivors: &[Survivor<'_>], what: &str, record: &Record) -> Option<Remark> {
         let is_calm = |it: &&Survivor<'_>| it.faults(record).all(|fault| fault.started > it.later.end_time);
-        let mut calm = survivors.iter().filter(is_calm);
-        let example = format!("an older {what} survives: {}", calm.next()?.example());
-        let keys = match calm.count() {
-            0 => "one key".to_owned(),
-            more => format!("{} keys", more + 1),
+        let calm: Vec<_> = survivors.iter().filter(is_calm).collect();
+        let (first, count, faults) = match calm.first() {
+            None => (survivors.first()?, survivors.len(), "with a fault in between"),
+            Some(first) if calm.iter().all(|it| it.faults(record).next().is_some()) => {
+                (*first, calm.len(), "with no fault in between; a later fault may have lost them")
+            }
+            Some(first) => (*first, calm.len(), "with no fault in between"),
         };
+        let keys = if count == 1 { "one key".to_owned() } else { format!("{count} keys") };
         let sentence = format!(
-            "in {keys}, the {what} that survives is older than updates that began after it was acknowledged, with no \
-             fault in between"
+            "in {keys}, the {what} that survives is older than updates that began after it was acknowledged, {faults}"
         );
-        Some(Remark { sentence, example, is_decisive: false })
+        Some(Remark { sentence, example: format!("an older {what} survives: {}", first.example()), is_decisive: false })
     }
 }

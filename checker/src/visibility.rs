@@ -12,6 +12,8 @@ use serde_json::Value;
 
 /// With fewer reads, each may have shown a concurrent write of its own node by chance.
 const READS_ELSEWHERE_MIN: u64 = 10;
+/// A read of a bank can show other nodes' transfers if these made over a quarter of so many before it.
+const LOOK_BACK: usize = 80;
 
 /// The reads that followed an acknowledged write, and showed none of the kind that is looked for.
 #[derive(Default)]
@@ -47,6 +49,16 @@ impl<'a> Misses<'a> {
 /// Returns a decisive remark if no operation saw the write of another one, or if no node showed a write that another node
 /// had acknowledged. Both need reads that could have shown one.
 pub fn unseen_writes(record: &Record) -> Option<Remark> {
+    let open = record.operations.iter().find(|operation| operation.f == "open" && operation.input.is_object());
+    let (by_others, elsewhere) = match open {
+        Some(open) => in_bank(record, &open.input)?,
+        None => in_keys(record)?,
+    };
+    by_others.remark(1, "by another operation").or_else(|| elsewhere.remark(READS_ELSEWHERE_MIN, "at another node"))
+}
+
+/// Returns the misses of all reads and of those at other nodes, or `None` as soon as a write was seen at another node.
+fn in_keys(record: &Record) -> Option<(Misses<'_>, Misses<'_>)> {
     let mut writes: FxHashMap<&Value, Vec<&Operation>> = FxHashMap::default();
     let mut writers: FxHashMap<(&Value, &Value), Vec<&Operation>> = FxHashMap::default();
     let mut unlisted = record.operations.iter().peekable();
@@ -82,7 +94,46 @@ pub fn unseen_writes(record: &Record) -> Option<Remark> {
             return None;
         }
     }
-    by_others.remark(1, "by another operation").or_else(|| elsewhere.remark(READS_ELSEWHERE_MIN, "at another node"))
+    Some((by_others, elsewhere))
+}
+
+/// The same for a bank. A node has seen the transfer of another one if its own transfers cannot give a balance.
+fn in_bank<'a>(record: &'a Record, opening: &Value) -> Option<(Misses<'a>, Misses<'a>)> {
+    let (mut by_others, mut elsewhere) = (Misses::default(), Misses::default());
+    // The amounts that each node may have moved out of each account and into it.
+    let mut moved: FxHashMap<(Option<&str>, &str, &str), i128> = FxHashMap::default();
+    let mut acknowledged: Vec<&Operation> = Vec::new();
+    let mut transfers =
+        record.operations.iter().filter(|it| it.f == "transfer" && it.outcome != Outcome::Fail).peekable();
+    for read in record.operations.iter().filter(|it| it.f == "read" && it.outcome == Outcome::Ok) {
+        while let Some(transfer) = transfers.next_if(|transfer| Some(transfer.call) < read.ret) {
+            for side in ["from", "to"] {
+                let place = (transfer.node.as_deref(), transfer.input[side].as_str()?, side);
+                *moved.entry(place).or_default() += i128::from(transfer.input["amount"].as_i64()?);
+            }
+            acknowledged.extend((transfer.outcome == Outcome::Ok).then_some(transfer));
+        }
+        for (account, balance) in read.output.as_object()? {
+            let [balance, first] = [balance, &opening[account]].map(|it| i128::from(it.as_i64().unwrap_or_default()));
+            let of = |node, side| moved.get(&(node, account.as_str(), side)).copied().unwrap_or_default();
+            let [paid, got] = ["from", "to"].map(|side| of(None, side) + of(read.node.as_deref(), side));
+            // A node that was never opened has no first balance.
+            let is_own = |first: i128| (first - paid..=first + got).contains(&balance);
+            if !is_own(first) && !is_own(0) {
+                return None;
+            }
+            by_others.is_seen |= balance != first && balance != 0;
+        }
+        // A few transfers of other nodes may stay within the bounds of this one's.
+        let earlier = || acknowledged.iter().rev().filter(|transfer| transfer.ret < Some(read.call));
+        if let Some(transfer) = earlier().next() {
+            by_others.add(transfer, read, &transfer.input["to"]);
+        }
+        if let Some(transfer) = earlier().take(LOOK_BACK).filter(|it| are_apart(it, read)).nth(LOOK_BACK / 4) {
+            elsewhere.add(transfer, read, &transfer.input["to"]);
+        }
+    }
+    Some((by_others, elsewhere))
 }
 
 fn are_apart(one: &Operation, other: &Operation) -> bool {

@@ -96,6 +96,11 @@ fn run(arguments: &str, out: &Path) -> Output {
     run_until(arguments, out, |_| true)
 }
 
+/// As [`run`] for a node with a seeded bug, which a short run on a busy machine may not show.
+fn run_to_violation(arguments: &str, out: &Path) -> Output {
+    run_until(arguments, out, |_| false)
+}
+
 /// As [`run`], and also repeats a valid test as long as its results have less evidence than `is_enough` demands.
 fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value) -> bool) -> Output {
     let entries = || Vec::from_iter(std::fs::read_dir(out).into_iter().flatten().flatten().map(|entry| entry.path()));
@@ -103,7 +108,9 @@ fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value)
     for _ in 0..REPETITIONS_MAX {
         let output = run_once(&arguments, out);
         let is_vain = match output.status.code() {
-            Some(0) => arguments.starts_with("test ") && !is_enough(&results(&latest(out))),
+            Some(0) => {
+                arguments.starts_with("test ") && out.join("latest").exists() && !is_enough(&results(&latest(out)))
+            }
             Some(2) => (stdout(&output) + &stderr(&output)).contains("overloaded"),
             code => code == Some(PROVED_NOTHING),
         };

@@ -200,7 +200,11 @@ fn newest(out: &Path) -> PathBuf {
 fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
     let out = crate::folder();
     let options = "test --bug ack-before-fsync --nemesis kill --time-limit 4s --nemesis-interval 1s --seed 2";
-    assert_eq!(run(options, out.path()).status.code(), Some(1), "each of ten seeds showed this bug");
+    assert_eq!(
+        super::run_to_violation(options, out.path()).status.code(),
+        Some(1),
+        "each of ten seeds showed this bug"
+    );
     let recorded = latest(out.path());
 
     let output = run(&format!("replay {} --times 2", recorded.display()), out.path());

@@ -10,7 +10,11 @@ fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation()
     let out = crate::folder();
     let options =
         "test --nodes 3 --bug ack-before-fsync --nemesis kill,pause --time-limit 5s --nemesis-interval 600ms --seed 2";
-    assert_eq!(run(options, out.path()).status.code(), Some(1), "this bug shows whenever a node dies");
+    assert_eq!(
+        super::run_to_violation(options, out.path()).status.code(),
+        Some(1),
+        "this bug shows whenever a node dies"
+    );
     let recorded = latest(out.path());
 
     let output = run(&format!("shrink {} --budget 45s --format json", recorded.display()), out.path());

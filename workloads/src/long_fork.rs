@@ -59,6 +59,8 @@ struct Groups {
     /// The numbers of the retired groups, oldest first.
     retired: VecDeque<u64>,
     newest: u64,
+    /// The number of writes so far. Each writes its number, so that a read of a write that failed shows.
+    written: u64,
 }
 
 struct Group {
@@ -81,7 +83,7 @@ impl Groups {
         let mut rng = rng(test.seed, "long-fork");
         let newest = (test.concurrency as u64 / 3).max(2);
         let active = (1..=newest).map(|number| Group::new(number, &mut rng)).collect();
-        Groups { seed: test.seed, rng, active, retired: VecDeque::new(), newest }
+        Groups { seed: test.seed, rng, active, retired: VecDeque::new(), newest, written: 0 }
     }
 
     /// Returns whether a process only reads. Such a client is never redirected to the leader, so it stays with the node
@@ -113,9 +115,9 @@ impl Generator for Groups {
             self.retired.push_back(number);
         }
         Next::Invoke(match key_to_write {
-            // The value is unique in the run, although it would suffice that each key is written once.
             Some(unwritten) => {
-                Invocation::new(WRITE, json!([["w", key(number, unwritten), number * KEYS + unwritten]]))
+                self.written += 1;
+                Invocation::new(WRITE, json!([["w", key(number, unwritten), self.written]]))
             }
             None => read(number),
         })

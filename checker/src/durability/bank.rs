@@ -12,6 +12,8 @@ use rustc_hash::FxHashSet;
 use serde_json::Value;
 use std::{cell::Cell, collections::BTreeMap};
 
+/// The property that balances violate if more was moved than all transfers can have moved.
+const EXTRA: &str = "Extra Transfer";
 /// The share of the budget that the search for one read gets. Each round of final reads repeats it.
 const BUDGET_DIVISOR: u64 = 500;
 
@@ -28,6 +30,8 @@ struct Books {
     /// The balances after all acknowledged commits.
     certain: Vec<i128>,
     unknown: Vec<Transfer>,
+    /// The least and the most that each account can hold if any transfers are lost.
+    reach: Vec<(i128, i128)>,
 }
 
 /// Returns `None` if the record is not that of an opened bank.
@@ -37,10 +41,15 @@ pub(super) fn tally(record: &Record, end: End, budget: Budget) -> Option<Tally<'
     for (account, balance) in open.input.as_object()? {
         let place = books.place(account.clone());
         books.certain[place] += i128::from(balance.as_i64()?);
+        books.reach[place] = (books.certain[place], books.certain[place]);
     }
     for Operation { input, outcome, .. } in record.operations.iter().filter(|operation| operation.f == "transfer") {
         let [from, to] = ["from", "to"].map(|side| books.place(key_text(&input[side])));
         let transfer = Transfer { from, to, amount: input["amount"].as_i64()?.into() };
+        if *outcome != Outcome::Fail {
+            books.reach[from].0 -= transfer.amount;
+            books.reach[to].1 += transfer.amount;
+        }
         match outcome {
             Outcome::Ok => {
                 transfer.apply(&mut books.certain, 1);
@@ -77,6 +86,7 @@ impl Books {
     fn place(&mut self, account: String) -> usize {
         let place = *self.places.entry(account).or_insert(self.certain.len());
         self.certain.resize(self.places.len(), 0);
+        self.reach.resize(self.places.len(), (0, 0));
         place
     }
 
@@ -123,8 +133,8 @@ impl Books {
             differences[place] = i128::from(balance) - self.certain[place];
         }
         // The checker `bank` reports a wrong total, but it allows a bank that is not yet opened.
-        let is_empty = differences.iter().zip(&self.certain).all(|(difference, certain)| difference + certain == 0);
-        if differences.iter().sum::<i128>() != 0 && !is_empty {
+        let is_unopened = differences.iter().chain(&self.certain).sum::<i128>() == 0;
+        if differences.iter().sum::<i128>() != 0 && !is_unopened {
             return Shown::All;
         }
         let bounds = self.bounds();
@@ -134,7 +144,10 @@ impl Books {
             return Shown::All;
         }
         let is_outside = |place: usize| !(bounds[0][place].0..=bounds[0][place].1).contains(&differences[place]);
-        let wrong = self.places.iter().max_by_key(|(_, place)| (is_outside(**place), differences[**place].abs()));
+        let is_excess = |at: usize| {
+            !is_unopened && !(self.reach[at].0..=self.reach[at].1).contains(&(self.certain[at] + differences[at]))
+        };
+        let wrong = self.places.iter().max_by_key(|&(_, &at)| (is_excess(at), is_outside(at), differences[at].abs()));
         let Some((account, &place)) = wrong else { return Shown::All };
         let (certain, at) =
             (self.certain[place], read.node.as_ref().map_or_else(String::new, |node| format!(" at {node}")));
@@ -152,14 +165,22 @@ impl Books {
             self.places.iter().map(|(account, &at)| format!("{account}: {}", self.certain[at] + differences[at]));
         let text = format!("read {}", balances.collect::<Vec<_>>().join(", "));
         let (process, began) = (read.process, time(read.call_time));
+        let (property, conclusion) = match is_excess(place) {
+            true => {
+                (EXTRA, "No loss explains that balance: a transfer was executed twice, or although it was refused.")
+            }
+            false => (
+                Durability::PROPERTY,
+                "So an acknowledged transfer is lost, or a transfer was executed twice or although it was refused.",
+            ),
+        };
         let explanation = vec![
             format!("At {began}, after all transfers and after the time for recovery, process {process} {text}."),
             others,
-            "So an acknowledged transfer is lost, or a transfer was executed twice or although it was refused."
-                .to_owned(),
+            conclusion.to_owned(),
         ];
         let shown = vec![WitnessOperation::of(read, text)];
-        let violation = Violation::shown(Durability::PROPERTY, ("accounts", "open"), summary, explanation, shown);
+        let violation = Violation::shown(property, ("accounts", "open"), summary, explanation, shown);
         Shown::Loss(Box::new(violation), Vec::new())
     }
 }

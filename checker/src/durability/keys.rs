@@ -131,7 +131,10 @@ impl<'a> Key<'a> {
         (read, answer): (&Operation, &Value),
         kept: Option<(&Operation, String)>,
     ) -> Shown<'a> {
-        let Some(&(writer, value)) = lost.first() else { return Shown::All };
+        let Some(&(writer, first)) = lost.first() else { return Shown::All };
+        // No read may show a write that its own transaction has replaced.
+        let last = lost.iter().rfind(|(other, _)| !self.is_list && other.call == writer.call);
+        let value = last.map_or(first, |(_, value)| value);
         let (key, verb) = (key_text(self.name), if self.is_list { "append" } else { "write" });
         let (write, answer) = (format!("{verb} {}", value_text(value)), quoted(answer));
         let at = |it: &Operation| it.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));

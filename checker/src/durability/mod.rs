@@ -150,7 +150,7 @@ impl Checker for Durability {
         let mut tally = self.tally(record, budget);
         let (lacking, lost) = (tally.lacking(), tally.lost.len().max(tally.losses.len().min(1)) as u64);
         let mut violations = std::mem::take(&mut tally.losses);
-        violations.retain(|_| !self.may_lose);
+        violations.retain(|violation| !self.may_lose || violation.property != Durability::PROPERTY);
         if let Some(first) = violations.iter_mut().min_by_key(|violation| violation.place()).filter(|_| lost > 1) {
             first.summary += &format!("; {lacking} are lost");
         }

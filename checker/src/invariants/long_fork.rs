@@ -126,10 +126,11 @@ fn written<'a>(key: &str, writes: &BTreeMap<String, &'a Operation>) -> Option<&'
     steps(&writes.get(key)?.input)?.into_iter().find(|(written, _)| written == key).map(|(_, value)| value)
 }
 
-/// Returns a violation if a read saw a value that no operation wrote.
+/// Returns a violation if a read saw a value that no operation had begun to write, or whose write failed.
 fn unwritten(read: &Read<'_>, writes: &BTreeMap<String, &Operation>) -> Option<Violation> {
-    let (key, value) =
-        read.values.iter().find(|(key, value)| !value.is_null() && written(key, writes) != Some(value))?;
+    let has_begun = |key: &str| writes.get(key).is_some_and(|write| Some(write.call) < read.operation.ret);
+    let is_written = |key: &str, value: &Value| has_begun(key) && written(key, writes) == Some(value);
+    let (key, value) = read.values.iter().find(|(key, value)| !value.is_null() && !is_written(key, value))?;
     Some(impossible_value(read.operation, (key, "register", "nil"), value, "no operation can have written that"))
 }
 

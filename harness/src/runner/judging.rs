@@ -189,7 +189,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats, &record.operations));
     facts.warnings.extend(nemesis::clock_warning(&record.faults));
     facts.warnings.extend(announced(&record.stops));
-    facts.warnings.extend(forgetful(&coverage));
+    facts.warnings.extend(forgetful(&coverage).filter(|_| verdict != Verdict::Invalid));
     Results {
         version: 1,
         verdict,

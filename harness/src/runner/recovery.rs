@@ -15,6 +15,8 @@ use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
 const KEY: &str = "whitewater:probe";
+/// The end of the error if the cluster answers, but does not keep a write.
+pub(super) const FORGOTTEN: &str = "a read does not return what was written";
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
@@ -94,7 +96,7 @@ async fn serves(
             return Err((format!("{node}: {}", completion.error.unwrap_or_default()), completion.outcome));
         }
         if operation.f == "read" && completion.value == operation.value {
-            return Err((format!("{node}: a read does not return what was written"), completion.outcome));
+            return Err((format!("{node}: {FORGOTTEN}"), completion.outcome));
         }
     }
     Ok(())

@@ -13,7 +13,7 @@ use super::{
     messages,
     offered::offered,
     overload::Load,
-    recovery::wait_for_service,
+    recovery::{FORGOTTEN, wait_for_service},
     setup::{NotUp, await_cluster},
     watch::{FaultLog, Watchers},
 };
@@ -433,7 +433,9 @@ impl TestRun<'_> {
             missing = comeback::await_nodes(self.cluster, &worked.core.names, worked.healing) => failures.extend(missing),
         }
         let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
-        if served.is_ok() && self.has_waited().await {
+        // A cluster that drops writes still answers, and its final reads show what it has lost.
+        let answers = served.as_ref().err().is_none_or(|error| error.ends_with(FORGOTTEN));
+        if answers && self.has_waited().await {
             let shortfalls = self.read_finally(clients, &mut worked).await?;
             if !self.is_interrupted() {
                 failures.extend(shortfalls.failures);

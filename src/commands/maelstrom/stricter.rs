@@ -10,6 +10,7 @@ use harness::{
     history::{MISMATCH, Operation, Outcome},
     test::Test,
 };
+use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The checkers and properties that Maelstrom's documents demand, each with the reason why its checker may pass them.
@@ -17,7 +18,7 @@ const ALWAYS: [(&str, &str, &str); 11] = [
     (Broadcast::NAME, Broadcast::UNDELIVERED, "it looks only at the read that starts last"),
     (Broadcast::NAME, Broadcast::DUPLICATED, "it allows a read to have an element twice"),
     (Broadcast::NAME, IMPOSSIBLE_VALUE, "it allows elements that no client has added"),
-    (Eventual::NAME, IMPOSSIBLE_VALUE, "it looks only at the final reads"),
+    (Eventual::NAME, IMPOSSIBLE_VALUE, "it looks only at the final reads, and lets an addition count after any error"),
     (Eventual::NAME, "Convergence", "it does not compare the nodes"),
     (MessageLog::NAME, MessageLog::COMMITTED, "it never looks at committed offsets"),
     (MessageLog::NAME, IMPOSSIBLE_VALUE, "it allows messages that no client has sent"),
@@ -65,6 +66,9 @@ impl Run<'_> {
     }
 
     fn reason(&self, checker: &str, property: &str) -> Option<&'static str> {
+        if checker == MessageLog::NAME && self.is_shared_in_logs(property) {
+            return None;
+        }
         if let Some((.., reason)) = ALWAYS.iter().find(|row| (row.0, row.1) == (checker, property)) {
             return Some(reason);
         }
@@ -112,6 +116,25 @@ impl Run<'_> {
         operations.retain(|it| it.error.as_deref() != Some(MISMATCH) && !(it.f == "read" && it.output[1].is_null()));
         let record = Record { operations, ..Record::default() };
         Linearizability::default().check(&record, Budget::default()).verdict == Verdict::Invalid
+    }
+
+    /// Returns whether Maelstrom finds this violation, too: a poll shows a refused message, or its offsets do not rise.
+    fn is_shared_in_logs(&self, property: &str) -> bool {
+        let operations = (self.operations)();
+        let polls = operations.iter().filter(|it| it.f == "poll" && it.outcome == Outcome::Ok);
+        let mut logs = polls.flat_map(|poll| poll.output.as_object().into_iter().flatten());
+        let is_refused = |key: &str, message: &Value| {
+            let mut refused = operations.iter().filter(|it| it.f == "send" && it.outcome == Outcome::Fail);
+            refused.any(|send| send.input[0] == key && send.input[1] == *message)
+        };
+        logs.any(|(key, all)| {
+            let all = all.as_array().map_or(&[][..], Vec::as_slice);
+            match property {
+                IMPOSSIBLE_VALUE => all.iter().any(|it| is_refused(key, &it[1])),
+                "Order of Offsets" => all.windows(2).any(|pair| pair[0][0].as_i64() >= pair[1][0].as_i64()),
+                _ => false,
+            }
+        })
     }
 
     fn was_each_message_polled(&self) -> bool {

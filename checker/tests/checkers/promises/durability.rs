@@ -175,7 +175,7 @@ fn a_bank_that_is_empty_in_the_end_has_lost_its_opening() {
 }
 
 #[test]
-fn an_eventual_register_that_keeps_an_old_write_is_named_unless_a_fault_came_between() {
+fn an_eventual_register_that_keeps_an_old_write_is_named_with_its_faults() {
     let said = |last: u64, fault: Option<(u64, u64)>| {
         let mut story = Story::default();
         (1..=2).for_each(|value| _ = story.add(value, "write", value, value));
@@ -183,12 +183,11 @@ fn an_eventual_register_that_keeps_an_old_write_is_named_unless_a_fault_came_bet
         story.add(9, "read", (), last);
         fault.into_iter().for_each(|(started, healed)| story.fault(started, Some(healed)));
         assert_eq!(story.check(&Eventual::default()).verdict, Verdict::Valid);
-        story.said(&Eventual::default()).ends_with(OLDER)
+        story.said(&Eventual::default()).split("acknowledged, ").last().unwrap().to_owned()
     };
-    assert_eq!(
-        [said(2, None), said(1, None), said(1, Some((1, 2))), said(1, Some((4, 5)))],
-        [false, true, false, true]
-    );
+    assert_eq!([said(2, None), said(1, None)], ["", "with no fault in between"]);
+    assert_eq!(said(1, Some((1, 2))), "with a fault in between");
+    assert_eq!(said(1, Some((4, 5))), "with no fault in between; a later fault may have lost them");
 }
 
 #[test]
@@ -226,4 +225,40 @@ fn a_run_proves_nothing_unless_a_write_was_seen_by_another_operation_and_at_anot
     assert_eq!(said(&[("n1", true), ("n2", false)]), "no write was ever seen at another node");
     // Only the leader answers; one node lags; no read could have shown a write.
     assert_eq!([said(&[("n1", true)]), said(&[("n2", false), ("n3", true)]), said(&[])], [""; 3]);
+}
+
+/// Moves 1 from a to b at n1 forty times, and after each reads at a node, which shows so many times the money.
+fn bank(node: &str, times: i64) -> Story {
+    let mut story = Story::default();
+    story.call(0, "n1", "open", json!({"a": 100}), json!({"a": 100}));
+    for moved in 1..=40 {
+        let transfer = json!({"from": "a", "to": "b", "amount": 1});
+        story.call(1, "n1", "transfer", transfer.clone(), transfer);
+        story.end_workload();
+        story.call(1 + moved as u64, node, "read", Value::Null, json!({"a": 100 - times * moved, "b": times * moved}));
+    }
+    story
+}
+
+#[test]
+fn a_bank_that_may_lose_transfers_still_may_not_repeat_them() {
+    let verdict = |times| bank("n1", times).check(&Durability { may_lose: true, ..Durability::default() }).verdict;
+    assert_eq!([0, 1, 2].map(verdict), [Verdict::Valid, Verdict::Valid, Verdict::Invalid]);
+}
+
+#[test]
+fn banks_and_queues_prove_nothing_if_no_node_shows_what_another_one_has_acknowledged() {
+    let said = |story: &Story| unseen_writes(&story.0).map(|remark| remark.sentence).unwrap_or_default();
+    assert_eq!([said(&bank("n1", 1)), said(&bank("n2", 1))], [""; 2]);
+    let mut apart = bank("n2", 0);
+    assert_eq!(said(&apart), "no write was ever seen by another operation");
+    apart.call(50, "n1", "read", Value::Null, json!({"a": 60, "b": 40}));
+    assert_eq!(said(&apart), "no write was ever seen at another node");
+    let mut queues = Story::default();
+    for element in 1..=12 {
+        queues.call(1, "n1", "enqueue", json!(["q", element]), json!(["q", element]));
+        queues.call(2, "n2", "dequeue", json!(["q", null]), json!(["q", null]));
+        queues.call(1, "n1", "dequeue", json!(["q", null]), json!(["q", element]));
+    }
+    assert_eq!(said(&queues), "no write was ever seen at another node");
 }

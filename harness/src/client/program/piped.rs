@@ -72,6 +72,17 @@ impl PipedClient {
                 *field = body[name].take();
                 keep_apart(field);
             }
+            if let Some(id) = fields.get_mut("id") {
+                // Maelstrom takes null for an id. A number beyond 64 bits is exact only in the fields.
+                match body["id"].take() {
+                    Value::Null => *id = "null, the value".into(),
+                    raw if raw.as_f64().is_some_and(|number| number.abs() < 1e15) || raw.is_string() => {
+                        *id = raw;
+                        keep_apart(id);
+                    }
+                    _ => {}
+                }
+            }
             // Maelstrom judges the writes as they come back. Other ones than those that were asked for are no result.
             let mut steps = asked.as_array().into_iter().flatten().enumerate();
             if fields.get("txn").is_some_and(|txn| steps.any(|(at, step)| step[0] != "r" && txn[at] != *step)) {

@@ -18,7 +18,9 @@ pub(super) fn class(checker: &str, violation: &Violation) -> Option<WrongAnswer>
         "Balance in Bounds" | "Exactly Once" => Missed,
         IMPOSSIBLE_VALUE | "Unexpected Element" | "Echo" | "garbage-read" | "future-read" => Invented,
         "G1a" | "dirty-update" => Aborted,
-        "Duplicated Element" | "Duplicated Message" | "Unique Ids" | "duplicate-elements" => Duplicated,
+        "Extra Transfer" | "Duplicated Element" | "Duplicated Message" | "Unique Ids" | "duplicate-elements" => {
+            Duplicated
+        }
         "First In First Out" | "Order of Offsets" | "Monotonic Writes" | "Writes Follow Reads" => Reordered,
         "Fencing Tokens Grow" | "Fenced Writes" | "reordered-appends" => Reordered,
         "Convergence" | "Inconsistent Offset" | "incompatible-order" => Diverged,
