@@ -1,6 +1,9 @@
 //! What an operation of the history wrote, and what it saw.
 
-use harness::history::{Operation, Outcome};
+use harness::{
+    checker::{Violation, Witness},
+    history::{Operation, Outcome},
+};
 use serde_json::Value;
 
 /// How a read shows what was written.
@@ -95,8 +98,23 @@ pub fn writers<'a>(operations: &'a [Operation], key: &Value, value: &Value) -> V
     operations.iter().filter(|operation| operation.outcome != Outcome::Fail && writes(operation)).collect()
 }
 
+/// Returns whether a violation is about this key.
+pub fn is_about(violation: &Violation, key: &Value) -> bool {
+    matches!(&violation.witness, Witness::Operations { key: keys, .. } if keys.split(", ").any(|it| it == plain(key)))
+}
+
+/// Returns whether a violation says that the final reads lack something.
+pub fn is_final(violation: &Violation) -> bool {
+    ["Lost ", "Undelivered "].iter().any(|word| violation.property.starts_with(word))
+}
+
+/// Returns whether a value is a word of a text.
+pub fn names(text: &str, value: &Value) -> bool {
+    let value = plain(value);
+    text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').any(|word| word == value)
+}
+
 /// Returns the one of these values that a text names, or else the first.
 pub fn named_in<'a>(text: &str, values: &[&'a Value]) -> Option<&'a Value> {
-    let words: Vec<&str> = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').collect();
-    values.iter().find(|value| words.contains(&plain(value).as_str())).or(values.first()).copied()
+    values.iter().find(|value| names(text, value)).or(values.first()).copied()
 }

@@ -1,25 +1,41 @@
 //! Explains an element that was added once and that a read returned twice.
 
 use super::{
-    data::{named_in, plain, seen, seen_at, times, writers},
+    data::{is_about, is_final, names, plain, seen, seen_at, times, writers},
     effect::deed,
     records::Records,
     sign::{self, Answer, Blame, Sign},
 };
 use crate::text::{at, listed};
 use harness::{
-    checker::WitnessOperation,
+    checker::{Violation, WitnessOperation},
     history::{Operation, Outcome},
 };
-use serde_json::Value;
-use std::collections::BTreeSet;
+use std::{cmp::Reverse, collections::BTreeSet};
 
-/// Returns the first read with the element twice and the cause, if the read of the witness has an element twice.
-pub fn explain<'a>(records: &Records<'a>, last: &'a WitnessOperation) -> Option<Blame<'a>> {
-    let (key, element) = seen(records.operation(last)?).into_iter().find_map(|(key, all)| {
+/// Returns the first read with the element twice and the cause, if the read of the witness has an element twice. The
+/// period reaches from the addition to that read.
+pub fn explain<'a>(
+    records: &Records<'a>,
+    violation: &Violation,
+    last: &'a WitnessOperation,
+) -> Option<(Blame<'a>, (u64, u64))> {
+    let summary = &violation.summary;
+    // The read may also lack an element, and the violation be about that one.
+    if !summary.contains(" twice") && (is_final(violation) || summary.contains(" without ")) {
+        return None;
+    }
+    let twice = seen(records.operation(last)?).into_iter().flat_map(|(key, all)| {
         let mut met = BTreeSet::default();
-        let twice: Vec<&Value> = all.as_array()?.iter().filter(|element| !met.insert(plain(element))).collect();
-        Some((key, named_in(&last.text, &twice)?))
+        all.as_array()
+            .into_iter()
+            .flatten()
+            .filter(move |element| !met.insert(plain(element)))
+            .map(move |element| (key, element))
+    });
+    let (key, element) = twice.min_by_key(|(key, element)| {
+        let is_said = summary.contains(&format!(" {} twice", plain(element)));
+        Reverse((is_about(violation, key), is_said, names(summary, element), names(&last.text, element)))
     })?;
     let [add] = writers(records.operations, key, element)[..] else { return None };
     let counted = records.operations.iter().filter_map(|read| Some((read, times(seen_at(read, key)?, element))));
@@ -63,7 +79,8 @@ pub fn explain<'a>(records: &Records<'a>, last: &'a WitnessOperation) -> Option<
     };
     let restart = answer.node.and_then(|node| restarted(records, node, (since, answer.end), !once.is_empty()));
     let sign = restart.or_else(at_add).or_else(since_then);
-    Some(Blame { answer, sign: sign.map(|sign| Sign { text: format!("{facts}{}.", sign.text), ..sign }) })
+    let period = (add.call_time, answer.end);
+    Some((Blame { answer, sign: sign.map(|sign| Sign { text: format!("{facts}{}.", sign.text), ..sign }) }, period))
 }
 
 /// The node restarted in the period. If a read had the element once, the request itself was not executed twice.

@@ -59,6 +59,7 @@ impl<'a> Case<'a, '_> {
         let fate = match fate {
             Fate::Back(time) => format!(" A read at {} shows that it was not lost: the answer was old.", at(*time)),
             Fate::Lost if self.missing.missed.is_some() => " No later read shows it.".to_owned(),
+            Fate::Gone(time) => format!(" The last read, at {}, lacks it too.", at(*time)),
             _ => String::new(),
         };
         let text = format!("{}{then}. {missed}{later}.{fate}", known.told());

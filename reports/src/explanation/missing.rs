@@ -1,7 +1,7 @@
 //! Finds out from the history whether a violation is a missing write, and when the write was there and when not.
 
 use super::{
-    data::{Item, Kind, is_same, named_in, plain, seen, seen_at, times, writers, written},
+    data::{Item, Kind, is_about, is_final, is_same, named_in, names, plain, seen, seen_at, times, writers, written},
     records::Records,
     sign::Answer,
 };
@@ -24,7 +24,7 @@ pub struct Missing<'a> {
     pub known: Answer<'a>,
     /// The first answer without it. A queue that never returns an element has none.
     pub missed: Option<Answer<'a>>,
-    /// The last time before that at which it was there.
+    /// The last time before that at which it was there. If each node answers from its own data, only the reader counts.
     pub last_seen: u64,
     /// The nodes that had returned it by then.
     pub holders: Vec<&'a str>,
@@ -38,6 +38,8 @@ pub enum Fate {
     Back(u64),
     /// No later read shows it.
     Lost,
+    /// The last read, at this time, lacks it too.
+    Gone(u64),
     /// The history does not tell, for example because the register was written again.
     Unknown,
 }
@@ -76,10 +78,12 @@ pub fn find<'a>(
     let is_loss = violation.property.starts_with("Lost ");
     let mut unjudged = None;
     for known in earlier.into_iter().take(CANDIDATES_MAX) {
-        let subjects = read.map(|read| Subject::all(records, known, read)).unwrap_or_default();
+        let mut subjects = read.map(|read| Subject::all(records, known, read)).unwrap_or_default();
+        subjects
+            .sort_by_key(|it| Reverse((is_about(violation, it.item.key), names(&violation.summary, it.item.value))));
         let views: Vec<View> = subjects.iter().zip(read.into_iter().cycle()).map(|(it, read)| it.view(read)).collect();
         if let Some(at) = views.iter().position(|view| *view == View::Lacks) {
-            return subjects[at].follow(records, known, last, is_loss);
+            return subjects[at].follow(records, violation, known, last);
         }
         unjudged = unjudged.or((!views.contains(&View::Shows)).then_some(known));
     }
@@ -173,17 +177,25 @@ impl<'a> Subject<'a> {
     fn follow(
         &self,
         records: &Records<'a>,
+        violation: &Violation,
         known: &'a WitnessOperation,
         last: &'a WitnessOperation,
-        is_loss: bool,
     ) -> Option<Missing<'a>> {
         let (known, mut missed) = (Answer::of(records, known)?, Answer::of(records, last)?);
+        let (is_loss, without) =
+            (violation.property.starts_with("Lost "), format!("read without {}", plain(self.item.value)));
+        if self.item.kind == Kind::Element && records.operation(last).is_some_and(|it| it.f == "read") {
+            missed.text.clone_from(&without);
+        }
+        let reader = missed.node;
+        // Where each node answers from its own data, the reads at other nodes do not show what the reader had.
+        let counts = |it: &'a Operation| records.needs_majority || reader.is_none() || records.node_of(it) == reader;
         let later = self.operations.iter().filter(|it| it.end_time.is_some_and(|end| end >= known.start));
         let views: Vec<(&Operation, View)> =
             later.map(|it| (it, self.view(it))).filter(|(_, view)| *view != View::Nothing).collect();
         let (before, after) = views.split_at(views.partition_point(|(it, _)| it.call_time < last.start));
         let kept = before.iter().filter(|(it, view)| *view != View::Lacks && it.end_time < Some(last.start));
-        let last_seen = kept.clone().map(|(it, _)| it.call_time).fold(known.end, u64::max);
+        let last_seen = kept.clone().filter(|(it, _)| counts(it)).map(|(it, _)| it.call_time).fold(known.end, u64::max);
         let holders = kept.filter(|(_, view)| *view == View::Shows).filter_map(|(it, _)| records.node_of(it));
         let mut holders: Vec<&str> = holders.collect();
         holders.sort_unstable();
@@ -193,11 +205,22 @@ impl<'a> Subject<'a> {
         let had_it = |node: &str| known.node == Some(node) || holders.contains(&node);
         let leads = |node: &str, time| records.leader(time).is_some_and(|(leader, _)| leader == node);
         let first = before.iter().filter(|(it, view)| is_loss && *view == View::Lacks && it.call_time > last_seen);
-        let mut first = first.map(|(it, _)| *it);
-        if let Some(read) =
-            first.find(|it| records.node_of(it).is_none_or(|node| had_it(node) || leads(node, it.call_time)))
-        {
-            missed = Answer::of_history(records, read, format!("read without {}", plain(self.item.value)))?;
+        let lacking = first.map(|(it, _)| *it).filter(|it| counts(it));
+        let mut lacking =
+            lacking.filter(|it| records.node_of(it).is_none_or(|node| had_it(node) || leads(node, it.call_time)));
+        if let Some(first) = lacking.clone().next() {
+            // Other nodes may only pass on the answers of one that had the item and has restarted since.
+            let period = (last_seen, first.end_time?);
+            let has_restarted = |node: &str| had_it(node) && !records.life(node).restarts(period).is_empty();
+            let later = after.iter().filter(|(it, view)| *view == View::Lacks && counts(it)).map(|(it, _)| *it);
+            let is_restarted = |it: &&'a Operation| records.node_of(it).is_some_and(has_restarted);
+            let read = lacking.find(is_restarted).or_else(|| later.clone().find(is_restarted));
+            // A read after a further restart would be explained by that one.
+            let is_same_process = |it: &&'a Operation| {
+                let since = (period.1, it.end_time.unwrap_or(u64::MAX));
+                records.node_of(it).is_some_and(|node| records.life(node).restarts(since).is_empty())
+            };
+            missed = Answer::of_history(records, read.filter(is_same_process).unwrap_or(first), without)?;
         }
 
         // A value that was written after the answer says nothing about the write that the answer lacks.
@@ -210,11 +233,23 @@ impl<'a> Subject<'a> {
                 writers.all(|writer| writer.outcome == Outcome::Ok && writer.end_time < Some(last.start))
             }
         };
-        let back = after.iter().find(|(it, view)| Some(it.call_time) > last.end && is_proof(it, *view));
-        let fate = match back.and_then(|(it, _)| it.end_time) {
-            Some(time) => Fate::Back(time),
-            None if is_loss => Fate::Lost,
-            None => Fate::Unknown,
+        let since = || after.iter().filter(|(it, _)| Some(it.call_time) > last.end);
+        let is_readers = |it: &'a Operation| reader.is_some() && records.node_of(it) == reader;
+        let lacks = |read: &&(&Operation, View)| read.1 == View::Lacks;
+        let gone = since().next_back().filter(lacks);
+        let stays = gone.is_none() && since().rfind(|(it, _)| is_readers(it)).filter(lacks).is_none();
+        // A node that is cut off may still have a write that the others have lost.
+        let speaks_for_all = |it: &Operation| {
+            let mut faults = records.in_force((it.call_time, it.end_time.unwrap_or(u64::MAX)));
+            !is_final(violation) && faults.all(|fault| fault.links_cut.is_empty())
+        };
+        let back = since().find(|(it, view)| stays && is_proof(it, *view) && (is_readers(it) || speaks_for_all(it)));
+        let is_shown = views.iter().any(|(it, view)| *view == View::Shows && it.call_time > missed.start);
+        let fate = match (back.and_then(|(it, _)| it.end_time), gone.and_then(|(it, _)| it.end_time)) {
+            (Some(time), _) => Fate::Back(time),
+            _ if is_loss && !is_shown => Fate::Lost,
+            (_, Some(time)) => Fate::Gone(time),
+            _ => Fate::Unknown,
         };
         Some(Missing { known, missed: Some(missed), last_seen, holders, fate })
     }

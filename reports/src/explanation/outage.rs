@@ -5,7 +5,7 @@ use super::{
     records::Records,
     sign::Sign,
 };
-use crate::text::{at, between, clip, count, duration};
+use crate::text::{at, between, clip, count};
 use harness::history::{MISMATCH, Operation, Outcome};
 use serde::Serialize;
 use std::{cmp::Reverse, collections::BTreeMap};
@@ -131,15 +131,20 @@ impl Outage {
             leader.into_iter().for_each(|(node, _)| *able.entry(node).or_default() += 1);
         }
         let without = SAMPLES - able.values().sum::<u64>();
+        // A share, because a violation counts only the part of the outage in which operations were tried.
+        let share = |samples: u64| match samples {
+            SAMPLES => "all of it".to_owned(),
+            _ => format!("about {} % of it", samples * 100 / SAMPLES),
+        };
         let led = match able.into_iter().max_by_key(|(_, samples)| *samples) {
             Some((node, samples)) if 2 * samples > SAMPLES => {
                 let error = self.errors.first().map(|it| format!(", most often with `{}`", clip(&it.error, ERROR_MAX)));
-                let (length, failed) = (duration(samples * step), error.map(|error| format!("failed{error}")));
+                let (length, failed) = (share(samples), error.map(|error| format!("failed{error}")));
                 let failed = failed.unwrap_or_else(|| "got no answer".to_owned());
-                Some(format!("{node} led for about {length} of it, and operations still {failed}."))
+                Some(format!("{node} led for {length}, and operations still {failed}."))
             }
             _ if self.leaders.is_some() && 2 * without > SAMPLES => {
-                Some(format!("For about {} of it, no node was seen to lead with a majority.", duration(without * step)))
+                Some(format!("For {}, no node was seen to lead with a majority.", share(without)))
             }
             _ => None,
         };

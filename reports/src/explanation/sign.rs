@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     lane::State,
-    text::{at, between, clip},
+    text::{at, between, clip, plural},
 };
 use harness::{
     checker::WitnessOperation,
@@ -51,7 +51,9 @@ impl<'a> Answer<'a> {
             None => text.split(", ").all(|part| part.starts_with("read ")),
         };
         let (node, is_update) = (records.answered_by(operation), outcome == "ok" && !only_reads);
-        Some(Answer { node, text: text.clone(), start: *start, end: (*end)?, is_update })
+        let text =
+            records.operation(operation).and_then(|known| of_whole_set(known, text)).unwrap_or_else(|| text.clone());
+        Some(Answer { node, text, start: *start, end: (*end)?, is_update })
     }
 
     pub fn of_history(records: &Records<'a>, operation: &'a Operation, text: String) -> Option<Answer<'a>> {
@@ -82,6 +84,15 @@ impl<'a> Answer<'a> {
             None => format!("{text} was {verb} at {time}"),
         }
     }
+}
+
+/// Returns a text for the read of a set, if the text of the witness has only the elements that matter to the proof.
+fn of_whole_set(read: &Operation, text: &str) -> Option<String> {
+    let shown = text.strip_prefix("read → {")?.strip_suffix('}')?;
+    let size = read.output[1].as_array()?.len();
+    let among = if shown.is_empty() { String::new() } else { format!(", among them {shown}") };
+    (shown.split_whitespace().count() < size)
+        .then(|| format!("read of {}{among}", plural(size as u64, "element", "elements")))
 }
 
 /// Returns a sign in the answer of a node, as whole sentences.

@@ -31,6 +31,9 @@ struct Run {
     traces: Vec<(&'static str, Vec<(u64, TraceEventKind)>)>,
     history: Vec<Operation>,
     are_nodes_assumed: bool,
+    /// Whether each node answers from its own data.
+    is_replicated: bool,
+    summary: &'static str,
 }
 
 impl Run {
@@ -43,7 +46,7 @@ impl Run {
         };
         let all = self.history.iter().map(|operation| WitnessOperation::of(operation, text(operation)));
         let (operations, others) = all.partition(|operation| starts.contains(&operation.index));
-        let mut violation = Violation::shown(property, ("k", "nil"), String::new(), Vec::new(), operations);
+        let mut violation = Violation::shown(property, ("k", "nil"), self.summary.to_owned(), Vec::new(), operations);
         if let Witness::Operations { context, .. } = &mut violation.witness {
             *context = others;
         }
@@ -69,7 +72,7 @@ impl Run {
             operations: &self.history,
             are_nodes_assumed: self.are_nodes_assumed,
             are_error_nodes_assumed: false,
-            needs_majority: true,
+            needs_majority: !self.is_replicated,
             fail_over: std::time::Duration::from_secs(3),
         };
         ExplainedViolation::new(&records, "any", violation, outage.map(in_ns))
@@ -184,6 +187,24 @@ fn told(explained: &ExplainedViolation) -> (&str, Option<u64>, &str) {
     (node.map_or("", |node| &node.name), cause.and_then(|cause| cause.fault), cause.map_or("", |cause| &cause.text))
 }
 
+fn listed(explained: &ExplainedViolation) -> Vec<u64> {
+    explained.faults.iter().map(|fault| fault.id).collect()
+}
+
+fn did(explained: &ExplainedViolation) -> Option<&str> {
+    explained.node.as_ref()?.did.as_deref()
+}
+
+/// Returns a run in which n1 is down from 100 to 200.
+fn with_restart(history: Vec<Operation>) -> Run {
+    Run {
+        faults: vec![fault(0, "kill", &["n1"], (100, 200))],
+        down: vec![("n1", (100, 200))],
+        history,
+        ..Run::default()
+    }
+}
+
 fn role(explained: &ExplainedViolation) -> Option<State> {
     Some(explained.node.as_ref()?.state?.role)
 }
@@ -200,7 +221,7 @@ fn a_leader_that_was_cut_off_answered_a_read() {
     let text = "n1 answered although n2 led term 2 and n1 itself could not reach a majority of the nodes, \
                 under a fault that cut n1 off from n2 and n3.";
     assert_eq!((told(&explained), role(&explained)), (("n1", Some(0), text), Some(State::Leader)));
-    assert_eq!(explained.faults.len(), 1, "the pause was over");
+    assert_eq!(listed(&explained), [0, 1], "the pause came between the write and the read");
 }
 
 #[test]
@@ -360,6 +381,7 @@ fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
     let ended = without_operations(harness::runner::PROCESS_LIVENESS, summary, Some(500), Witness::None);
     let explained = run.explain_violation(&ended, None);
     assert_eq!(told(&explained), ("n3", Some(0), "n3 ended under a fault that hit the disk of n3."));
+    assert_eq!(explained.node.as_ref().map(super::describe).as_deref(), Some("n3, running until it ended"));
     assert_eq!(role(&explained), Some(State::Running));
 }
 
@@ -387,13 +409,13 @@ fn an_outage_is_told_with_its_leaders_and_its_errors() {
     let outage = explained.outage.as_ref().expect("an outage");
     assert_eq!(outage.who_led(), "n1 led until 0.300 s (without a majority); n2 led from 0.400 s on");
     assert_eq!(outage.what_failed(), "2× `waiting for n1` · 1× `timeout`");
-    let text = "Nothing succeeded after a fault that cut n1 off from n2 and n3. n2 led for about 700 ms of it, and \
+    let text = "Nothing succeeded after a fault that cut n1 off from n2 and n3. n2 led for about 70 % of it, and \
                 operations still failed, most often with `waiting for n1`.";
     assert_eq!(told(&explained), ("", Some(0), text));
 
     run.lanes = led(&[("n1", 0, (0, 2000))]);
     let explained = run.explain_violation(&unserved, Some((100, 1100)));
-    assert!(told(&explained).2.ends_with("For about 1 s of it, no node was seen to lead with a majority."));
+    assert!(told(&explained).2.ends_with("For all of it, no node was seen to lead with a majority."));
     run.lanes.clear();
     assert!(!told(&run.explain_violation(&unserved, Some((100, 1100)))).2.contains("lead"), "no roles are recorded");
 }
@@ -492,4 +514,92 @@ fn a_log_is_followed_through_conflicts_snapshots_and_restarts() {
     let entry = |index, term| Entry { index, term };
     assert_eq!([1, 2, 3, 4].map(last), [entry(5, 1), entry(8, 3), entry(7, 2), entry(20, 4)]);
     assert_eq!((last(5).index, log.at(5).map(|log| log.commit)), (7, Some(0)));
+}
+
+#[test]
+fn a_write_that_only_a_node_behind_a_cut_shows_again_is_not_called_kept() {
+    let history = vec![add(200, "n1", 7), read(400, "n3", json!([])), read(410, "n1", json!([7]))];
+    let mut run = Run { faults: vec![partition(0, "n1", (100, 900))], history, ..Run::default() };
+    let cause = |run: &Run| told(&run.explain("Linearizability", &[200, 400])).2.to_owned();
+    assert!(cause(&run).ends_with("n3 answered without it at 0.402 s."), "{}", cause(&run));
+    run.history.extend([read(910, "n1", json!([7])), read(5000, "n2", json!([]))]);
+    assert!(cause(&run).ends_with("The last read, at 5.002 s, lacks it too."), "{}", cause(&run));
+    run.history[4] = read(5000, "n3", json!([7]));
+    assert!(cause(&run).contains("it was not lost"), "{}", cause(&run));
+}
+
+#[test]
+fn a_read_of_a_set_is_not_quoted_with_a_part_of_its_elements() {
+    let run = with_restart(vec![add(10, "n1", 7), read(500, "n1", json!([1, 2]))]);
+    assert_eq!(did(&run.explain("Linearizability", &[10, 500])), Some("read without 7"));
+    for (text, whole) in [("read → {2}", "read of 2 elements, among them 2"), ("read → {1 2}", "read → {1 2}")] {
+        let operations = vec![WitnessOperation::of(&run.history[1], text.to_owned())];
+        let violation = Violation::shown("Linearizability", ("k", "{}"), String::new(), Vec::new(), operations);
+        assert_eq!(did(&run.explain_violation(&violation, None)), Some(whole));
+    }
+}
+
+#[test]
+fn the_element_that_is_explained_is_that_of_the_violation() {
+    let appends = json!([["append", "j", 4], ["append", "k", 5], ["append", "k", 6]]);
+    let reads = json!([["r", "j", [4, 4]], ["r", "k", [5, 6, 5, 6]]]);
+    let mut run = with_restart(vec![done(10, "n1", "txn", appends), done(500, "n1", "txn", reads)]);
+    run.summary = "T1 read 6 twice in k (T1 is of event 5)";
+    assert_eq!(did(&run.explain("duplicate-elements", &[500])), Some("read with 6 twice"));
+
+    let mut run = with_restart(vec![add(10, "n1", 7), add(20, "n1", 8), read(500, "n1", json!([8, 8]))]);
+    run.summary = "read without 7";
+    assert_eq!(did(&run.explain("Linearizability", &[10, 500])), Some("read without 7"));
+}
+
+#[test]
+fn a_fault_between_the_acknowledgement_and_the_answer_is_listed() {
+    let sent = with_restart(vec![done(10, "n2", "send", json!(4)), done(9000, "n2", "poll", json!([]))]);
+    let sum = with_restart(vec![read(8000, "n3", json!(26)), read(9000, "n2", json!(26))]);
+    let twice = with_restart(vec![add(10, "n2", 7), read(9000, "n2", json!([7, 7]))]);
+    let queue = with_restart(vec![done(10, "n2", "enqueue", json!(4))]);
+    for explained in [
+        sent.explain("Lost Message", &[10, 9000]),
+        sent.explain("Sequential Consistency", &[10, 9000]),
+        sum.explain("Lost Addition", &[9000]),
+        twice.explain("Duplicated Element", &[9000]),
+        queue.explain("Lost Element", &[10]),
+    ] {
+        assert_eq!((listed(&explained), explained.is_before_faults), (vec![0], false), "{}", explained.property);
+        assert_eq!(told(&explained), ("n2", None, ""), "the fault did not hit n2");
+    }
+    assert!(sum.explain("Wrong Total", &[9000]).faults.is_empty(), "the read before came after the fault");
+    let own = with_restart(vec![read(9000, "n1", json!(26))]).explain("Lost Addition", &[9000]);
+    assert!(told(&own).2.contains("after its restart at 0.200 s"));
+}
+
+#[test]
+fn of_the_nodes_that_lack_a_write_the_one_that_had_it_and_restarted_is_blamed() {
+    let mut history = vec![write(10, "n2", 5), read(20, "n1", json!(5))];
+    history.extend([(5000, "n2"), (5001, "n1"), (9000, "n3")].map(|(start, node)| read(start, node, Value::Null)));
+    let explained = with_restart(history).explain("Lost Commit", &[10, 9000]);
+    assert_eq!((told(&explained).0, told(&explained).1), ("n1", Some(0)));
+}
+
+#[test]
+fn a_replica_lacks_an_element_although_others_keep_it() {
+    let history = |reader| {
+        let kept = |start| read(start, "n2", json!([7]));
+        vec![add(50, "n1", 7), kept(8000), read(9000, reader, json!([])), kept(9010)]
+    };
+    let restarted = Run { is_replicated: true, ..with_restart(history("n1")) };
+    let text = "n1 acknowledged `add 7` at 0.052 s. n1 answered without it at 9.002 s. n1 had restarted at 0.200 s \
+                after a fault that killed n1.";
+    assert_eq!(told(&restarted.explain("Undelivered Element", &[50, 9000])), ("n1", Some(0), text));
+
+    let faults = vec![partition(0, "n3", (10, 900))];
+    let cut = Run { is_replicated: true, faults, history: history("n3"), ..Run::default() };
+    let text = "n1 acknowledged `add 7` at 0.052 s, under a fault that cut n3 off from n1 and n2. n3 answered without \
+                it at 9.002 s.";
+    assert_eq!(told(&cut.explain("Undelivered Element", &[50, 9000])), ("n3", Some(0), text));
+}
+
+#[test]
+fn a_long_name_is_apart_from_its_text() {
+    assert_eq!(super::text::row("PROVED NOTHING", "as serializable", 1), ["PROVED NOTHING as serializable"]);
 }

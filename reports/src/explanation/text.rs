@@ -90,7 +90,8 @@ pub fn describe(node: &DecisiveNode) -> String {
     let DecisiveNode { name, did, state, .. } = node;
     let did = did.as_ref().map(|did| format!(": {}", clip(did, 120))).unwrap_or_default();
     let state = state.as_ref().map(|state| format!(", {}", describe_state(state))).unwrap_or_default();
-    format!("{name}{did}{state}")
+    let until = if node.has_ended && node.state.is_some() { " until it ended" } else { "" };
+    format!("{name}{did}{state}{until}")
 }
 
 fn describe_state(state: &NodeState) -> String {
@@ -170,16 +171,17 @@ fn proof(proof: &Proof) -> Vec<String> {
 }
 
 /// Returns a name with a text beside it. If there are too many lines, the rest of the text is left out.
-fn row(name: &str, text: &str, lines_max: usize) -> Vec<String> {
-    let mut lines = wrap(text, COLUMNS - BESIDE);
+pub(super) fn row(name: &str, text: &str, lines_max: usize) -> Vec<String> {
+    let beside = BESIDE.max(name.len() + 1);
+    let mut lines = wrap(text, COLUMNS - beside);
     if lines.len() > lines_max {
         lines.truncate(lines_max);
         if let Some(last) = lines.last_mut() {
-            *last = clip(&format!("{last} …"), COLUMNS - BESIDE);
+            *last = clip(&format!("{last} …"), COLUMNS - beside);
         }
     }
     let names = [name].into_iter().chain(std::iter::repeat(""));
-    lines.iter().zip(names).map(|(line, name)| format!("{name:<BESIDE$}{line}")).collect()
+    lines.iter().zip(names).map(|(line, name)| format!("{name:<beside$}{line}")).collect()
 }
 
 /// Returns a command with what it shows. A long command has lines of its own, so that it can be pasted.

@@ -1,6 +1,7 @@
 //! Explains a violation: who answered, under which faults, and the likely cause.
 
 use super::{
+    data::is_final,
     duplicate,
     effect::{FaultEffect, deed},
     loss, missing,
@@ -11,6 +12,7 @@ use super::{
 use crate::text::at;
 use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation},
+    history::{Fault, Operation, Outcome},
     runner::PROCESS_LIVENESS,
 };
 use serde::Serialize;
@@ -31,7 +33,8 @@ pub struct ExplainedViolation {
     pub key: Option<String>,
     /// The node that gave the decisive answer, or did the decisive step.
     pub node: Option<DecisiveNode>,
-    /// The fault that explains the violation, followed by the others that were in force.
+    /// The fault that explains the violation, followed by the others that were in force, and then by those between the
+    /// operations that contradict each other.
     pub faults: Vec<FaultEffect>,
     /// Who led and how operations ended, if the violation is an outage.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,6 +55,9 @@ pub struct DecisiveNode {
     pub time: u64,
     /// The state of the node at that time, if it is recorded.
     pub state: Option<NodeState>,
+    /// Whether the violation is that its process ended. The state is then the last one before.
+    #[serde(skip)]
+    pub has_ended: bool,
 }
 
 /// The likely cause of a violation.
@@ -67,9 +73,12 @@ impl ExplainedViolation {
     /// Explains a violation. If it is an outage, `outage` is its period.
     pub fn new(records: &Records, checker: &str, violation: &Violation, outage: Option<(u64, u64)>) -> Self {
         let outage = outage.map(|period| Outage::new(records, period));
+        let mut between = None;
         let (key, blame) = match &violation.witness {
             Witness::Operations { key, operations, context, .. } => {
-                (Some(key.clone()), of_operations(records, violation, operations, context))
+                let (blame, period) = of_operations(records, violation, operations, context).unzip();
+                between = period;
+                (Some(key.clone()), blame)
             }
             Witness::Nodes { events } => (None, of_protocol(records, events, violation.time)),
             Witness::None if outage.is_some() => (None, None),
@@ -82,9 +91,17 @@ impl ExplainedViolation {
         let moment = answer.as_ref().map(|answer| answer.end).or(violation.time).filter(|_| is_timed);
         let period = outage.as_ref().map(|outage| (outage.start, outage.end)).or(moment.map(|moment| (moment, moment)));
         let (node, fault) = (answer.as_ref().and_then(|answer| answer.node), sign.as_ref().and_then(|sign| sign.fault));
-        let others = period.into_iter().flat_map(|period| records.in_force(period));
-        let others = others.filter(|other| fault.is_none_or(|fault| fault.id != other.id));
+        let mut others: Vec<&Fault> =
+            period.into_iter().chain(between).flat_map(|period| records.in_force(period)).collect();
+        others.retain(|other| fault.is_none_or(|fault| fault.id != other.id));
+        let (start, end) = period.unwrap_or_default();
+        let distance = |it: &Fault| {
+            start.saturating_sub(it.healed.unwrap_or(u64::MAX)).max(it.started.unwrap_or(0).saturating_sub(end))
+        };
+        others.sort_by_key(|other| (distance(other), other.id));
+        others.dedup_by_key(|other| other.id);
         let until = period.map_or(u64::MAX, |(_, end)| end.max(violation.time.unwrap_or(0)));
+        let until = until.max(between.map_or(0, |(_, end)| end));
         ExplainedViolation {
             checker: checker.to_owned(),
             property: violation.property.clone(),
@@ -96,6 +113,7 @@ impl ExplainedViolation {
                 state: records.active_state(node, answer.period()).filter(|_| is_timed),
                 did: Some(answer.text).filter(|text| !text.is_empty()),
                 time: answer.end,
+                has_ended: violation.property == PROCESS_LIVENESS,
             }),
             faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(records, fault, node)).collect(),
             outage,
@@ -105,24 +123,59 @@ impl ExplainedViolation {
     }
 }
 
-/// Blames the answer that should not have been given, or the last one if there is no sign of that.
+/// Blames the answer that should not have been given, or the last one if there is no sign of that. Also returns the
+/// period in which the data went wrong, such as from an acknowledgement to the answer that lacks it.
 fn of_operations<'a>(
     records: &Records<'a>,
     violation: &Violation,
     operations: &'a [WitnessOperation],
     context: &'a [WitnessOperation],
-) -> Option<Blame<'a>> {
+) -> Option<(Blame<'a>, (u64, u64))> {
     // The answer that shows the violation comes first, and then the others, the latest first.
     let mut ended: Vec<&WitnessOperation> = operations.iter().filter(|operation| operation.end.is_some()).collect();
     ended.sort_by_key(|operation| (operation.end != violation.time, Reverse(operation.end)));
     let last = *ended.first()?;
     let answers: Vec<Answer> = ended.into_iter().filter_map(|operation| Answer::of(records, operation)).collect();
-    let blame = (duplicate::explain(records, last))
-        .or_else(|| sign::find_denied(records, last, context))
-        .or_else(|| Some(loss::explain(records, &missing::find(records, violation, operations, last)?)))
-        .or_else(|| sign::find(records, &answers, &[sign::isolated]))
-        .or_else(|| sign::find(records, &answers, &sign::IN_TRACES));
-    blame.or_else(|| by_circumstances(records, &answers, Answer::told))
+    let period = (since(records, violation, operations, last), last.end?);
+    let lost = || {
+        let missing = missing::find(records, violation, operations, last)?;
+        let end = missing.missed.as_ref().map_or(u64::MAX, |missed| missed.end);
+        Some((loss::explain(records, &missing), (missing.known.start, end)))
+    };
+    let other = || {
+        let blame = (sign::find(records, &answers, &[sign::isolated]))
+            .or_else(|| sign::find(records, &answers, &sign::IN_TRACES))
+            .or_else(|| by_circumstances(records, &answers, Answer::told))?;
+        // Of several faults in a long period, the last one is no more likely than the others.
+        let only = || {
+            sign::only_fault(records, period)?;
+            let Sign { text, fault } =
+                sign::circumstance(records, blame.answer.node?, period.0, blame.answer.period())?;
+            Some(Sign { text: format!("{}, {text}.", blame.answer.told()), fault })
+        };
+        let sign = if blame.sign.is_some() { blame.sign } else { only() };
+        Some((Blame { answer: blame.answer, sign }, period))
+    };
+    (duplicate::explain(records, violation, last))
+        .or_else(|| Some((sign::find_denied(records, last, context)?, period)))
+        .or_else(lost)
+        .or_else(other)
+}
+
+/// Returns the time from which a fault may have led to the last answer of a witness.
+fn since(records: &Records, violation: &Violation, operations: &[WitnessOperation], last: &WitnessOperation) -> u64 {
+    let first = operations.iter().map(|it| it.start).min().unwrap_or(last.start);
+    // A final sum, as of a counter or an account, does not show which update it lacks.
+    let only_reads = |it: &WitnessOperation| records.operation(it).is_some_and(Operation::only_reads);
+    if is_final(violation) && operations.iter().all(only_reads) {
+        return 0;
+    }
+    // An answer that is wrong by itself may come from anything since the same request was last answered.
+    let previous = records.operation(last).filter(|_| operations.len() == 1).and_then(|read| {
+        let is_before = |it: &&Operation| it.outcome == Outcome::Ok && it.end_time < Some(read.call_time);
+        records.operations.iter().filter(is_before).rfind(|it| it.f == read.f && it.input == read.input)
+    });
+    previous.map_or(first, |it| it.call_time)
 }
 
 /// Blames the first answer. The cause is what had happened to its node, or else to that of another answer.

@@ -64,7 +64,8 @@ fn every_node_has_to_end_with_every_element_and_addition() {
         scope.spawn(|| {
             let folder = test("broadcast", "no-retries", CUT, 1, &["Undelivered Element is stricter than Maelstrom"]);
             let said = run(&folder, "explain store/latest", 0);
-            assert!(said.contains("Later, it was missing.") && !said.contains("maelstrom replay"), "{said}");
+            assert!(said.contains("answered without it") && said.contains("a fault that"), "{said}");
+            assert!(!said.contains("not lost") && !said.contains("maelstrom replay"), "{said}");
         });
         scope.spawn(|| right_and_wrong("g-set", CUT, &[("twice", "Duplicated Element violated")]));
         scope.spawn(|| right_and_wrong("g-counter", CUT, &[("no-retries", "Lost Addition violated")]));
