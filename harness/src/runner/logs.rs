@@ -17,6 +17,7 @@ use std::{
 /// The name of the result.
 pub(super) const LOGS: &str = "logs";
 const PROPERTY: &str = "Clean Logs";
+const REMEDY: &str = "; name the harmless ones in `allowed`, in the table `logs` of the system's file";
 /// A longer line is searched in parts of this length.
 const LINE_BYTES_MAX: u64 = 1 << 20;
 /// The number of lines that a violation quotes at least, from the one that matches, and the characters of each.
@@ -26,8 +27,10 @@ const CHARACTERS_IN_SENTENCE: usize = 300;
 /// The number of lines after a match that may belong to its report.
 const LINES_AHEAD: usize = 1200;
 /// The number of different lines that are reported for one pattern, as violations and as warnings.
-const VIOLATIONS_MAX: usize = 100;
+const VIOLATIONS_MAX: usize = 1000;
 const WARNINGS_MAX: usize = 5;
+/// The number of violations of one pattern that also quote the lines after their own.
+const QUOTING_MAX: usize = 100;
 
 /// Lines that differ only in what changes from run to run, or reports of one crash.
 struct Found {
@@ -103,7 +106,7 @@ pub(super) fn judge(
         let rule = format!("The system's file makes lines with `{pattern}` a violation. From the first one on:");
         violations
             .extend(found.into_iter().map(|it| violation(it.sentence(), [vec![rule.clone()], it.lines].concat())));
-        violations.extend(rest.map(|summary| violation(summary, Vec::new())));
+        violations.extend(rest.map(|summary| violation(summary + REMEDY, Vec::new())));
     }
     warnings.extend(unread.clone());
     rules.has_violations().then(|| match unread {
@@ -198,7 +201,7 @@ impl Matches {
         if let Some(&position) = self.positions.get(&key) {
             self.found[position].count += 1;
         } else if self.found.len() < most {
-            quoted.extend((at..lines.len()).take(LINES_QUOTED));
+            quoted.extend((at..lines.len()).take(if self.found.len() < QUOTING_MAX { LINES_QUOTED } else { 1 }));
             let ((node, place), quoted) = (place(), quoted.into_iter().map(|at| lines[at].clone()).collect());
             let message = Some(text).filter(|text| !lines[at].contains(text.trim_start_matches("panic: ")));
             self.positions.insert(key, self.found.len());
@@ -251,10 +254,13 @@ mod tests {
             Vec::from_iter(found.iter().map(|it| &it.explanation[1])),
             ["Sat 1 ERROR no metrics", "ERROR bad checksum"]
         );
-        let many: String = (0..VIOLATIONS_MAX + 3).map(|length| format!("ERROR {}\n", "!".repeat(length))).collect();
+        let many: String =
+            (0..VIOLATIONS_MAX + 3).map(|n| format!("ERROR {n:b}\n").replace('0', "!").replace('1', "?")).collect();
         let (found, _) = judged(rules, &(many + "FATAL no log"));
         assert_eq!(found.len(), VIOLATIONS_MAX + 2);
         assert!(found[VIOLATIONS_MAX].summary.starts_with("3 more lines with `ERROR` differ"));
+        let is_overflow = |at: usize| crate::search::Identity::of(LOGS, &found[at]).is_overflow();
+        assert!(is_overflow(VIOLATIONS_MAX) && !is_overflow(VIOLATIONS_MAX - 1));
     }
 
     #[test]

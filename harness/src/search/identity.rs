@@ -8,7 +8,7 @@ use crate::{
     mask::{masked, plain},
     pattern::matches,
     shrink::RECOVERY,
-    system::described::UNEXPLAINED_INVALID,
+    system::described::{MORE_MESSAGES, UNEXPLAINED_INVALID},
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
@@ -68,6 +68,7 @@ impl Identity {
                 let lines: BTreeSet<String> = violation.explanation.iter().map(|line| masked(line)).collect();
                 Identity::OwnCheck { message: Vec::from_iter(lines).join("; ") }
             }
+            "own-check" if violation.summary.contains(MORE_MESSAGES) => property(),
             "own-check" => Identity::OwnCheck { message: masked(&violation.summary) },
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
@@ -114,6 +115,11 @@ impl Identity {
             ) => true,
             _ => self == other,
         }
+    }
+
+    /// Returns whether it only counts the lines or the messages beyond a limit. Any bug may be among them.
+    pub fn is_overflow(&self) -> bool {
+        matches!(self, Identity::Property { checker, .. } if checker == "logs" || checker == "own-check")
     }
 
     /// Returns whether the system has named the cause itself, so that the faults before it do not matter.

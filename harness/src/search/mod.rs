@@ -22,7 +22,7 @@ pub use identity::Identity;
 pub use load::Load;
 pub use moments::{Moments, Seen};
 pub use observed::Observed;
-pub use reduction::{Attempt, Reduction, beginning_before, episode_at};
+pub use reduction::{Attempt, Reduction, beginning_before, episode_at, without};
 pub use signature::{Signature, Suspect, cause};
 pub use story::Purpose;
 pub use timeline::Episodes;

@@ -68,6 +68,7 @@ impl Observed {
         let has_cause = has_broken_raft || all.iter().any(Observed::is_crash);
         all.retain(|it| match it.identity {
             _ if !it.symptom.is_safety() => !has_cause,
+            _ if it.identity.is_overflow() => true,
             Identity::WrongAnswer { .. } | Identity::Property { .. } => !has_broken_raft,
             _ => true,
         });

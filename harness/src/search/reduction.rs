@@ -5,7 +5,7 @@
 //! proof. Rounds make up for a candidate that shows it only sometimes. The nemeses make the signature, so the candidates
 //! that leave some of them out get a second and longer try.
 
-use super::signature::cause;
+use super::signature::{STALLING, cause};
 use crate::{
     nemesis::{PlannedFault, Round, Wait, earliest},
     statistics::Rate,
@@ -162,6 +162,12 @@ pub fn episode_at(round: &Round, time_ns: u64) -> Round {
     keeping(round, |position| last.is_some_and(|last| episodes[last] == episodes[position]))
 }
 
+/// Returns a round of the same length without these nemeses, and without those that can act as their partition.
+pub fn without(round: &Round, nemeses: &BTreeSet<String>) -> Round {
+    let is_named = |name| nemeses.contains(name) || nemeses.contains("partition") && STALLING.contains(&name);
+    Round { length: round.length, ..keeping(round, |position| !is_named(cause_at(round, position))) }
+}
+
 /// Returns the faults that can begin before this time.
 pub fn beginning_before(faults: Vec<PlannedFault>, end: Duration) -> Vec<PlannedFault> {
     let starts = earliest(&faults);
@@ -293,6 +299,12 @@ mod tests {
         });
         assert_eq!(tried.borrow()[..2], ["kill", "partition pause"]);
         assert_eq!(causes(&reduction.best.round), ["kill"].into());
+    }
+
+    #[test]
+    fn a_round_keeps_its_length_without_a_nemesis() {
+        let rest = without(&trial(), &["kill".to_owned(), "pause".to_owned()].into());
+        assert_eq!((causes(&rest), rest.length), (["partition"].into(), trial().length));
     }
 
     #[test]

@@ -16,7 +16,7 @@ const MESSAGE_MAX: usize = 120;
 pub(super) const PROCESSES: &str = "processes";
 const WRONG_ANSWERS: &str = "wrong answers";
 /// The nemeses that can keep the messages of a link back for a while, as a partition does.
-const STALLING: [&str; 3] = ["delay", "loss", "rate"];
+pub(super) const STALLING: [&str; 3] = ["delay", "loss", "rate"];
 
 /// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
 pub fn cause(nemesis: &str) -> &str {

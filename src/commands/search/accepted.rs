@@ -90,6 +90,7 @@ impl Entry {
         let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
             || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
         has_kind
+            && !observed.identity.is_overflow()
             && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
             && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
     }
@@ -123,11 +124,7 @@ impl Entry {
 
 /// Returns the symptoms of a finding with their names, each under the nemeses that the finding needs.
 fn shown(finding: &Finding) -> impl Iterator<Item = (Observed, String)> {
-    let of_cases = finding.cases.iter().map(|case| {
-        let mut observed = case.observed.clone();
-        observed.signature.nemeses.clone_from(&finding.first().signature.nemeses);
-        (observed, case.observed.symptom.to_string())
-    });
+    let of_cases = finding.cases.iter().map(|case| (finding.shown(case), case.observed.symptom.to_string()));
     of_cases.chain(finding.symptoms_without_case().map(|name| (finding.first().clone(), name.clone())))
 }
 
@@ -150,7 +147,7 @@ impl Accepted {
 
     /// Returns the text of a file that accepts these findings.
     pub fn text(findings: &[Finding]) -> String {
-        let entries = findings.iter().flat_map(|finding| {
+        let entries = findings.iter().filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
             let variants = BTreeSet::from_iter(finding.cases.iter().map(|case| &case.observed.variant));
             variants.into_iter().map(|variant| Entry::of(finding, variant))
         });
@@ -161,7 +158,23 @@ impl Accepted {
     }
 
     pub fn covers(&self, observed: &Observed) -> bool {
-        self.accepted.iter().any(|entry| entry.covers(observed, &observed.symptom.to_string()))
+        !self.covering(observed).is_empty()
+    }
+
+    /// Returns the positions of the entries that accept a symptom.
+    pub fn covering(&self, observed: &Observed) -> Vec<usize> {
+        let name = observed.symptom.to_string();
+        (0..self.accepted.len()).filter(|position| self.accepted[*position].covers(observed, &name)).collect()
+    }
+
+    /// Returns the nemeses of the entries that accept a symptom, unless one accepts it without a fault, too.
+    fn needed_nemeses(&self, mut observed: Observed) -> BTreeSet<String> {
+        let entries = self.covering(&observed);
+        observed.signature.nemeses.clear();
+        if self.covers(&observed) {
+            return BTreeSet::new();
+        }
+        entries.into_iter().flat_map(|it| &self.accepted[it].nemeses).map(|name| cause(name).to_owned()).collect()
     }
 
     /// Notes which symptoms of a finding are accepted.
@@ -171,6 +184,9 @@ impl Accepted {
         let marks = Vec::from_iter(shown(finding).map(is_covered));
         finding.is_accepted = !marks.contains(&false);
         finding.cases.iter_mut().zip(marks).for_each(|(case, is_accepted)| case.is_accepted = is_accepted);
+        for position in 0..finding.cases.len() {
+            finding.cases[position].accepted_under = self.needed_nemeses(finding.shown(&finding.cases[position]));
+        }
     }
 
     fn named(&self) -> impl Iterator<Item = (String, &Entry)> {

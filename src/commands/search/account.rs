@@ -158,6 +158,12 @@ pub struct Account {
     pub undecided: u64,
     /// The drawn trials that were judged to their end, and showed nothing but accepted findings.
     pub passed: u64,
+    /// The trials whose missed limits count as consequences of accepted crashes.
+    #[serde(default)]
+    pub excused_by_crash: u64,
+    /// The trials with more different lines or messages than became findings.
+    #[serde(default)]
+    pub with_unlisted: u64,
     pub kinds: BTreeMap<Undecided, Group>,
 }
 
@@ -173,6 +179,8 @@ impl Account {
         self.clean += other.clean;
         self.with_finding += other.with_finding;
         self.passed += other.passed;
+        self.excused_by_crash += other.excused_by_crash;
+        self.with_unlisted += other.with_unlisted;
         for (kind, group) in other.kinds {
             let own = self.add(kind, group.trials, &group.reason);
             if own.reproduce.is_none() && group.reproduce.is_some() {

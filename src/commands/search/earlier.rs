@@ -50,5 +50,5 @@ fn case_of(finding: &Finding, search: &Path) -> Result<Case, String> {
     let mut observed = observed.ok_or_else(|| format!("its run does not show `{}`", finding.symptom))?;
     observed.signature.nemeses.clone_from(&finding.signature.nemeses);
     observed.earlier_kind.clone_from(&finding.signature.kind);
-    Ok(Case { observed, is_accepted: finding.is_accepted, reproduce: finding.reproduce.clone() })
+    Ok(Case { is_accepted: finding.is_accepted, reproduce: finding.reproduce.clone(), ..Case::new(observed) })
 }

@@ -2,7 +2,7 @@
 
 use crate::exit::Exit;
 use harness::{
-    search::{Observed, Signature},
+    search::{Identity, Observed, Signature},
     shrink::Symptom,
     statistics::Rate,
 };
@@ -46,17 +46,20 @@ pub struct Case {
     #[serde(flatten)]
     pub observed: Observed,
     pub is_accepted: bool,
+    /// The nemeses without which it would not be accepted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted_under: BTreeSet<String>,
     /// The command that runs the saved test.
     pub reproduce: String,
 }
 
 impl Case {
     pub fn new(observed: Observed) -> Case {
-        Case { observed, is_accepted: false, reproduce: String::new() }
+        Case { observed, is_accepted: false, accepted_under: BTreeSet::new(), reproduce: String::new() }
     }
 
     /// Returns words such as `set-full: Lost Element, in the variant fast`.
-    pub fn name(&self) -> String {
+    fn name(&self) -> String {
         let variant = self.observed.variant.iter().map(|name| format!(", in the variant {name}"));
         format!("{}{}", self.observed.symptom, variant.collect::<String>())
     }
@@ -84,6 +87,25 @@ impl Finding {
 
     pub fn first(&self) -> &Observed {
         &self.cases[0].observed
+    }
+
+    /// Returns the symptom of a case under the nemeses that the finding needs.
+    pub fn shown(&self, case: &Case) -> Observed {
+        let mut observed = case.observed.clone();
+        observed.signature.nemeses.clone_from(&self.first().signature.nemeses);
+        observed
+    }
+
+    /// Returns the name of a case. If another one has that name, it also says what differs.
+    pub fn name_of(&self, case: &Case) -> String {
+        let (name, identity) = (case.name(), &case.observed.identity);
+        match identity {
+            _ if self.cases.iter().filter(|it| it.name() == name).count() < 2 => name,
+            Identity::Crash { frames, .. } if frames.len() > 1 => {
+                format!("{name}, as {identity}, called from {}", frames[1..].join(", "))
+            }
+            _ => format!("{name}, as {identity}"),
+        }
     }
 
     /// Updates the fields that repeat those of the cases.

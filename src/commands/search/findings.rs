@@ -13,7 +13,7 @@ use harness::{
     test::Test,
 };
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     mem,
     path::{Path, PathBuf},
 };
@@ -23,6 +23,11 @@ const SHARE: f64 = 0.35;
 /// A candidate is tried only if so many trials of its length fit into the rest of the budget, one after the other.
 const LAST_TRIALS: f64 = 2.5;
 
+/// Each finding keeps a run. So of the lines and messages in one trial, only so many become findings: of those that are
+/// not accepted, and of those that one entry accepts.
+pub(super) const MESSAGES_MAX: usize = 100;
+pub(super) const ACCEPTED_MAX: usize = 3;
+
 /// A finding while it is shrunk and replayed.
 pub(super) struct Shrinking {
     test: Test,
@@ -30,6 +35,21 @@ pub(super) struct Shrinking {
 }
 
 impl Search<'_> {
+    /// Leaves out the lines and messages of a trial that are too many to list.
+    pub(super) fn thin_out(&mut self, violations: &mut Vec<Observed>) {
+        let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
+        violations.retain(|observed| {
+            if !observed.identity.has_message() {
+                return true;
+            }
+            let counts = self.accepted.covering(observed).into_iter();
+            let least = counts.map(|entry| *of_entries.entry(entry).and_modify(|it| *it += 1).or_insert(1)).min();
+            open += usize::from(least.is_none());
+            least.map_or(open <= MESSAGES_MAX, |count| count <= ACCEPTED_MAX)
+        });
+        self.state.account.with_unlisted += u64::from(open > MESSAGES_MAX);
+    }
+
     /// Counts the violations of a run. Each new symptom keeps the run.
     pub(super) fn note(&mut self, violations: Vec<Observed>, run: &Path) -> Result<(), Failure> {
         let (mut counted, now_s) = (BTreeSet::new(), self.now_s());
@@ -41,7 +61,10 @@ impl Search<'_> {
             let Some(position) = position else { continue };
             let line = match position {
                 0 => format!("finding {number}: {}: {summary}", finding.title()),
-                _ => format!("finding {number} has a new symptom, {}: {summary}", finding.cases[position].name()),
+                _ => format!(
+                    "finding {number} has a new symptom, {}: {summary}",
+                    finding.name_of(&finding.cases[position])
+                ),
             };
             self.say(&line);
             self.keep(number, position, run)?;

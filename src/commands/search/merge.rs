@@ -21,7 +21,13 @@ pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
     let mut searches: Vec<(State, &Path)> = Vec::new();
     for folder in &options.folders {
         let state = State::read(folder, searches.first().map(|(first, _)| first.system.as_str()));
-        searches.push((state.map_err(|error| Failure::bad_input(format!("{}: {error}", folder.display())))?, folder));
+        let state = state.map_err(|error| Failure::bad_input(format!("{}: {error}", folder.display())))?;
+        match searches.iter().find(|(known, _)| known.is_same(&state)) {
+            Some((_, first)) => {
+                eprintln!("warning: {} is left out: it is the same search as {}", folder.display(), first.display())
+            }
+            None => searches.push((state, folder)),
+        }
     }
     let mut whole = State::new(searches[0].0.system.clone(), searches[0].0.seed);
     let slices = BTreeSet::from_iter(searches.iter().filter_map(|(state, _)| state.slice).map(|it| (it.number, it.of)));

@@ -2,6 +2,7 @@
 
 mod accepted;
 mod account;
+mod controls;
 mod earlier;
 mod finding;
 mod findings;
@@ -30,6 +31,7 @@ use crate::{
     registry,
 };
 use accepted::Accepted;
+use controls::Control;
 use findings::Shrinking;
 use harness::{
     series::{Headroom, Keep, Series},
@@ -166,6 +168,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
         space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
     }
+    variants.left_out.iter().for_each(|(name, _)| _ = state.variants.entry(name.clone()).or_default());
     eprintln!("seed {} · {} · {} · {}", state.seed, state.system, options.budget, folder.display());
 
     let mut search = Search::new(options, &variants, accepted, (state, folder), budget)?;
@@ -201,6 +204,8 @@ struct Search<'a> {
     shrinking: BTreeMap<u32, Shrinking>,
     /// The doubts by their numbers.
     replays: BTreeMap<u32, Replays>,
+    /// The controls that have begun, or did not fit into the budget.
+    tried_controls: Vec<Control>,
     /// The number of trials that were drawn, and that number at the next measurement of the rate.
     drawn: u64,
     measuring: u64,
@@ -236,6 +241,7 @@ impl<'a> Search<'a> {
             headroom: Headroom::default(),
             shrinking: BTreeMap::new(),
             replays: BTreeMap::new(),
+            tried_controls: Vec::new(),
             drawn: 0,
             measuring: trials::MEASURING,
             cheapest: None,
@@ -263,6 +269,11 @@ impl<'a> Search<'a> {
     /// Goes on with the findings and the doubts that an earlier search has left unfinished.
     fn take_up(&mut self) -> Result<(), Failure> {
         saved::name_commands(&mut self.state, &self.folder)?;
+        // A trial that was killed has not used its turn. Earlier versions did not count the turns.
+        for (name, tally) in &self.state.variants {
+            let turns = self.state.turns.entry(name.clone()).or_insert(tally.tried);
+            *turns = tally.tried.min(*turns);
+        }
         let unfinished = self.state.findings.iter().filter(|finding| finding.replays.is_none());
         for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
             self.save_first_test(number, 0)?;

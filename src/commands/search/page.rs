@@ -3,7 +3,7 @@
 use super::{
     finding::{Case, Finding},
     state::State,
-    summary::{accepted, ends, events, evidence, learned, trend, undecided, untested_variants, warnings},
+    summary::{accepted, ends, events, evidence, learned, trend, undecided, warnings},
 };
 use crate::{commands::serve::STYLE, exit::Exit};
 use harness::{search::Tally, store::RunDir};
@@ -64,7 +64,7 @@ pub fn page(state: &State, folder: &Path) -> String {
                 @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
                     p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| reports::glossary::situation(name))).join(", ")) } }
                 }
-                @if !untested_variants(state).is_empty() { p { b { "Variants: " } (untested_variants(state).join(", ")) } }
+                @if !state.untested_variants().is_empty() { p { b { "Variants: " } (state.untested_variants().join(", ")) } }
                 h2 { "Tried" }
                 div.columns {
                     (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
@@ -86,7 +86,7 @@ fn finding(finding: &Finding, folder: &Path) -> Markup {
             }
             p.muted { (evidence(finding)) "." }
             @for (position, one) in finding.cases.iter().enumerate() {
-                (case(one, folder, &finding.folder(Path::new(""), position)))
+                (case((one, &finding.name_of(one)), folder, &finding.folder(Path::new(""), position)))
             }
             @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } }
         }
@@ -94,11 +94,11 @@ fn finding(finding: &Finding, folder: &Path) -> Markup {
 }
 
 /// Shows a case, whose files are at this place in the folder of the search.
-fn case(case: &Case, folder: &Path, place: &Path) -> Markup {
+fn case((case, name): (&Case, &str), folder: &Path, place: &Path) -> Markup {
     let (run, link) = (folder.join(place).join("run"), place.display().to_string());
     let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
     html! {
-        p { b { (case.name()) } (accepted(case.is_accepted)) ": " (case.observed.summary) }
+        p { b { (name) } (accepted(case.is_accepted)) ": " (case.observed.summary) }
         pre { (case.reproduce) }
         p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
         @if let Ok(explanation) = explanation { details { summary { "Explanation" } pre { (explanation.text()) } } }

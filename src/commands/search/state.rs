@@ -2,6 +2,7 @@
 
 use super::{
     account::{Account, End, Group, Undecided},
+    controls::Control,
     finding::{Case, Finding},
 };
 use crate::{commands::test_all::Slice, config::Span, exit::Exit, recorded};
@@ -12,7 +13,7 @@ use harness::{
 use reports::text::plural;
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io,
     path::{Path, PathBuf},
 };
@@ -51,7 +52,13 @@ pub struct State {
     /// The trials by their variant, and how many of them were judged.
     #[serde(default)]
     pub variants: BTreeMap<String, Tally>,
+    /// The drawn trials by their variant.
+    #[serde(default)]
+    pub turns: BTreeMap<String, u64>,
     pub findings: Vec<Finding>,
+    /// The replays without the nemeses of accepted findings that were judged.
+    #[serde(default)]
+    pub controls: Vec<Control>,
     /// The number of findings so far, with those that turned out to be others.
     pub last_number: u32,
     /// The missed limits that wait for replays, and the number of those so far.
@@ -232,6 +239,8 @@ impl State {
             let tally = self.variants.entry(name).or_default();
             (tally.tried, tally.worked) = (tally.tried + tried, tally.worked + worked);
         }
+        other.turns.into_iter().for_each(|(name, turns)| *self.turns.entry(name).or_default() += turns);
+        self.controls.extend(other.controls);
         for doubt in other.doubts {
             self.last_doubt += 1;
             self.doubts.push(Doubt { number: self.last_doubt, ..doubt });
@@ -278,6 +287,36 @@ impl State {
         replace_json(&folder.join(FILE), self)
     }
 
+    /// Returns whether both are one search, or copies of it. No two searches take exactly the same time.
+    pub fn is_same(&self, other: &State) -> bool {
+        let key = |it: &State| (it.seed, it.slice.map(|it| it.number), it.trials, it.spent_s, it.trials_s);
+        key(self) == key(other)
+    }
+
+    /// Returns the variants of which no trial was judged.
+    pub fn untested_variants(&self) -> Vec<&str> {
+        self.variants.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// Returns what the search has left open although no exit code says so, each part after a semicolon.
+    fn gaps(&self) -> String {
+        let mut gaps = match &self.untested_variants()[..] {
+            [] => String::new(),
+            [one] => format!("; the variant {one} was not tested"),
+            all => format!("; the variants {} were not tested", all.join(", ")),
+        };
+        let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
+        if due > 0 {
+            let findings = plural(due, "accepted finding was", "accepted findings were");
+            gaps += &format!("; {findings} not replayed without the accepted nemeses, and may not need them");
+        }
+        if self.account.excused_by_crash > 0 {
+            let trials = plural(self.account.excused_by_crash, "trial", "trials");
+            gaps += &format!("; in {trials}, an outage or another missed limit was put down to an accepted crash");
+        }
+        gaps
+    }
+
     /// Returns the exit code, with its reason.
     pub fn verdict(&self) -> (Exit, String) {
         let groups = self.groups();
@@ -315,7 +354,8 @@ impl State {
             None => None,
         };
         reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
-        reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason")
+        let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
+        (exit, reason + &self.gaps())
     }
 }
 

@@ -4,6 +4,7 @@ use super::{
     accepted::Accepted,
     account::{Account, Group, Undecided},
     finding::Finding,
+    findings::MESSAGES_MAX,
     page,
     state::{Profile, State},
 };
@@ -89,12 +90,11 @@ pub fn undecided(kind: Undecided, Group { trials, reason, .. }: &Group) -> Strin
 
 pub fn warnings(state: &State) -> Vec<String> {
     let unused = state.unused.iter().map(|entry| format!("{entry} matches nothing that this search has found"));
-    state.warnings.iter().cloned().chain(unused).collect()
-}
-
-/// Returns the variants of which no trial was judged.
-pub fn untested_variants(state: &State) -> Vec<&str> {
-    state.variants.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
+    let unlisted = Some(state.account.with_unlisted).filter(|trials| *trials > 0).map(|trials| {
+        let trials = plural(trials, "trial", "trials");
+        format!("{trials} had more than {MESSAGES_MAX} different lines or messages; only the first are findings")
+    });
+    state.warnings.iter().cloned().chain(unused).chain(unlisted).collect()
 }
 
 pub fn accepted(is_accepted: bool) -> &'static str {
@@ -110,7 +110,7 @@ pub fn text(state: &State, folder: &Path) -> String {
     text += &beside("seen       ", &trend(state));
     text += &beside("events     ", &events(state));
     let [faults, workloads, _] = state.coverage.unreached();
-    let variants = untested_variants(state).into_iter().map(|name| format!("the variant {name}"));
+    let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
     let untested = Vec::from_iter(variants.chain([faults, workloads].concat().into_iter().map(str::to_owned)));
     if !untested.is_empty() {
         text += &beside("not tested ", &untested.join(", "));
@@ -125,7 +125,7 @@ pub fn text(state: &State, folder: &Path) -> String {
         text += &format!("\n{}", beside(&sign, &(finding.title() + accepted(finding.is_accepted))));
         for (position, case) in finding.cases.iter().enumerate() {
             if finding.cases.len() > 1 {
-                text += &beside("   · ", &(case.name() + accepted(case.is_accepted)));
+                text += &beside("   · ", &(finding.name_of(case) + accepted(case.is_accepted)));
             }
             text += &beside("     ", &case.observed.summary);
             text.extend((position == 0).then(|| beside("     ", &evidence(finding))));
@@ -172,7 +172,7 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
                 finding.signature.to_string() + &variant.unwrap_or_default(),
                 if is_accepted { Exit::Valid } else { finding.exit_unless_accepted() },
                 one.observed.summary.clone(),
-                format!("{}\n{}\n{}", one.name(), evidence(finding), one.reproduce),
+                format!("{}\n{}\n{}", finding.name_of(one), evidence(finding), one.reproduce),
             )
         })
     });

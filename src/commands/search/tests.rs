@@ -30,6 +30,7 @@ struct Made {
     obstacles: Obstacles,
     variant: Option<&'static str>,
     is_unbearable: bool,
+    lacks_kill: bool,
     /// The exit code of a trial that could not be run.
     error: Option<Exit>,
 }
@@ -49,6 +50,7 @@ impl Made {
         kill.evidence.effect = Effect::Installed;
         let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
         let mut results = Results { faults: vec![kill], obstacles, aftermath, ..Results::default() };
+        results.faults.retain(|_| !self.lacks_kill);
         for &(checker, property, text) in &self.violations {
             let (summary, explanation) = (text.to_owned(), vec![String::new(), text.to_owned()]);
             let invalid = || CheckResult { verdict: Verdict::Invalid, ..CheckResult::default() };
@@ -85,6 +87,12 @@ impl Made {
             results: self.error.is_none().then(|| Box::new(results)),
         };
         search.end_trial((task, !self.is_unbearable), &Proposal::new("", (test, Vec::new())), &outcome).unwrap();
+    }
+
+    fn control(&self, search: &mut Search<'_>) {
+        let (_, control) = search.next_control().unwrap().expect("a control is due");
+        Made { lacks_kill: true, ..self.clone() }.end(search, Task::Control(Box::new(control)));
+        assert!(search.next_control().unwrap().is_none());
     }
 
     fn replay(&self, search: &mut Search<'_>) {
@@ -292,6 +300,72 @@ fn entries_of_earlier_versions_accept_as_before_with_warnings() {
     assert_eq!(Stored::of(&entry("wrong answers", "'pause'"), &[with(&[LOST])]).ends().0, 1);
     assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS])]).ends().0, 0);
     assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS, CHECKSUM])]).ends().0, 1);
+}
+
+#[test]
+fn an_entry_with_nemeses_hides_no_bug_that_needs_none() {
+    let known = Accepted::text(&Stored::of("", &[with(&[LOST])]).state().findings);
+    let after = |control: Option<Made>| {
+        let stored = Stored::of(&known, &[with(&[LOST])]);
+        stored.resume(&known, |search| control.iter().for_each(|made| made.control(search)));
+        let (exit, reason) = Stored::merged(&[&stored]).state().verdict();
+        (exit.code(), reason.contains("not replayed without"))
+    };
+    assert_eq!(after(None), (0, true));
+    assert_eq!(after(Some(Made::default())), (0, false));
+    assert_eq!(after(Some(with(&[LOST]))), (1, false));
+    assert_eq!(after(Some(Made { error: Some(Exit::Unknown), ..Made::default() })), (0, true));
+    let line = Stored::of(&KNOWN_LINE.replace("[]", "['kill']"), &[with(&[METRICS])]).state();
+    assert!(line.findings[0].is_accepted && line.due_controls().next().is_none());
+}
+
+#[test]
+fn the_count_of_further_messages_is_never_accepted() {
+    let more = ("own-check", "Own Check", "4 more messages of the command `check` differ from the 9 that are reported");
+    let all = "[[accepted]]\nkind = '*'\nnemeses = []\n\
+               [[accepted]]\nkind = 'property'\nchecker = '*'\nproperty = '*'\nnemeses = []";
+    let stored = Stored::of(all, &[with(&[more])]);
+    assert_eq!(stored.ends().0, 1);
+    assert!(!Accepted::text(&stored.state().findings).contains("kind"));
+}
+
+#[test]
+fn many_accepted_lines_are_few_findings_and_hide_no_other() {
+    let line = |length| ("logs", "Clean Logs", &*format!("ERROR no {}", "!".repeat(length)).leak());
+    let stored = Stored::of(KNOWN_LINE, &[with(&Vec::from_iter((1..150).map(line).chain([CHECKSUM])))]);
+    assert_eq!((stored.ends().0, stored.state().findings.len()), (1, findings::ACCEPTED_MAX + 1));
+}
+
+#[test]
+fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
+    let crash = ("processes", "Process Liveness", "panic: no log");
+    let known = Accepted::text(&Stored::of("", &[with(&[crash])]).state().findings);
+    let trials = [with(&[crash]), with(&[crash, OUTAGE]), Made { violations: vec![crash], ..not_recovered() }];
+    let mut state = Stored::of(&known, &trials).state();
+    state.variants.entry("safe".to_owned()).or_default();
+    let (exit, reason) = state.verdict();
+    assert_eq!(exit, Exit::Valid);
+    assert!(
+        reason.contains("the variant safe was not tested") && reason.contains("in 2 trials, an outage"),
+        "{reason}"
+    );
+}
+
+#[test]
+fn two_symptoms_of_a_finding_have_two_names() {
+    use harness::{checker::objects::WrongAnswer, search::Identity};
+    let mut state = Stored::of("", &[with(&[LOST])]).state();
+    let mut missed = state.findings[0].first().clone();
+    missed.identity = Identity::WrongAnswer { class: WrongAnswer::Missed };
+    assert_eq!(state.note(missed, 0.0), (1, Some(1)));
+    let finding = &state.findings[0];
+    assert_ne!(finding.name_of(&finding.cases[0]), finding.name_of(&finding.cases[1]));
+}
+
+#[test]
+fn a_search_is_the_same_as_its_copy_only() {
+    let [one, other] = [(); 2].map(|()| Stored::of("", &[Made::default()]));
+    assert!(one.state().is_same(&one.state()) && !one.state().is_same(&other.state()));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use super::{
     Search,
     account::{End, Shown, Undecided},
+    controls::Control,
     outages::Replay,
     saved,
     space::Trial,
@@ -15,6 +16,7 @@ use harness::{
     search::{Attempt, Observed, Seen},
     seed,
     series::{Headroom, Keep, Outcome, Proposal, Strategy},
+    shrink::Symptom,
     store::{RunDir, read_history},
 };
 use rand::RngExt;
@@ -63,6 +65,8 @@ pub(super) enum Task {
     Explore,
     /// To shrink or to replay the finding with this number.
     Attempt(u32, Attempt),
+    /// To replay an accepted symptom without the nemeses of its entries.
+    Control(Box<Control>),
     /// To replay the doubt with this number.
     Replay {
         number: u32,
@@ -201,12 +205,23 @@ impl Search<'_> {
         let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
         let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
         let all = outcome.results.iter().flat_map(|results| Observed::all(results, proposal.test.variant.as_deref()));
-        let (violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
+        let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
         let has_crash = violations.iter().any(Observed::is_crash);
         self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty(), has_crash);
         self.add_findings(&violations, &mut shown);
+        let has_missed = outcome.results.iter().any(|results| {
+            results.obstacles.not_recovered.is_some() || Symptom::all(results).iter().any(|(it, _)| !it.is_safety())
+        });
+        // The results do not say whether the crash has caused the outage.
+        self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
+        self.thin_out(&mut violations);
         match task {
+            Task::Control(control) => {
+                self.state.controls.extend(shown.obstacle.is_none().then_some(*control));
+                self.note(violations, run)?;
+                self.save()?;
+            }
             Task::Attempt(number, attempt) if !self.is_ended() => {
                 self.end_attempt((number, attempt), violations, run)?
             }
@@ -316,7 +331,8 @@ impl Search<'_> {
             let seed = self.next_seed().wrapping_add(attempt << 32);
             let mut moments = self.state.coverage.moments.clone();
             // If no trial of a variant fits, the next variant may still have one.
-            let space = self.variants.of(self.state.seed.wrapping_add(self.drawn + attempt * 2 / DRAWS_MAX));
+            let due = self.variants.due(&self.state);
+            let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
             let (age, longest) = (Duration::from_secs_f64(self.now_s()), self.left() / PARTS_MIN);
             let trial = space.draw((seed, slice, age), longest, profile, &self.avoided(seed), &mut moments);
             let trial = trial.map_err(Failure::bad_input)?;
@@ -324,6 +340,7 @@ impl Search<'_> {
             if cost <= self.left() {
                 self.state.coverage.moments = moments;
                 self.drawn += 1;
+                space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
                 return Ok(Some(trial));
             }
             self.cheapest = Some(self.cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
@@ -359,8 +376,12 @@ impl Exploration<'_, '_> {
         if self.running.len() as f64 >= jobs || is_one_alone || is_due_alone && !self.running.is_empty() {
             return Ok(None);
         }
-        let refining = tasks().filter(|task| matches!(task, Task::Attempt(..) | Task::Replay { .. })).count();
+        let refining = tasks().filter(|task| !matches!(task, Task::Measure | Task::Explore)).count();
         if (refining as f64) < jobs * REFINING_MAX {
+            if !is_due_alone && let Some((mut trial, control)) = search.next_control()? {
+                trial.test.seed = search.next_seed();
+                return Ok(Some((trial, Task::Control(Box::new(control)))));
+            }
             let attempt = if is_due_alone { None } else { search.next_attempt() };
             let next = attempt.map(|(number, attempt, trial)| (trial, Task::Attempt(number, attempt))).or_else(|| {
                 let Replay { number, trial, is_alone } = replay?;
@@ -408,7 +429,7 @@ impl Strategy for Exploration<'_, '_> {
         search.refining += match running.task {
             Task::Measure | Task::Explore => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,
-            Task::Attempt(..) | Task::Replay { .. } => took.div_f64(search.jobs().max(1.0)),
+            Task::Attempt(..) | Task::Control(_) | Task::Replay { .. } => took.div_f64(search.jobs().max(1.0)),
         };
         self.last = self.planned.is_some().then(|| Measured::of(outcome, took));
         let end = search.end_trial((running.task, running.is_bearable), proposal, outcome)?;

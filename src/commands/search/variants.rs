@@ -1,6 +1,6 @@
 //! The variants of a system in a search. Each has its own settings, workloads and faults.
 
-use super::space::Space;
+use super::{space::Space, state::State};
 use crate::{cli::TestOptions, config, system_defaults::SystemDefaults, system_file};
 use std::time::Duration;
 use toml::Table;
@@ -40,9 +40,15 @@ impl Variants {
         self.spaces.iter().find(|space| space.measures_fail_over()).unwrap_or(&self.spaces[0])
     }
 
-    /// Returns the variant of a trial. The variants take turns.
-    pub fn of(&self, turn: u64) -> &Space {
-        &self.spaces[(turn % self.spaces.len() as u64) as usize]
+    /// Returns the variants in the order in which they are due: the least tried one first. Among equals, the slices of
+    /// a search begin as far apart as they can.
+    pub fn due(&self, state: &State) -> Vec<&Space> {
+        let count = self.spaces.len();
+        let ahead = state.slice.map_or(0, |slice| (slice.number - 1).saturating_mul(count) / slice.of.min(count));
+        let mut due = Vec::from_iter(&self.spaces);
+        due.rotate_left((state.seed.wrapping_add(ahead as u64) % count as u64) as usize);
+        due.sort_by_key(|space| space.usual.variant.as_ref().and_then(|name| state.turns.get(name)).unwrap_or(&0));
+        due
     }
 
     /// Returns the time for which clients work in the shortest trial that can be drawn.
@@ -85,7 +91,7 @@ mod tests {
     }
 
     fn check(variants: &Variants, seed: u64) {
-        let (space, moments) = (variants.of(seed), &mut Moments::default());
+        let (space, moments) = (variants.due(&State::new(String::new(), seed))[0], &mut Moments::default());
         let trial = space.draw((seed, 0, Duration::ZERO), Duration::MAX, &Profile::example(), &[], moments);
         let trial = trial.expect("a trial");
         let (test, nemeses) = (&trial.test, plan::families(&trial.faults));
@@ -101,11 +107,26 @@ mod tests {
     #[test]
     fn the_settings_of_each_variant_hold_in_its_trials() {
         let all = variants("").expect("variants");
-        let names = BTreeSet::from_iter((0..3).filter_map(|turn| all.of(turn).usual.variant.as_deref()));
+        let names = BTreeSet::from_iter(all.spaces.iter().filter_map(|space| space.usual.variant.as_deref()));
         assert_eq!(names, ["alone", "cluster", "weak"].into());
         assert_eq!(all.spaces[0].workloads, ["set"]);
         assert_eq!(all.first().usual.variant.as_deref(), Some("cluster"));
         assert_eq!(variants("--variant alone").expect("a variant").spaces.len(), 1);
+    }
+
+    #[test]
+    fn the_least_tried_variant_is_next_and_slices_begin_at_different_ones() {
+        let all = variants("").expect("variants");
+        let next = |state: State| all.due(&state)[0].usual.variant.clone().expect("a name");
+        for seed in 0..3 {
+            let turns = [("alone".to_owned(), 2), ("cluster".to_owned(), 1)].into();
+            assert_eq!(next(State { turns, seed, ..State::default() }), "weak");
+        }
+        for (of, different) in [(2, 2), (3, 3), (20, 3)] {
+            let slices = (1..=of.min(3)).map(|number| format!("{number}/{of}").parse().ok());
+            let firsts = BTreeSet::from_iter(slices.map(|slice| next(State { slice, ..State::default() })));
+            assert_eq!(firsts.len(), different);
+        }
     }
 
     #[test]

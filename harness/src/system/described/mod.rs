@@ -14,7 +14,7 @@ mod verdict;
 
 pub use description::Description;
 pub use mistake::Mistake;
-pub(crate) use verdict::UNEXPLAINED_INVALID;
+pub(crate) use verdict::{MORE_MESSAGES, UNEXPLAINED_INVALID};
 
 use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, System};
 use crate::{

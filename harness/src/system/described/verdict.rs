@@ -11,8 +11,12 @@ use std::{collections::BTreeSet, io, process::Output};
 const PROPERTY: &str = "Own Check";
 /// The summary of a violation for which the command gives no reason.
 pub(crate) const UNEXPLAINED_INVALID: &str = "the command `check` says invalid";
+/// The words in the summary of the violation that counts the messages beyond the limit.
+pub(crate) const MORE_MESSAGES: &str = "more messages of the command `check` differ";
+/// The number of violations that also quote the command's last lines.
+const QUOTING_MAX: usize = 100;
 /// The number of different messages that are reported, and the characters of each.
-const MESSAGES_MAX: usize = 100;
+const MESSAGES_MAX: usize = 1000;
 const CHARACTERS_MAX: usize = 2000;
 /// The values that turn a verdict into its opposite, as in `valid: no`.
 const DENIALS: [&str; 10] = ["false", "no", "n", "f", "0", "none", "null", "nil", "off", "never"];
@@ -135,15 +139,14 @@ fn invalid<'a>(messages: impl Iterator<Item = &'a str>, explanation: &[String]) 
         summaries.push(UNEXPLAINED_INVALID.to_owned());
     } else if summaries.len() > MESSAGES_MAX {
         let more = summaries.drain(MESSAGES_MAX..).count();
-        summaries.push(format!(
-            "{more} more messages of the command `check` differ from the {MESSAGES_MAX} that are reported"
-        ));
+        summaries.push(format!("{more} {MORE_MESSAGES} from the {MESSAGES_MAX} that are reported; let it print fewer"));
     }
-    let violation = |summary| {
-        let (property, explanation) = (PROPERTY.to_owned(), explanation.to_vec());
+    let violation = |(position, summary)| {
+        let explanation = if position < QUOTING_MAX { explanation.to_vec() } else { Vec::new() };
+        let property = PROPERTY.to_owned();
         Violation { property, summary, explanation, time: None, witness: Witness::None }
     };
-    let violations: Vec<Violation> = summaries.into_iter().map(violation).collect();
+    let violations: Vec<Violation> = summaries.into_iter().enumerate().map(violation).collect();
     // Each violation may be another bug, so all are kept.
     CheckResult { violations: violations.clone(), ..CheckResult::of(violations, [], String::new) }
 }
@@ -196,9 +199,13 @@ mod tests {
     fn each_different_message_is_a_violation_and_a_limit_shows() {
         let result = printed("invalid: n1 differs\ninvalid: n2 differs\ninvalid: no index\ninvalid");
         assert_eq!(Vec::from_iter(result.violations.iter().map(|it| &it.summary)), ["n1 differs", "no index"]);
-        let many: String =
-            (0..MESSAGES_MAX + 2).map(|length| format!("invalid: bad{}\n", "!".repeat(length))).collect();
-        assert!(printed(&many).violations[MESSAGES_MAX].summary.starts_with("2 more messages"));
+        let many: String = (0..MESSAGES_MAX + 2)
+            .map(|n| format!("invalid: bad {n:b}\n").replace('0', "!").replace('1', "?"))
+            .collect();
+        let found = printed(&many).violations;
+        assert!(found[MESSAGES_MAX].summary.starts_with("2 more messages"));
+        let is_overflow = |at: usize| crate::search::Identity::of("own-check", &found[at]).is_overflow();
+        assert!(is_overflow(MESSAGES_MAX) && !is_overflow(MESSAGES_MAX - 1));
     }
 
     proptest! {
