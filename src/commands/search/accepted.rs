@@ -3,6 +3,7 @@
 use super::finding::Finding;
 use crate::{registry, toml_text};
 use harness::{
+    checker::objects::WrongAnswer,
     search::{Identity, Observed, cause, matches},
     store::read_text,
 };
@@ -50,11 +51,12 @@ struct Entry {
 }
 
 impl Entry {
-    fn of(finding: &Finding, variant: &Option<String>) -> Entry {
-        let mut fields = serde_json::json!(finding.first().identity);
+    fn of(finding: &Finding, identity: &Identity, variant: &Option<String>) -> Entry {
+        let mut fields = serde_json::json!(identity);
         fields["kind"] = fields.as_object_mut().and_then(|fields| fields.remove(TAG)).unwrap_or_default();
         fields["nemeses"] = serde_json::json!(finding.first().signature.nemeses);
-        let symptoms = shown(finding).filter(|(observed, _)| observed.variant == *variant).map(|(_, name)| name);
+        let is_meant = |it: &Observed| it.variant == *variant && written(finding, it) == identity;
+        let symptoms = shown(finding).filter(|(observed, _)| is_meant(observed)).map(|(_, name)| name);
         let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
         Entry { variant: variant.clone(), symptoms: Some(symptoms.collect()), ..entry }
     }
@@ -91,6 +93,7 @@ impl Entry {
             || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
         has_kind
             && !observed.identity.is_overflow()
+            && !self.identity.as_ref().is_some_and(|identity| may_be_worse(&observed.identity, identity))
             && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
             && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
     }
@@ -122,6 +125,18 @@ impl Entry {
     }
 }
 
+/// An answer that is lost or stale may be a lost write, which an entry for stale answers must not accept.
+fn may_be_worse(observed: &Identity, accepted: &Identity) -> bool {
+    *observed == Identity::WrongAnswer { class: WrongAnswer::Missed }
+        && *accepted == Identity::WrongAnswer { class: WrongAnswer::Stale }
+}
+
+/// Returns the identity in the entry for this symptom of a finding.
+fn written<'a>(finding: &'a Finding, observed: &'a Observed) -> &'a Identity {
+    let first = &finding.first().identity;
+    if may_be_worse(&observed.identity, first) { &observed.identity } else { first }
+}
+
 /// Returns the symptoms of a finding with their names, each under the nemeses that the finding needs.
 fn shown(finding: &Finding) -> impl Iterator<Item = (Observed, String)> {
     let of_cases = finding.cases.iter().map(|case| (finding.shown(case), case.observed.symptom.to_string()));
@@ -148,8 +163,8 @@ impl Accepted {
     /// Returns the text of a file that accepts these findings.
     pub fn text(findings: &[Finding]) -> String {
         let entries = findings.iter().filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
-            let variants = BTreeSet::from_iter(finding.cases.iter().map(|case| &case.observed.variant));
-            variants.into_iter().map(|variant| Entry::of(finding, variant))
+            let variants = finding.cases.iter().map(|it| (written(finding, &it.observed), &it.observed.variant));
+            BTreeSet::from_iter(variants).into_iter().map(|(identity, variant)| Entry::of(finding, identity, variant))
         });
         "# Copy the entries of known weaknesses into a file for `search --accept`. A `*` stands for any text.\n"
             .to_owned()

@@ -1,7 +1,7 @@
 //! Combines the searches of several machines into one.
 
 use super::{
-    saved,
+    printed, saved,
     state::{self, State},
     summary,
 };
@@ -57,6 +57,9 @@ pub(super) fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Pat
         if !kind.folder(merged).exists() {
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;
         }
+    }
+    for (position, warning) in part.printed.iter().enumerate() {
+        whole.note_printed(warning, &printed::folder(folder, position).join(saved::RUN), merged)?;
     }
     let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));
     let of_doubts = Vec::from_iter(part.doubts.iter().map(|doubt| doubt.folder(folder)));

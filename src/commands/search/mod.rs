@@ -9,6 +9,7 @@ mod findings;
 mod merge;
 mod outages;
 mod page;
+mod printed;
 mod saved;
 mod space;
 mod state;

@@ -73,6 +73,9 @@ pub struct State {
     /// Sentences about the options, and about entries of `--accept` that accept too much.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// The warnings of trials about reports of crashes that are no violations.
+    #[serde(default)]
+    pub printed: Vec<String>,
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,

@@ -5,7 +5,7 @@ use super::{
     account::{Account, Group, Undecided},
     finding::Finding,
     findings::MESSAGES_MAX,
-    page,
+    page, printed,
     state::{Profile, State},
 };
 use crate::exit::Exit;
@@ -94,7 +94,11 @@ pub fn warnings(state: &State) -> Vec<String> {
         let trials = plural(trials, "trial", "trials");
         format!("{trials} had more than {MESSAGES_MAX} different lines or messages; only the first are findings")
     });
-    state.warnings.iter().cloned().chain(unused).chain(unlisted).collect()
+    let reports = state.printed.iter().enumerate().map(|(position, warning)| {
+        let more = if position + 1 == printed::PRINTED_MAX { "; further reports are not listed" } else { "" };
+        format!("{warning}; its run is in {} of this search{more}", printed::folder(Path::new(""), position).display())
+    });
+    state.warnings.iter().cloned().chain(unused).chain(unlisted).chain(reports).collect()
 }
 
 pub fn accepted(is_accepted: bool) -> &'static str {

@@ -31,6 +31,7 @@ struct Made {
     variant: Option<&'static str>,
     is_unbearable: bool,
     lacks_kill: bool,
+    warnings: Vec<String>,
     /// The exit code of a trial that could not be run.
     error: Option<Exit>,
 }
@@ -50,6 +51,7 @@ impl Made {
         kill.evidence.effect = Effect::Installed;
         let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
         let mut results = Results { faults: vec![kill], obstacles, aftermath, ..Results::default() };
+        results.warnings.clone_from(&self.warnings);
         results.faults.retain(|_| !self.lacks_kill);
         for &(checker, property, text) in &self.violations {
             let (summary, explanation) = (text.to_owned(), vec![String::new(), text.to_owned()]);
@@ -360,6 +362,31 @@ fn two_symptoms_of_a_finding_have_two_names() {
     assert_eq!(state.note(missed, 0.0), (1, Some(1)));
     let finding = &state.findings[0];
     assert_ne!(finding.name_of(&finding.cases[0]), finding.name_of(&finding.cases[1]));
+}
+
+#[test]
+fn an_entry_for_stale_answers_does_not_accept_one_that_may_be_lost() {
+    use harness::{checker::objects::WrongAnswer, search::Identity};
+    let mut state = Stored::of("", &[with(&[LOST])]).state();
+    state.findings[0].cases[0].observed.identity = Identity::WrongAnswer { class: WrongAnswer::Stale };
+    let stale = state.findings[0].first().clone();
+    let missed =
+        harness::search::Observed { identity: Identity::WrongAnswer { class: WrongAnswer::Missed }, ..stale.clone() };
+    let accepts = |state: &State| {
+        [&stale, &missed].map(|it| Accepted::parse(&Accepted::text(&state.findings)).unwrap().covers(it))
+    };
+    assert_eq!(accepts(&state), [true, false]);
+    state.note(missed.clone(), 0.0);
+    assert_eq!(accepts(&state), [true, true]);
+}
+
+#[test]
+fn each_report_of_a_crash_that_is_no_violation_is_a_warning_with_a_run() {
+    let printed = |text: &str| Made { warnings: vec![text.to_owned()], ..Made::default() };
+    let said = ["n1 printed `panic: 7` (a)", "n2 printed `panic: 8` (b)", "n1 printed `KeyError` (a)", "it was slow"];
+    let merged = Stored::merged(&[&Stored::of("", &said.map(printed))]);
+    assert_eq!((merged.ends().0, summary::warnings(&merged.state()).len()), (0, 2));
+    assert!(fs::read_to_string(merged.path().join("warnings/2/run/results.json")).unwrap().contains("KeyError"));
 }
 
 #[test]

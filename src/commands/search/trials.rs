@@ -215,6 +215,9 @@ impl Search<'_> {
         });
         // The results do not say whether the crash has caused the outage.
         self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
+        for warning in outcome.results.iter().flat_map(|results| &results.warnings) {
+            self.state.note_printed(warning, run, &self.folder)?;
+        }
         self.thin_out(&mut violations);
         match task {
             Task::Control(control) => {
