@@ -96,3 +96,12 @@ fn every_key_is_written_once_at_most_and_every_group_is_given_up() {
     // Each group has two final reads in addition.
     assert!(operations.values().all(|&count| count <= OPERATIONS_MAX + 2), "{operations:?}");
 }
+
+#[test]
+fn a_write_that_is_tried_again_has_another_value() {
+    let events = run(false, 7);
+    let writes: Vec<_> = events.chunks(2).filter(|completed| completed[0].f == WRITE).collect();
+    let different = |part: usize| BTreeSet::from_iter(writes.iter().map(|it| it[0].value[0][part].to_string())).len();
+    assert!(different(1) < writes.len(), "some keys are tried again");
+    assert_eq!(different(2), writes.len());
+}

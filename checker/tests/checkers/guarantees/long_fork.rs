@@ -81,3 +81,9 @@ fn what_nobody_wrote_cannot_be_read() {
         assert_eq!(check(&LongFork, operations).violations[0].property, "Impossible Value");
     }
 }
+
+#[test]
+fn a_read_may_not_show_a_write_that_had_not_begun() {
+    assert_eq!(check(&LongFork, vec![read(7, 0b001, 0), write(0, 2)]).verdict, Verdict::Invalid);
+    assert_eq!(check(&LongFork, vec![write(0, 0), read(7, 0b001, 2)]).verdict, Verdict::Valid);
+}
