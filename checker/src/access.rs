@@ -6,7 +6,7 @@ use crate::{
 };
 use serde_json::Value;
 
-/// What an operation does to one key.
+/// A read or a write of one key.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Access<'a> {
     pub kind: Kind,

@@ -1,4 +1,4 @@
-//! What the verdict line of a valid history must not leave out.
+//! The facts that the verdict line of a valid history must not leave out.
 
 use crate::{
     Record,

@@ -50,7 +50,7 @@ pub struct Results {
     pub epoch: u64,
 }
 
-/// What keeps a run from being valid, apart from the violations that its checkers list. Each text is a sentence.
+/// The reasons why a run is not valid, apart from the violations that its checkers list. Each text is a sentence.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Obstacles {

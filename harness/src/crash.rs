@@ -40,7 +40,7 @@ enum Kind {
     Native,
 }
 
-/// What a report says about the cause.
+/// The cause of a crash, as its report gives it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Report {
     pub message: String,

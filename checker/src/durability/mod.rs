@@ -42,7 +42,7 @@ pub enum WriteOrder {
     RealTime,
 }
 
-/// What one final read shows of one key.
+/// The state of one key in one final read.
 enum Shown<'a> {
     All,
     /// The violation, and the lost commits as far as they are known.
@@ -51,7 +51,7 @@ enum Shown<'a> {
     Older(Survivor<'a>),
 }
 
-/// What the final reads show of all keys.
+/// The state of all keys in the final reads.
 #[derive(Default)]
 struct Tally<'a> {
     commits: u64,

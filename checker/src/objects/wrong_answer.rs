@@ -3,7 +3,7 @@
 use crate::{Violation, Witness};
 use serde::{Deserialize, Serialize};
 
-/// What is wrong with an answer.
+/// The class of a wrong answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

@@ -87,7 +87,7 @@ pub(crate) struct Choice<F> {
     pub ways: Vec<Way>,
 }
 
-/// What an order must keep besides its links.
+/// The rules that an order must keep besides its links.
 pub(crate) trait Rules {
     type Fact;
 

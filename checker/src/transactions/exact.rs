@@ -15,7 +15,7 @@ use super::{Model, Versions};
 use crate::ordering::{self, Answer, Problem, Steps};
 use rules::Keys;
 
-/// What a read may return.
+/// The values that a read may return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reads {
     /// The last version before the transaction.

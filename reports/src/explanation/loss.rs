@@ -97,7 +97,9 @@ impl<'a> Case<'a, '_> {
         let restart = self.reader().and_then(|(answer, reader)| {
             // A node that has returned the write since its restart did not lose it there.
             let since = if holders.contains(&reader) || known.node == Some(reader) { last_seen } else { known.end };
-            let restart = records.life(reader).restarts((since, missed)).pop()?;
+            // The first restart can have lost a write for good. An old answer follows from the last one.
+            let restarts = records.life(reader).restarts((since, missed));
+            let restart = *if self.is_back() { restarts.last() } else { restarts.first() }?;
             Some((answer, reader, restart, records.killer(reader, restart)))
         });
         let id = |fault: Option<&Fault>| fault.map(|fault| fault.id);
@@ -120,7 +122,12 @@ impl<'a> Case<'a, '_> {
         let is_new = records.last_leader(restart).is_some_and(|(former, _)| former != reader);
         let role = if is_new { "first seen as the new leader" } else { "seen as the leader" };
         let led = leadership.map(|time| format!(", and was {role} at {}", at(time)));
-        let later = format!(". {reader} had restarted at {}{}{}", at(restart), after(killer), led.unwrap_or_default());
+        let mut later =
+            format!(". {reader} had restarted at {}{}{}", at(restart), after(killer), led.unwrap_or_default());
+        let more = records.life(reader).restarts((restart + 1, missed)).len() as u64;
+        if more > 0 {
+            later += &format!(". It restarted {} before that answer", plural(more, "more time", "more times"));
+        }
         Some(self.blame(answer, ["", &later], killer))
     }
 

@@ -603,3 +603,14 @@ fn a_replica_lacks_an_element_although_others_keep_it() {
 fn a_long_name_is_apart_from_its_text() {
     assert_eq!(super::text::row("PROVED NOTHING", "as serializable", 1), ["PROVED NOTHING as serializable"]);
 }
+
+#[test]
+fn of_several_restarts_the_first_is_blamed_for_a_loss_and_the_others_are_counted() {
+    let mut run = with_restart(vec![write(10, "n1", 5), read(9000, "n1", Value::Null)]);
+    run.faults.push(fault(1, "kill", &["n1"], (5000, 5100)));
+    run.down.push(("n1", (5000, 5100)));
+    let explained = run.explain("Lost Commit", &[10, 9000]);
+    let (node, fault, text) = told(&explained);
+    assert_eq!((node, fault), ("n1", Some(0)));
+    assert!(text.contains("at 0.200 s after a fault that killed n1. It restarted 1 more time before"), "{text}");
+}
