@@ -74,10 +74,10 @@ def answer(body):
     kind = body["type"]
     if kind == "echo" and FLAW == "refusing" and body["msg_id"] == 2:
         return {"type": "error", "code": 11}
-    if kind == "cas" and FLAW == "conflicts" and not refused:
-        if ask("lin-kv", type="read", key=body["key"]).get("value") == body["from"]:
-            refused.append(body)
-            return {"type": "error", "code": 22}
+    may_refuse = kind == "cas" and FLAW == "conflicts" and not refused
+    if may_refuse and ask("lin-kv", type="read", key=body["key"]).get("value") == body["from"]:
+        refused.append(body)
+        return {"type": "error", "code": 22}
     if kind == "read" and FLAW == "constant":
         return {"value": 7}
     if kind == "generate" and FLAW == "numbered":
