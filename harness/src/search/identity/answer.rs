@@ -15,7 +15,6 @@ pub(super) fn class(checker: &str, violation: &Violation) -> Option<WrongAnswer>
         "Lost Commit" | "Lost Write" | "Lost Element" | "Lost Addition" | "Lost Message" => Lost,
         "Linearizability" | "Sequential Consistency" | "Monotonic Reads" | "Read Your Writes" => Missed,
         "Undelivered Element" | "Skipped Message" | "Committed Offset" | "Held until Released" => Missed,
-        "Balance in Bounds" | "Exactly Once" => Missed,
         IMPOSSIBLE_VALUE | "Unexpected Element" | "Echo" | "garbage-read" | "future-read" => Invented,
         "G1a" | "dirty-update" => Aborted,
         "Extra Transfer" | "Duplicated Element" | "Duplicated Message" | "Unique Ids" | "duplicate-elements" => {

@@ -54,7 +54,7 @@ fn wrong_answers_are_known_by_their_class_whatever_the_checker() {
     let (lost, missed) = (answer("durability", "Lost Commit"), answer("transactions", "G-single-realtime"));
     assert_eq!(lost, answer("set-full", "Lost Element"));
     assert!(lost.covers(&missed) && !missed.covers(&lost));
-    for other in ["Duplicated Element", "Unexpected Element", "G2-item", "A Rule of Our Own"] {
+    for other in ["Duplicated Element", "Unexpected Element", "G2-item", "Exactly Once", "A Rule of Our Own"] {
         assert!(!lost.covers(&answer("any", other)), "{other}");
     }
     assert_ne!(answer("own", "One Rule"), answer("own", "Another Rule"));
