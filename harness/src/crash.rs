@@ -57,7 +57,7 @@ impl Report {
     /// Reads the report that begins at a line.
     pub fn at(lines: &[String], at: usize) -> Option<Report> {
         let read::Whole { kind, message, head, frames, end } = read::read(lines, at)?;
-        // The first frame shows where the stack begins, whoever owns it.
+        // The first frame shows where the stack begins, even if it is the runtime's.
         let mut lines: BTreeSet<usize> =
             head.into_iter().chain(frames.first().into_iter().flat_map(|it| it.1)).collect();
         let (mut names, mut has_own) = (Vec::new(), false);

@@ -13,7 +13,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
 
-/// What all violations of one bug have in common. Files store it, so it has no sentence of Whitewater: its texts come from
+/// The data that all violations of one bug share. Files store it, so it has no sentence of Whitewater: its texts come from
 /// the system, with `#` for what changes from run to run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "symptom", rename_all = "kebab-case")]

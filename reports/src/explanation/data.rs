@@ -1,4 +1,4 @@
-//! What an operation of the history wrote, and what it saw.
+//! The values that an operation of the history wrote and saw.
 
 use harness::{
     checker::{Violation, Witness},

@@ -31,7 +31,7 @@ pub struct Missing<'a> {
     pub fate: Fate,
 }
 
-/// What became of a missing write.
+/// The later state of a missing write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// A read showed it again at this time, so the answer without it was only old.
@@ -44,7 +44,7 @@ pub enum Fate {
     Unknown,
 }
 
-/// What an answer says about an item.
+/// The state of an item in an answer.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum View {
     Shows,

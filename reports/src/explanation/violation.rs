@@ -36,7 +36,7 @@ pub struct ExplainedViolation {
     /// The fault that explains the violation, followed by the others that were in force, and then by those between the
     /// operations that contradict each other.
     pub faults: Vec<FaultEffect>,
-    /// Who led and how operations ended, if the violation is an outage.
+    /// The leaders and the outcomes of operations, if the violation is an outage.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<Outage>,
     /// Whether it is known that no fault had begun when it happened.

@@ -102,7 +102,7 @@ impl Undecided {
     }
 }
 
-/// What a trial has shown.
+/// The result of a trial.
 #[derive(Debug, Default)]
 pub struct Shown {
     pub obstacle: Option<(Undecided, String)>,

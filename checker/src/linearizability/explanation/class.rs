@@ -101,7 +101,7 @@ impl Conflict<'_, Counter> {
             CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => i128::from(delta),
             CounterOp::Read(_) => 0,
         };
-        // What was added before an answer, and the least and the most that can have been added.
+        // The sum before an answer, and the least and the most that can have been added.
         let bounded = |entry: &Entry<CounterOp>| {
             let (CounterOp::Read(sum) | CounterOp::AddAndGet { sum, .. }) = entry.op else { return None };
             let (mut least, mut most) = (0, 0);
