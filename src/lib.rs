@@ -18,22 +18,11 @@ macro_rules! eprintln {
 
 mod cli;
 mod commands;
-mod config;
 mod failure;
 mod interrupt;
 mod out_of_memory;
-mod plan;
 mod program;
-mod promise;
-mod recipe;
-mod recorded;
-mod registry;
 mod rust_test;
-mod schedule;
-mod system_defaults;
-mod system_file;
-mod times;
-mod toml_text;
 
 use failure::Failure;
 use harness::exit;

@@ -3,10 +3,11 @@
 use crate::{
     Failure,
     cli::{self, Cli, Command},
-    commands, config,
+    commands,
     exit::Exit,
 };
 use clap::FromArgMatches;
+use plan::config;
 use std::{ffi::OsString, path::Path};
 
 /// Runs the program with the arguments of this process, and returns its exit code.

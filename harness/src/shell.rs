@@ -1,6 +1,6 @@
 //! Words of commands for a shell.
 
-use std::ffi::OsStr;
+use std::{ffi::OsStr, path::Path};
 
 /// Returns a text or a path as one argument of a command.
 pub fn quote(word: impl AsRef<OsStr>) -> String {
@@ -21,6 +21,13 @@ pub fn split(text: &str) -> Vec<String> {
 /// Returns whether the beginning of a command ends outside of all quotes.
 pub fn is_complete(command: &str) -> bool {
     shlex::split(command).is_some()
+}
+
+/// Returns a path relative to the working directory if it lies below it, because that is shorter and suits a command
+/// line.
+pub fn from_here(path: &Path) -> &Path {
+    let here = std::env::current_dir().unwrap_or_default();
+    path.strip_prefix(here).unwrap_or(path)
 }
 
 #[cfg(test)]

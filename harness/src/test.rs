@@ -46,6 +46,9 @@ pub struct Test {
     pub keep_data: KeepData,
     /// The name of the workload.
     pub workload: String,
+    /// The functions of the workload that the system offers. Each has to succeed, or the run proves nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub functions: Vec<String>,
     /// The promise by which the history is judged; `None` for the strongest one of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
@@ -338,6 +341,7 @@ impl Test {
             process: None,
             keep_data: KeepData::Always,
             workload: "register".to_string(),
+            functions: Vec::new(),
             consistency: None,
             may_lose_commits: false,
             nemesis: vec![],

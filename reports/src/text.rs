@@ -1,7 +1,8 @@
 //! Formats numbers and times in the same way for the console, the charts and the HTML page.
 
 use harness::history::event_number;
-use std::{path::Path, time::Duration};
+pub use harness::shell::from_here;
+use std::time::Duration;
 
 /// Returns a number with separators, such as `24,100`.
 pub fn count(number: u64) -> String {
@@ -104,13 +105,6 @@ pub fn listed(names: &[String]) -> String {
         [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
         names => names.concat(),
     }
-}
-
-/// Returns a path relative to the working directory if it lies below it, because that is shorter and suits a command
-/// line.
-pub fn from_here(path: &Path) -> &Path {
-    let here = std::env::current_dir().unwrap_or_default();
-    path.strip_prefix(here).unwrap_or(path)
 }
 
 /// Shortens a text to at most `length` characters. If something is left out, the last one is an ellipsis.

@@ -12,12 +12,12 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::{BaselineOptions, Format, TestCommandOptions, TestOptions},
+    cli::{BaselineOptions, Format, TestCommandOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
-    plan,
 };
 use harness::series::{Keep, Outcome, Proposal, Strategy};
+use plan::TestOptions;
 use reports::wrap::beside;
 use serde_json::json;
 use std::{fmt, path::Path, str::FromStr};
@@ -86,8 +86,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
         options.out = Some(out.join(SIDES[*side]));
     }
     let is_fair = earlier.is_none();
-    let (options, format, measured) =
-        (&options.comparison, options.test.format, [earlier.unwrap_or_default(), Vec::new()]);
+    let (options, format, measured) = (&options.comparison, options.format, [earlier.unwrap_or_default(), Vec::new()]);
     let mut pairs = Pairs { options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
     series(Keep::FailuresAndResults, 2)?.run(&mut pairs)?;
     conclude(&pairs.comparison(), options.max_slowdown, is_fair, pairs.worst, format).map(exit_of)

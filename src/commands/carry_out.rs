@@ -5,7 +5,6 @@ use crate::{
     Failure,
     exit::Exit,
     interrupt::{self, is_interrupted},
-    promise, system_file,
 };
 use harness::{
     checker::Results,
@@ -19,6 +18,7 @@ use harness::{
     test::{NetworkKind, Test},
     world::sandbox,
 };
+use plan::{promise, system_file};
 use reports::Rendered;
 use std::{
     fs,

@@ -5,12 +5,12 @@ use crate::{
     Failure,
     cli::{ExportForm, ExportOptions},
     exit::Exit,
-    recorded::folder_of,
 };
 use harness::{
     memory::free_bytes,
     store::{self, RunDir},
 };
+use plan::recorded::folder_of;
 use std::{
     fs::File,
     io::{self, BufWriter, Write},

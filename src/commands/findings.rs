@@ -7,10 +7,9 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::{FindingsOptions, ShrinkOptions, TestOptions},
+    cli::{FindingsOptions, ShrinkOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
-    plan, system_file,
 };
 use harness::{
     nearest,
@@ -18,6 +17,7 @@ use harness::{
     statistics::Median,
     test::{NetworkKind, Test},
 };
+use plan::{TestOptions, system_file};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 

@@ -1,8 +1,9 @@
 //! `whitewater init`: writes one of the examples under `examples/`, to start from.
 
 use super::print;
-use crate::{Failure, exit::Exit, plan::start_command};
+use crate::{Failure, exit::Exit};
 use harness::{nearest, shell::quote};
+use plan::start_command;
 use std::{
     fmt::Write as _,
     fs,

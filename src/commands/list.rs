@@ -5,12 +5,12 @@ use crate::{
     Failure,
     cli::{Format, ListOptions},
     exit::Exit,
-    registry,
 };
 use harness::{
     nearest,
     nemesis::{Aims, Family, FaultKind},
 };
+use plan::registry;
 use reports::wrap::beside;
 use serde_json::{Value, json};
 

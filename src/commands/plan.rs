@@ -3,11 +3,10 @@
 use super::{print, search, test_all::matrix};
 use crate::{
     Failure,
-    cli::{Format, PlanOptions, TestAllOptions, TestOptions},
-    config::written,
+    cli::{Format, PlanOptions, TestAllOptions},
     exit::Exit,
-    plan::{option, start_command},
 };
+use plan::{TestOptions, config::written, option, start_command};
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -38,7 +37,7 @@ pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
         });
         slices.push(json!({"slice": slice, "command": command, "tests": tests.collect::<Vec<_>>()}));
     }
-    match options.tests.test.format {
+    match options.tests.format {
         Format::Human => print(&lines),
         Format::Json => print(&json!(slices).to_string()),
     }

@@ -9,8 +9,6 @@ use crate::{
     cli::ReplayOptions,
     exit::Exit,
     interrupt::{exit_of, remember_violation},
-    plan,
-    recorded::Recorded,
 };
 use harness::{
     checker::Results,
@@ -20,6 +18,7 @@ use harness::{
     shrink::{RECOVERY, Symptom},
     test::Test,
 };
+use plan::recorded::Recorded;
 use std::collections::BTreeSet;
 
 /// Replays a run `--times` times, each into a folder of its own, and prints how often the recorded verdict occurred

@@ -1,15 +1,12 @@
 //! `whitewater report`: renders the report of a run again.
 
 use super::{carry_out::draw, print};
-use crate::{
-    Failure,
-    cli::ReportOptions,
-    exit::Exit,
-    interrupt,
-    plan::absolute,
+use crate::{Failure, cli::ReportOptions, exit::Exit, interrupt};
+use harness::store::RunDir;
+use plan::{
+    absolute,
     recorded::{folder_of, missing},
 };
-use harness::store::RunDir;
 use std::{path::Path, process::Command};
 
 pub fn run(options: &ReportOptions) -> Result<Exit, Failure> {

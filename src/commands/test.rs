@@ -9,7 +9,6 @@ use crate::{
     cli::TestCommandOptions,
     exit::Exit,
     interrupt::{exit_of, remember_violation},
-    plan,
 };
 use harness::series::Host as _;
 
@@ -18,8 +17,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     if !options.comparison.baseline.is_empty() {
         return baseline::run(options);
     }
-    let options = &options.test;
-    let (test, plan) = plan::plan(options).map_err(Failure::bad_input)?;
+    let (test, plan) = plan::plan(&options.test).map_err(Failure::bad_input)?;
     writable(&test)?;
     enter_network(test.network)?;
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;

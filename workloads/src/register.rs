@@ -115,11 +115,11 @@ impl RegisterGenerator {
     }
 
     /// Returns the probability that the next operation of a process is a read. Whether the process is a reader depends
-    /// on its number and the seed, so it is independent of the home node.
+    /// on its number and the seed, so it is independent of the home node. The only client is never one.
     fn reads(&mut self, process: ProcessId, now_ns: u64) -> f64 {
         let client = process as usize % self.last_ns.len();
         let idle_ns = now_ns.saturating_sub(std::mem::replace(&mut self.last_ns[client], now_ns));
-        let is_reader = rng(self.seed, &format!("register/{process}")).random_bool(1.0 / 3.0);
+        let is_reader = self.last_ns.len() > 1 && rng(self.seed, &format!("register/{process}")).random_bool(1.0 / 3.0);
         // The share of writes grows with the time since the last operation, so that a reader writes equally often at
         // any rate.
         if is_reader { 1.0 - (idle_ns as f64 / READER_WRITES_EVERY_NS).min(READER_WRITES_MAX) } else { 0.4 }

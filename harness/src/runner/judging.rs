@@ -7,7 +7,7 @@ use super::{
     logs::{self, LOGS},
     overload::Load,
     roles::ReportedElections,
-    shown::{Service, never_succeeded, untested, unused_disks},
+    shown::{Service, untested, untested_operations, unused_disks},
     traces::Traces,
     traffic,
     warnings::{announced, forgetful, slow, stopped},
@@ -163,7 +163,10 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if is_fit && findings.served && facts.checkers.iter().all(|checker| is_content(checker.name())) {
         remarks.extend(unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(&record))));
         let of_remarks = remarks.iter().map(|remark| (remark.sentence.clone(), remark.is_decisive));
-        gap = never_succeeded(&record).into_iter().chain(of_remarks).find(|(_, is_decisive)| *is_decisive);
+        gap = untested_operations(&record, &facts.sources.test)
+            .into_iter()
+            .chain(of_remarks)
+            .find(|(_, is_decisive)| *is_decisive);
     }
     let obstacles = obstacles(&findings, gap.map(|(sentence, _)| sentence));
     let mut coverage = checker::coverage(&record);
@@ -221,7 +224,7 @@ fn qualify(
     if !record.operations.iter().any(|operation| operation.outcome == Outcome::Ok) {
         return (code, reason);
     }
-    let mut gaps = never_succeeded(record);
+    let mut gaps = untested_operations(record, &facts.sources.test);
     let remarks = unused_disks(record).into_iter().chain(nemesis::failed_actions(&record.faults));
     gaps.extend(remarks.chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
     if ![Exit::Valid, Exit::Nothing].contains(&code) {

@@ -41,5 +41,5 @@ pub use offered::offered;
 pub use record::record_of;
 pub use recovery::wait_for_service;
 pub use setup::{NotUp, await_cluster};
-pub use shown::never_succeeded;
+pub use shown::{never_succeeded, untested_operations};
 pub use test_run::{OR_MORE, RunError, run, summary};

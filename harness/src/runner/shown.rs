@@ -5,6 +5,7 @@ use crate::{
     checker::{Record, outlived},
     history::{Effect, Fault, Operation, Outcome},
     nemesis::STORED_NOTHING,
+    test::Test,
 };
 use std::collections::BTreeMap;
 
@@ -49,11 +50,27 @@ pub(super) fn untested(nemeses: &[String], needed: Service, record: &Record) -> 
 /// Returns a sentence for each kind of operation that never succeeded, and whether it was tried often enough to say that the
 /// run has proved nothing.
 pub fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
+    without_success(record, &[], false)
+}
+
+/// The same for a run of this test. It has also proved nothing if a function of its workload never succeeded, however
+/// seldom it was tried.
+pub fn untested_operations(record: &Record, test: &Test) -> Vec<(String, bool)> {
+    // Maelstrom passes such a run.
+    let is_strict = test.maelstrom.as_ref().is_none_or(|nodes| !nodes.as_maelstrom);
+    without_success(record, if test.rate == Some(0.0) { &[] } else { &test.functions }, is_strict)
+}
+
+fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec<(String, bool)> {
     let mut kinds: BTreeMap<(&str, bool), Vec<&Operation>> = BTreeMap::new();
     for operation in &record.operations {
         let is_reading_transaction = operation.f == "txn" && operation.only_reads();
         kinds.entry((&operation.f, is_reading_transaction)).or_default().push(operation);
     }
+    let untried: Vec<_> = demanded.iter().filter(|name| kinds.keys().all(|(tried, _)| tried != name)).collect();
+    let untried = untried
+        .into_iter()
+        .map(|name| (format!("no `{name}` was tried, so none was tested: the run had too few operations"), is_strict));
     kinds.retain(|_, tries| tries.iter().all(|operation| operation.outcome != Outcome::Ok));
     let sentence = |((function, only_reads), tries): ((&str, bool), Vec<&Operation>)| {
         let which = match (function, only_reads) {
@@ -63,9 +80,9 @@ pub fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
         };
         let (count, error) = (tries.len(), tries.last().and_then(|last| last.error.as_deref()).unwrap_or_default());
         let sentence = format!("no `{function}`{which} succeeded ({count} tried), so none was tested: {error}");
-        (sentence, count >= TRIES_MIN)
+        (sentence, count >= TRIES_MIN || is_strict && !only_reads && demanded.iter().any(|name| name == function))
     };
-    kinds.into_iter().map(sentence).collect()
+    kinds.into_iter().map(sentence).chain(untried).collect()
 }
 
 /// Returns a sentence that names the nodes whose power failures never had anything to lose.
@@ -166,6 +183,20 @@ mod tests {
         let unfelt = ["no fault of nemesis kill took effect"];
         assert_eq!(untested(vec![kill(Effect::Indeterminate)], &[(150, 160, Ok)]), unfelt);
         assert_eq!(untested(vec![fault("pause", Effect::Installed, 100, None)], &[(150, 160, Ok)]), unfelt);
+    }
+
+    #[test]
+    fn a_run_has_proved_nothing_unless_each_function_of_its_workload_succeeded() {
+        let gaps = |functions: &[&str], rate, outcome| {
+            let test = Test { functions: functions.iter().map(ToString::to_string).collect(), rate, ..Test::example() };
+            untested_operations(&record(Vec::new(), &[(1, 2, outcome)]), &test)
+        };
+        assert_eq!(gaps(&["read"], None, EventType::Ok), []);
+        let untried = "no `cas` was tried, so none was tested: the run had too few operations";
+        assert_eq!(gaps(&["read", "cas"], None, EventType::Ok), [(untried.to_owned(), true)]);
+        assert_eq!(gaps(&["read", "cas"], Some(0.0), EventType::Ok), [], "clients only read at the end");
+        assert!(matches!(gaps(&["read"], None, EventType::Fail)[..], [(_, true)]));
+        assert!(matches!(gaps(&[], None, EventType::Fail)[..], [(_, false)]));
     }
 
     #[test]

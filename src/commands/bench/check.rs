@@ -6,7 +6,7 @@ use super::{
     options::CheckOptions,
     table::spread,
 };
-use crate::{Failure, exit::Exit, plan};
+use crate::{Failure, exit::Exit};
 use bench::{GeneratedHistory, TransactionRecipe, transactions};
 use harness::{
     checker::{Budget, Verdict, transactions::judge},

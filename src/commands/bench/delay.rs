@@ -8,8 +8,9 @@ use super::{
     speed::{ELECTION_TIMEOUT, HEARTBEAT},
     table::{cell, spread},
 };
-use crate::{Failure, config::Span, exit::Exit};
+use crate::{Failure, exit::Exit};
 use bench::{BenchError, ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
+use plan::config::Span;
 use serde::Serialize;
 use std::time::Duration;
 use tokio::time::sleep;

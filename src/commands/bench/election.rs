@@ -5,12 +5,9 @@ use super::{
     place::{Place, Site},
     plan,
 };
-use crate::{
-    Failure,
-    config::{Span, SpanRange},
-    exit::Exit,
-};
+use crate::{Failure, exit::Exit};
 use bench::{Electorate, Replacement};
+use plan::config::{Span, SpanRange};
 use reports::{Curve, Panel, draw_elections};
 use serde::Serialize;
 use std::time::Duration;

@@ -17,16 +17,14 @@ mod table;
 
 pub use options::BenchOptions;
 
-use crate::{
-    Failure,
-    cli::TestOptions,
-    config::{Span, SpanRange},
-    exit::Exit,
-    interrupt, plan,
-};
+use crate::{Failure, exit::Exit, interrupt};
 use bench::Wiring;
 use harness::{test::Test, world::sandbox};
 use options::Experiment;
+use plan::{
+    TestOptions,
+    config::{Span, SpanRange},
+};
 use std::time::Duration;
 
 /// Runs the chosen measurement and prints the result.

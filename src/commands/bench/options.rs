@@ -1,11 +1,11 @@
 //! The options of `bench`. Each `check` returns an error message if they are invalid.
 
-use crate::{
-    cli::Format,
-    config::{Span, SpanRange},
-    plan::within,
-};
+use crate::cli::Format;
 use clap::{Args, Subcommand, ValueEnum};
+use plan::{
+    config::{Span, SpanRange},
+    within,
+};
 use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 /// Options of `bench`.

@@ -3,9 +3,10 @@
 //! The nodes form a ring, and pass each message on to the next one. They measure the times themselves.
 
 use super::options::PipesOptions;
-use crate::{Failure, config::Span, exit::Exit, plan};
+use crate::{Failure, exit::Exit};
 use harness::{net::Pipes, test::Maelstrom};
 use nix::time::{ClockId, clock_gettime};
+use plan::config::Span;
 use reports::text::count;
 use serde_json::{Value, json};
 use std::{

@@ -1,6 +1,6 @@
 //! The folder for the nodes' data during a measurement.
 
-use crate::{Failure, plan};
+use crate::Failure;
 use harness::store::{RunDir, new_folder};
 use serde::Serialize;
 use std::{

@@ -6,12 +6,13 @@ use super::{
     place::{Place, Site},
     plan, table,
 };
-use crate::{Failure, config::SpanRange, exit::Exit};
+use crate::{Failure, exit::Exit};
 use bench::{ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use harness::{
     system::{System, etcd::EtcdSystem},
     test::Test,
 };
+use plan::config::SpanRange;
 use serde::Serialize;
 use std::time::Duration;
 

@@ -10,14 +10,16 @@ use crate::{
     cli::BugsOptions,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
-    recipe::{Recipe, recipes},
-    recorded::Recorded,
-    registry,
 };
 use harness::{
     nemesis::Targets,
     series::{Keep, Outcome, Proposal, Series},
     shrink::Symptom,
+};
+use plan::{
+    recipe::{Recipe, recipes},
+    recorded::Recorded,
+    registry,
 };
 use row::{Row, table};
 

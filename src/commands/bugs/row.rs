@@ -1,11 +1,12 @@
 //! A row of the table of bugs, and the table itself.
 
-use crate::{commands::markdown, plan, recipe::Recipe};
+use crate::commands::markdown;
 use harness::{
     series::Outcome,
     statistics::{Median, Rate},
     test::NetworkKind,
 };
+use plan::recipe::Recipe;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use std::collections::BTreeMap;
 

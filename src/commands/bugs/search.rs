@@ -2,7 +2,7 @@
 
 use crate::{
     Failure,
-    cli::{BugsOptions, TestOptions},
+    cli::BugsOptions,
     commands::{
         carry_out::{enter_network, folder},
         markdown,
@@ -10,9 +10,9 @@ use crate::{
     },
     exit::Exit,
     interrupt::{exit_of, is_interrupted},
-    recipe::recipes,
 };
 use harness::test::NetworkKind;
+use plan::{TestOptions, recipe::recipes};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -46,8 +46,16 @@ pub fn run(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             ..TestOptions::default()
         };
         let (budget, black_box, jobs) = (options.budget, options.black_box, options.jobs);
-        let (state, _) =
-            search(&SearchOptions { budget, accept: None, resume: None, black_box, jobs, slice: None, test })?;
+        let (state, _) = search(&SearchOptions {
+            budget,
+            accept: None,
+            resume: None,
+            black_box,
+            jobs,
+            slice: None,
+            test,
+            format: options.format,
+        })?;
         if is_interrupted() {
             break;
         }

@@ -1,11 +1,7 @@
 //! Checks a history of any system with the chosen model.
 
 use super::{Limits, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
-use crate::{
-    cli::CheckOptions,
-    promise,
-    registry::{self, models},
-};
+use crate::cli::CheckOptions;
 use harness::{
     checker::{
         CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Verdict,
@@ -13,6 +9,10 @@ use harness::{
         promise::Promise,
     },
     store::{Notation, read_any_history},
+};
+use plan::{
+    promise,
+    registry::{self, models},
 };
 use serde_json::Value;
 use std::path::Path;

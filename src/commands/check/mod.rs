@@ -12,7 +12,6 @@ use crate::{
     cli::{CheckOptions, Format},
     exit::Exit,
     out_of_memory,
-    recorded::folder_of,
 };
 use harness::{
     checker::{
@@ -25,6 +24,7 @@ use harness::{
 };
 use history::Model;
 use node::server::ByteSize;
+use plan::recorded::folder_of;
 use std::{
     io::{IsTerminal, stdout},
     path::{Path, PathBuf},

@@ -1,13 +1,13 @@
 //! Checks a run of this program again with the checkers of its workload and its promise.
 
 use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
-use crate::promise;
 use harness::{
     checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
-    runner::{never_succeeded, record_of},
+    runner::{record_of, untested_operations},
     store::{RunDir, read_history},
     test::Test,
 };
+use plan::promise;
 use std::{collections::BTreeMap, fs, path::Path};
 
 /// Checks the run in the folder `path`, by the `other` promise or else by its own.
@@ -38,7 +38,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
     let (verdict, results) = checker::judge(&record, &checkers, limits.budget);
-    let untested = never_succeeded(&record).into_iter().find(|(_, is_decisive)| *is_decisive);
+    let untested = untested_operations(&record, &test).into_iter().find(|(_, is_decisive)| *is_decisive);
     let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
         Some((sentence, _)) => CheckResult::not_judged(sentence),
         None => confirmed(joined(verdict, results), served),

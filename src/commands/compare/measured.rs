@@ -1,6 +1,5 @@
 //! The measurements of a run that are compared with those of other runs.
 
-use crate::recorded::{folder_of, missing, read};
 use harness::{
     checker::{Performance, Record, Results, performance},
     memory::free_bytes,
@@ -8,6 +7,7 @@ use harness::{
     store::{RunDir, read_history},
     test::Test,
 };
+use plan::recorded::{folder_of, missing, read};
 use reports::text::{count, millis};
 use serde::{Serialize, Serializer};
 use std::{collections::BTreeMap, fmt, fs, path::Path};

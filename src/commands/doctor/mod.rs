@@ -6,7 +6,7 @@ mod resource;
 mod system;
 
 use super::print;
-use crate::{Failure, cli::TestOptions, exit::Exit, plan, registry};
+use crate::{Failure, exit::Exit};
 use harness::{
     clock::{self, NodeClock},
     machine::raise_open_files,
@@ -14,6 +14,7 @@ use harness::{
     world::{WorldError, sandbox},
 };
 use nix::sys::statvfs::statvfs;
+use plan::{TestOptions, registry};
 use resource::{OPEN_FILES, PORTS, PROCESSES};
 use std::path::PathBuf;
 

@@ -7,13 +7,11 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::TestOptions,
     commands::{
         carry_out::{enter_network, folder, interruptible},
         print,
     },
     exit::Exit,
-    plan, promise, registry, system_file,
 };
 use harness::{
     checker::Verdict,
@@ -26,6 +24,7 @@ use harness::{
     system::{ActionTarget, System, missing},
     test::Test,
 };
+use plan::{TestOptions, promise, registry, system_file};
 use std::{
     cell::Cell,
     fs,

@@ -17,7 +17,6 @@ use crate::{
     cli::ServeOptions,
     exit::Exit,
     interrupt::{exit_of, remember_violation},
-    plan,
 };
 use clap::{Args as _, FromArgMatches as _};
 use harness::{

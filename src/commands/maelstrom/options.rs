@@ -1,8 +1,8 @@
 //! The command line of Maelstrom, with its names and its defaults.
 
-use crate::config::Span;
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use harness::test::{Spread, Topology};
+use plan::config::Span;
 use serde::de::{DeserializeOwned, IntoDeserializer, value::Error};
 use std::{
     num::{NonZeroU16, NonZeroU32},
@@ -53,7 +53,7 @@ pub struct NodeTestOptions {
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
     pub workload: String,
     /// The number of nodes, which are then named n0, n1, … [default: the five nodes n1 to n5]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=crate::plan::PIPED_NODES_MAX as i64))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=plan::PIPED_NODES_MAX as i64))]
     pub node_count: Option<u16>,
     /// The name of a node; repeat it for each
     #[arg(short, long, value_name = "NAME")]

@@ -1,7 +1,6 @@
 //! Turns the options of Maelstrom into a system file, and into a test of that system.
 
 use super::{models::Demand, options::NodeTestOptions};
-use crate::{cli::TestOptions, config::Span, plan, registry};
 use harness::{
     nemesis::{Aim, PlannedFault},
     net::grudge::Shape,
@@ -10,6 +9,7 @@ use harness::{
     system::maelstrom::MaelstromSystem,
     test::{Limits, Maelstrom, Printed, Test},
 };
+use plan::{TestOptions, config::Span, registry};
 use std::{
     collections::BTreeMap,
     fs::{self, File},

@@ -1,12 +1,12 @@
 //! The file of findings that are known, and that do not fail a search.
 
 use super::finding::Finding;
-use crate::{registry, toml_text};
 use harness::{
     checker::objects::WrongAnswer,
     search::{Identity, Observed, cause, matches},
     store::read_text,
 };
+use plan::{registry, toml_text};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, path::Path};
 

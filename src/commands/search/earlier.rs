@@ -6,8 +6,8 @@ use super::{
     saved::RUN,
     state::State,
 };
-use crate::recorded;
 use harness::{checker::Results, search::Observed, store::RunDir, test::Test};
+use plan::recorded;
 use std::path::Path;
 
 /// The number of trials that measure the system.

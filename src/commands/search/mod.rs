@@ -25,11 +25,8 @@ use super::{
 };
 use crate::{
     Failure,
-    cli::TestOptions,
-    config::Span,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
-    registry,
 };
 use accepted::Accepted;
 use controls::Control;
@@ -41,6 +38,7 @@ use harness::{
 };
 pub use merge::{is_search, merge};
 use outages::Replays;
+use plan::{TestOptions, config::Span, registry};
 use state::State;
 use std::{
     collections::BTreeMap,
@@ -84,11 +82,14 @@ pub struct SearchOptions {
     pub slice: Option<Slice>,
     #[command(flatten)]
     pub test: TestOptions,
+    /// How to print the verdict
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
+    pub format: crate::cli::Format,
 }
 
 pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
     let (state, folder) = search(options)?;
-    options.test.format.print(&summary::Json::of(&state), || summary::text(&state, &folder))?;
+    options.format.print(&summary::Json::of(&state), || summary::text(&state, &folder))?;
     Ok(exit_of(state.verdict().0))
 }
 

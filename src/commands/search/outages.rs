@@ -83,7 +83,7 @@ impl Search<'_> {
         let (mut test, whole) = saved::recorded(&doubt.folder(&self.folder))?;
         let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
         let usual_ms = usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms);
-        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(crate::plan::TIME_LIMIT_MAX.as_millis() as u64);
+        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(plan::TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
         let rounds = [whole].into_iter().chain(episode).collect();

@@ -1,12 +1,16 @@
 //! The trials that a search keeps. Each is a folder with a run, and with a test that repeats it.
 
 use super::{space::Trial, state::State};
-use crate::{Failure, commands::carry_out::render, plan, recorded, recorded::Recorded, schedule};
+use crate::{Failure, commands::carry_out::render};
 use harness::{
     nemesis::{Round, Targets},
     shell::quote,
     store::{RunDir, replace_json},
     test::Test,
+};
+use plan::{
+    recorded::{self, Recorded},
+    schedule,
 };
 use reports::text::from_here;
 use serde_json::Value;

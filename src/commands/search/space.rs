@@ -2,13 +2,6 @@
 //! given, or that the variant sets, is never varied.
 
 use super::state::Profile;
-use crate::{
-    cli::TestOptions,
-    config::{self, Span, SpanRange},
-    plan, promise, registry,
-    system_defaults::SystemDefaults,
-    system_file,
-};
 use harness::{
     client::ReadConsistency,
     disk,
@@ -20,6 +13,13 @@ use harness::{
     test::{ANY_READS, Test},
 };
 use node::server::ByteSize;
+use plan::{
+    TestOptions,
+    config::{self, Span, SpanRange},
+    promise, registry,
+    system_defaults::SystemDefaults,
+    system_file,
+};
 use rand::{RngExt, seq::IndexedRandom};
 use serde_json::json;
 use std::{fs::File, sync::Arc, time::Duration};
@@ -177,7 +177,7 @@ impl Space {
         if !self.measures_fail_over() {
             return Ok(Trial { test: self.small(seed, LEARNING * 2, None)?, faults: Vec::new(), is_bearable: true });
         }
-        let faults = crate::schedule::parse(json!({"version": 1, "faults": [kill]}), &test, Targets::Written)?;
+        let faults = plan::schedule::parse(json!({"version": 1, "faults": [kill]}), &test, Targets::Written)?;
         // The election after this kill is no mistake of the system.
         let test = Test { nemesis: plan::families(&faults), elections_max: None, ..test };
         Ok(Trial { test, faults, is_bearable: true })

@@ -5,11 +5,12 @@ use super::{
     controls::Control,
     finding::{Case, Finding},
 };
-use crate::{commands::test_all::Slice, config::Span, exit::Exit, recorded};
+use crate::{commands::test_all::Slice, exit::Exit};
 use harness::{
     search::{Coverage, Observed, Tally},
     store::replace_json,
 };
+use plan::{config::Span, recorded};
 use reports::text::plural;
 use serde::{Deserialize, Serialize};
 use std::{

@@ -1,7 +1,6 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
 use super::{account::Undecided, trials::Task, *};
-use crate::plan;
 use harness::{
     checker::{Aftermath, CheckResult, Obstacles, Results, Verdict, Violation, Witness},
     history::{Effect, Fault},
@@ -129,6 +128,7 @@ impl Stored {
             black_box: false,
             jobs: Some(1),
             slice: None,
+            format: Default::default(),
             test,
         };
         let (accepted, stored) = (Accepted::parse(accepted).unwrap(), (self.state(), self.path().to_owned()));
@@ -412,7 +412,7 @@ fn an_entry_whose_fields_do_not_fit_is_refused() {
 fn a_search_of_an_earlier_version_gets_its_cases_and_its_account() {
     let stored =
         Stored::of("", &[Made::default(), with(&[LOST]), Made { error: Some(Exit::Unknown), ..Made::default() }]);
-    let mut file: serde_json::Value = crate::recorded::read(&stored.path().join(state::FILE)).unwrap();
+    let mut file: serde_json::Value = plan::recorded::read(&stored.path().join(state::FILE)).unwrap();
     file.as_object_mut().unwrap().retain(|name, _| !["account", "doubts", "variants"].contains(&name.as_str()));
     file["findings"][0].as_object_mut().unwrap().remove("cases");
     file["findings"][0]["signature"]["kind"] = "wrong answers".into();

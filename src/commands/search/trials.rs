@@ -9,7 +9,7 @@ use super::{
     space::Trial,
     state::Profile,
 };
-use crate::{Failure, commands::carry_out::series, config::Span, exit::Exit, recorded};
+use crate::{Failure, commands::carry_out::series, exit::Exit};
 use harness::{
     history,
     nemesis::{ANSWERING_AFTER, Round, Sighting},
@@ -19,6 +19,7 @@ use harness::{
     shrink::Symptom,
     store::{RunDir, read_history},
 };
+use plan::{config::Span, recorded};
 use rand::RngExt;
 use reports::text::{count, duration_of, from_here, plural};
 use std::{

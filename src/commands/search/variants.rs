@@ -1,7 +1,7 @@
 //! The variants of a system in a search. Each has its own settings, workloads and faults.
 
 use super::{space::Space, state::State};
-use crate::{cli::TestOptions, config, system_defaults::SystemDefaults, system_file};
+use plan::{TestOptions, config, system_defaults::SystemDefaults, system_file};
 use std::time::Duration;
 use toml::Table;
 
@@ -69,8 +69,8 @@ impl Variants {
 #[cfg(test)]
 mod tests {
     use super::{super::state::Profile, *};
-    use crate::plan;
     use harness::search::Moments;
+    use plan;
     use std::collections::BTreeSet;
 
     fn variants(options: &str) -> Result<Variants, String> {

@@ -1,12 +1,12 @@
 //! The progress of a running test, from the files that it writes.
 
-use crate::recorded::read;
 use harness::{
     history::{Event, EventType, Process},
     nemesis::Schedule,
     store::RunDir,
     test::Test,
 };
+use plan::recorded::read;
 use std::{
     collections::BTreeMap,
     fs::File,

@@ -1,8 +1,8 @@
 //! The runs in a folder.
 
 use super::running::Progress;
-use crate::recorded::read;
 use harness::{checker::Results, runner::summary, store::RunDir, test::Test};
+use plan::recorded::read;
 use reports::Headline;
 use std::{
     collections::{BTreeMap, BTreeSet},

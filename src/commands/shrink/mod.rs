@@ -10,11 +10,8 @@ use super::{
 use crate::{
     Failure,
     cli::ShrinkOptions,
-    config::Span,
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
-    plan,
-    recorded::Recorded,
 };
 use harness::{
     checker::Results,
@@ -27,6 +24,7 @@ use harness::{
     test::Test,
 };
 use outcome::ShrinkResult;
+use plan::{config::Span, recorded::Recorded};
 use std::{fs, path::Path, time::Duration};
 use trials::Trials;
 

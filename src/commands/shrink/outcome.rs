@@ -1,7 +1,6 @@
 //! The result of a search, as text and as JSON.
 
 use super::trials::{size, test};
-use crate::{config::Span, plan};
 use harness::{
     nemesis::{Schedule, ScheduledFault},
     shell::quote,
@@ -10,6 +9,7 @@ use harness::{
     store::{RunDir, save_json},
     test::Test,
 };
+use plan::config::Span;
 use reports::{
     text::{duration_of, from_here},
     wrap::{beside, command},
@@ -145,13 +145,13 @@ impl ShrinkResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schedule::parse;
     use harness::nemesis::Targets;
+    use plan::schedule::parse;
     use serde_json::json;
 
     #[test]
     fn a_schedule_of_any_faults_is_written_as_toml_and_read_back() {
-        let test = crate::recipe::recipes()[0].plan(true, 1, Path::new("runs")).expect("a plan").0;
+        let test = plan::recipe::recipes()[0].plan(true, 1, Path::new("runs")).expect("a plan").0;
         let faults = json!([
             {"nemesis": "kill", "target": "leader", "start": "300ms", "duration": "1s"},
             {"nemesis": "partition", "links": [{"from": "n1", "to": "n2"}], "start": 1, "duration": "70ms", "random": "9"},

@@ -3,9 +3,7 @@
 use crate::{
     Failure,
     commands::carry_out::{results, series},
-    config::Span,
     exit::Exit,
-    plan,
 };
 use harness::{
     series::{Keep, Outcome, Proposal, Series},
@@ -13,6 +11,7 @@ use harness::{
     statistics::Rate,
     test::Test,
 };
+use plan::config::Span;
 use reports::{text::plural, wrap::beside};
 use std::{
     collections::BTreeMap,

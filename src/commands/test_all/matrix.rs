@@ -1,15 +1,13 @@
 //! The matrix of tests: seeds × workloads × nemeses.
 
-use crate::{
-    cli::{TestAllOptions, TestOptions},
-    plan, promise, registry, system_file,
-};
+use crate::cli::TestAllOptions;
 use harness::{
     nemesis::{Family, suitable},
     runner::offered,
     series::Proposal,
     system::System,
 };
+use plan::{TestOptions, promise, registry, system_file};
 use reports::text::plural;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{fmt, str::FromStr, time::Duration};

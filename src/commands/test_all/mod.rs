@@ -47,7 +47,7 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
         }
         Ok(())
     })?;
-    conclude(&Vec::from_iter(outcomes.iter().map(counted)), planned, &out.join("junit.xml"), options.test.format)
+    conclude(&Vec::from_iter(outcomes.iter().map(counted)), planned, &out.join("junit.xml"), options.format)
 }
 
 /// Writes the JUnit file of several tests, prints their table, and returns the worst outcome. If fewer tests than

@@ -1,12 +1,12 @@
 //! Faults as words, such as `kill leader 5s`.
 
-use crate::schedule;
 use harness::{
     nemesis::{Aims, Family, PlannedFault, Targets, refusal, refusal_of_schedule},
     span::Span,
     system::System,
     test::Test,
 };
+use plan::schedule;
 use serde_json::{Map, Value, json};
 
 /// How long a fault lasts if its words do not say so.

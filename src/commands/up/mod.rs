@@ -9,12 +9,7 @@ use super::{
     carry_out::{enter_network, folder, interruptible},
     print,
 };
-use crate::{
-    Failure,
-    cli::{TestOptions, UpOptions},
-    exit::Exit,
-    plan, system_file,
-};
+use crate::{Failure, cli::UpOptions, exit::Exit};
 use harness::{
     cluster::Cluster,
     disk, machine,
@@ -24,6 +19,7 @@ use harness::{
     system::{System, missing},
     test::{NetworkKind, Test},
 };
+use plan::{TestOptions, system_file};
 use requests::Requests;
 pub use requests::{CONTROL, Reply};
 use std::{

@@ -1,7 +1,7 @@
 //! The times of a test that the user has not chosen. For other systems than the own store, they follow from the time that
 //! a fail-over may take.
 
-use crate::{cli::TestOptions, config::Span};
+use crate::{TestOptions, config::Span};
 use harness::test::Pacing;
 use std::time::Duration;
 

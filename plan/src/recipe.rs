@@ -1,6 +1,6 @@
 //! The recipes for finding the seeded bugs, from `bugs.toml`.
 
-use crate::{cli::TestOptions, plan, schedule};
+use crate::{TestOptions, planning, schedule};
 use harness::{
     nemesis::{PlannedFault, Targets},
     shell::quote,
@@ -57,12 +57,12 @@ impl Recipe {
         options.out = Some(out.to_owned());
         options.bug = has_bug.then(|| vec![self.bug.clone()]);
         if self.faults.is_empty() {
-            return plan::plan(&options);
+            return planning::plan(&options);
         }
-        let mut test = plan::test(&options)?;
+        let mut test = planning::test(&options)?;
         let faults = schedule::parse(self.schedule(), &test, Targets::Written)?;
-        test.nemesis = plan::families(&faults);
-        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
+        test.nemesis = planning::families(&faults);
+        test.reproduce = planning::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
         Ok((test, faults))
     }
 

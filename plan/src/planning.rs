@@ -1,7 +1,7 @@
 //! Converts options and a configuration file into a validated test, so that later code needs no further checks.
 
 use crate::{
-    cli::TestOptions,
+    TestOptions,
     config::{self, Span, SpanRange},
     promise, registry, schedule,
     system_defaults::SystemDefaults,
@@ -11,6 +11,7 @@ use crate::{
 use harness::{
     nearest,
     nemesis::{self, Family, PlannedFault, Targets, UPGRADE, suitable, swarm},
+    runner::offered,
     shell::quote,
     system::System,
     test::{ANY_READS, NetworkKind, Pacing, STALE_READS, Test},
@@ -175,6 +176,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         process: settings.process,
         keep_data: settings.keep_data.expect(BUILT_IN),
         workload: workload.to_owned(),
+        functions: Vec::new(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         may_lose_commits: settings.may_lose_commits,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
@@ -218,6 +220,10 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         awaits_files: false,
         notes_events: false,
     };
+    // The runner refuses a workload that the system lacks.
+    if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, &*system)) {
+        test.functions = workload.functions().iter().map(ToString::to_string).collect();
+    }
     if let Some(role) = &test.role {
         nemesis::nodes_of_role(role, &test).map_err(|error| format!("--role {role}: {error}"))?;
     }

@@ -1,6 +1,6 @@
 //! Systems that users describe in files.
 
-use crate::{plan::absolute, registry, system_defaults::SystemDefaults, toml_text};
+use crate::{planning::absolute, registry, system_defaults::SystemDefaults, toml_text};
 use harness::{
     store::read_text,
     system::{
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn the_examples_of_the_reference_are_valid() {
-        let page = include_str!("../docs/system-file.md");
+        let page = include_str!("../../docs/system-file.md");
         let blocks: Vec<&str> = page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         read(blocks[0]).map(drop).expect("the smallest file");
         let whole = blocks[1..].concat().replace("[node]\n", "[node]\nleader = [\"a\"]\n") + CLIENT;

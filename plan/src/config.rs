@@ -5,7 +5,7 @@
 //! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]: `plan.rs`
 //! fills it in, and writes it into the command that repeats a run.
 
-use crate::{cli::TestOptions, promise, registry, schedule, toml_text};
+use crate::{TestOptions, promise, registry, schedule, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 //! Reads an earlier run from its folder, so that it can be repeated.
 
-use crate::{plan, schedule};
+use crate::{planning, schedule};
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
@@ -64,9 +64,9 @@ impl Recorded {
                 return Err(no_run("it lies in no folder in which others could be made; name one with --out"));
             }
         };
-        test.program = plan::program()?;
-        test.program_version = plan::PROGRAM_VERSION.to_owned();
-        test.host = plan::host();
+        test.program = planning::program()?;
+        test.program_version = planning::PROGRAM_VERSION.to_owned();
+        test.host = planning::host();
         // The schedule has the times that the faults had in the end.
         (test.pacing, test.clients, test.stops) = (None, None, Vec::new());
         Ok(Recorded { folder, test, results })

@@ -1,17 +1,17 @@
 //! Reads schedules. A file that begins with `{` is JSON, any other is TOML.
 
 use crate::{
-    cli::TestOptions,
+    TestOptions,
     config::{self, Span},
-    plan, toml_text,
+    planning, toml_text,
 };
+use harness::shell::from_here;
 use harness::{
     nearest,
     nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets},
     store::read_text,
     test::Test,
 };
-use reports::text::from_here;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
 use std::{collections::BTreeMap, num::NonZeroU32, path::Path, time::Duration};
@@ -68,7 +68,7 @@ pub fn settings(path: &Path) -> Result<Table, String> {
 /// # Errors
 /// If a setting cannot be written as TOML.
 pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32)) -> Result<String, String> {
-    let command = plan::reproduce(test, "--schedule -");
+    let command = planning::reproduce(test, "--schedule -");
     let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
     options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
@@ -170,10 +170,10 @@ mod tests {
 
     #[test]
     fn the_guide_shows_a_schedule() {
-        let guide = include_str!("../docs/faults.md");
+        let guide = include_str!("../../docs/faults.md");
         let example = guide.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
         assert!(
-            include_str!("../examples/by-hand.toml").ends_with(example),
+            include_str!("../../examples/by-hand.toml").ends_with(example),
             "the guide shows another file than it names"
         );
         let schedule = toml(example).and_then(schedule).expect("a schedule");

@@ -1,0 +1,18 @@
+//! Turns settings, system files and schedules into a validated test, so that later code needs no further checks. It also
+//! has the only list of the names of workloads, systems and checkers.
+
+pub mod config;
+mod options;
+mod planning;
+pub mod promise;
+pub mod recipe;
+pub mod recorded;
+pub mod registry;
+pub mod schedule;
+pub mod system_defaults;
+pub mod system_file;
+pub mod times;
+pub mod toml_text;
+
+pub use options::TestOptions;
+pub use planning::*;
