@@ -2,8 +2,11 @@
 //! faults. Everything else about a kind is in its own file.
 
 use super::{
-    Aim, FaultKind, Need, action, at_rest, clients, clock, corrupt, crash, delay, disk, duplicate, file_crash,
-    file_damage, flap, kill, loss, membership, partition, pause, power, rate, reorder, reset, restart, starve, upgrade,
+    Aim, FaultKind, Need,
+    faults::{
+        action, at_rest, clients, clock, corrupt, crash, delay, disk, duplicate, file_crash, file_damage, flap, kill,
+        loss, membership, partition, pause, power, rate, reorder, reset, restart, starve, upgrade,
+    },
 };
 
 /// A group of kinds of faults that affect the same part of the system.

@@ -1,6 +1,6 @@
 //! Kinds of faults, and the targets at which they can be aimed.
 
-use super::{FAMILIES, Family, Need, Parameter, PlannedFault, Target, run::NemesisContext};
+use super::{FAMILIES, Family, Need, Parameter, PlannedFault, Target, injection::NemesisContext};
 use crate::{future::BoxFuture, history::Fault, net::grudge::Shape};
 use std::fmt;
 

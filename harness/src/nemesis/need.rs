@@ -104,7 +104,7 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     if let Some(kind) = kinds.find(|kind| !is_suitable(kind, system, test)) {
         return Some(format!("{name} cannot have the fault `{}`: it needs {}", kind.full_name(), kind.needs.summary()));
     }
-    if let Some(unknown) = faults.iter().find_map(|fault| super::role::unknown_name(fault, system, test)) {
+    if let Some(unknown) = faults.iter().find_map(|fault| super::plan::role::unknown_name(fault, system, test)) {
         return Some(format!("{name}: {unknown}"));
     }
     if faults.iter().any(PlannedFault::awaits_file) && !can_await_files(system, test) {

@@ -1,0 +1,63 @@
+//! Delays: each message takes longer, by a time that varies, and the order of messages does not change.
+//!
+//! Links are impaired if the longest delay of the distribution exceeds a quarter of the shortest election timeout.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
+    rule::{self, LinkEffect, LinkEvidence, SHAPES},
+};
+use crate::{
+    history::Fault,
+    net::{Distribution, Rule},
+    span::Span,
+};
+use std::time::Duration;
+
+const DISTRIBUTIONS: Domain = Domain::Words(&[
+    Distribution::Uniform.name(),
+    Distribution::Normal.name(),
+    Distribution::Exponential.name(),
+    Distribution::Pareto.name(),
+]);
+
+pub(crate) static DELAY: FaultKind = FaultKind {
+    name: "delay",
+    summary: "delay messages, without changing their order",
+    needs: Need::Links,
+    parameters: &[
+        Parameter {
+            name: "delay",
+            summary: "the delay",
+            allowed: Domain::Time(Duration::ZERO, Duration::from_secs(60)),
+            drawn: Domain::Time(Duration::from_millis(1), Duration::from_millis(200)),
+        },
+        Parameter {
+            name: "jitter",
+            summary: "how much the delay varies",
+            allowed: Domain::Time(Duration::ZERO, Duration::from_secs(60)),
+            drawn: Domain::Time(Duration::from_millis(1), Duration::from_millis(50)),
+        },
+        Parameter {
+            name: "distribution",
+            summary: "uniform and normal make the delay shorter or longer; exponential and pareto only longer",
+            allowed: DISTRIBUTIONS,
+            drawn: DISTRIBUTIONS,
+        },
+    ],
+    aims: Aims::Links(SHAPES),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let given = &planned.parameters;
+    let (delay, jitter, name) = (given.time("delay"), given.time("jitter"), given.word("distribution"));
+    let distribution = Distribution::ALL.into_iter().find(|distribution| distribution.name() == name);
+    let distribution = distribution.unwrap_or(Distribution::Uniform);
+    let ruling = LinkEffect {
+        rule: Rule::Delay { delay, jitter, distribution },
+        phrase: format!("delay {} ± {} {name}", Span(delay), Span(jitter)),
+        felt: LinkEvidence { what: "messages", how: "delayed", count: |link| link.messages_delayed },
+        impairs: rule::is_late(context, delay + jitter * distribution.jitters_max()),
+    };
+    rule::inject(context, planned, fault, ruling).await;
+}

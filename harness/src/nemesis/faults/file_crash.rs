@@ -1,0 +1,88 @@
+//! Crashes of any program at a step of its work with files: a node dies just before a sync or a rename takes effect. What it
+//! has written before is not lost. To undo the fault, the node is started again. The evidence is the wait status of the
+//! process. If no node reaches the step in time, the fault has no effect.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target, Victim, crash,
+};
+use crate::{
+    disk::{DiskAction, DiskStep, NodeDisk},
+    future::join_all,
+    history::Fault,
+    world::OwnEnd,
+};
+use std::{os::unix::process::ExitStatusExt, time::Duration};
+
+/// How long a node may take to die after it has reached the step.
+const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
+const PARAMETERS: &[Parameter] = &[
+    Parameter {
+        name: "file",
+        summary: "the files that count: a name, or with a `/` a path from the data directory; `*` stands for any letters",
+        allowed: Domain::Files,
+        drawn: Domain::Files,
+    },
+    Parameter {
+        name: "passing",
+        summary: "how many times the node does this after the fault began; it dies at the last of them",
+        allowed: Domain::Count(1, 1_000_000),
+        drawn: Domain::Count(1, 20),
+    },
+];
+
+pub(crate) static BEFORE_SYNC: FaultKind = FaultKind {
+    name: "before-sync",
+    summary: "nodes die just before they sync a file, and are started again",
+    needs: Need::ServedDisk,
+    parameters: PARAMETERS,
+    aims: crash::AIMS,
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault, DiskAction::Sync)),
+};
+
+pub(crate) static BEFORE_RENAME: FaultKind = FaultKind {
+    name: "before-rename",
+    summary: "nodes die just before they rename a file, and are started again; the new name counts",
+    needs: Need::ServedDisk,
+    parameters: PARAMETERS,
+    // Many programs seldom rename files.
+    aims: Aims::Nodes(&[Target::All]),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault, DiskAction::Rename)),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, action: DiskAction) {
+    let mut notes = Vec::new();
+    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let cluster = context.cluster;
+    let (file, passing) = (planned.parameters.files("file").to_owned(), planned.parameters.count("passing"));
+    fault.summary += &format!(" of {file}");
+    let (step, armed) = (DiskStep { action, file, passing }, context.now());
+    let mut victims = Vec::new();
+    for node in &nodes {
+        // Reserve the node while it still lives, so that no other fault that ends processes chooses it as well.
+        context.reservations.take(node, Reservation::Killed);
+        cluster.expect(node, OwnEnd::Killed);
+        if let (Some(pid), Some(disk)) = (cluster.pid(node), cluster.disk(node)) {
+            disk.kill_at(step.clone());
+            victims.push(Victim { node: node.clone(), pid });
+        }
+    }
+    // All nodes have the same time to reach the step.
+    let limit = Duration::from_nanos(planned.end_ns.saturating_sub(context.now())) * 2 / 3;
+    let ends = join_all(victims.iter().map(|victim| cluster.await_own_end(&victim.node, victim.pid, limit))).await;
+    let mut dead = Vec::new();
+    for (Victim { node, pid }, end) in victims.iter().zip(ends) {
+        let is_revoked = cluster.disk(node).is_none_or(NodeDisk::do_not_kill);
+        let end = match end {
+            None if !is_revoked => cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await,
+            end => end,
+        };
+        match end {
+            Some(end) if end.status.signal() == Some(9) => dead.push(node.clone()),
+            Some(end) => notes.push(format!("{node} ended otherwise ({})", end.status)),
+            None if is_revoked => cluster.no_longer_expect(node, OwnEnd::Killed),
+            None => notes.push(format!("{node} lives")),
+        }
+    }
+    fault.evidence.note = format!("{} of {} nodes died in that step", dead.len(), nodes.len());
+    crash::conclude(context, (&planned, fault), armed, (&nodes, dead), notes).await;
+}

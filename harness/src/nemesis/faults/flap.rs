@@ -1,0 +1,62 @@
+//! Flapping links, which are cut and restored repeatedly. To undo the fault, they are restored a last time. The
+//! evidence is the number of dropped messages.
+//!
+//! The links are impaired all the time: between two cuts they carry some messages, but no node can rely on them.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
+    rule::{self, LinkEvidence, SHAPES},
+};
+use crate::{history::Fault, span::Span};
+use std::time::Duration;
+
+const TIMES: Domain = Domain::Time(Duration::from_millis(1), Duration::from_secs(3600));
+const SHORT: Duration = Duration::from_millis(20);
+const LONG: Duration = Duration::from_secs(1);
+
+pub(crate) static FLAP: FaultKind = FaultKind {
+    name: "flap",
+    summary: "cut links again and again for a short time",
+    needs: Need::Links,
+    parameters: &[
+        Parameter {
+            name: "down",
+            summary: "the time for which they are cut",
+            allowed: TIMES,
+            drawn: Domain::Time(SHORT, LONG),
+        },
+        Parameter {
+            name: "up",
+            summary: "the time between two cuts",
+            allowed: TIMES,
+            drawn: Domain::Time(LONG, SHORT),
+        },
+    ],
+    aims: Aims::Links(SHAPES),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let network = context.cluster.links();
+    let (down, up) = (planned.parameters.time("down"), planned.parameters.time("up"));
+    let phrase = format!("flap {} down {} up", Span(down), Span(up));
+    let Some((note, planned)) = rule::begin(context, planned, fault, &phrase, true).await else { return };
+    let before = network.counters();
+    context.tell(fault);
+    let mut cuts = 0;
+    let wait = |time: Duration| context.wait_until(planned.end_ns.min(context.now() + time.as_nanos() as u64));
+    while context.now() < planned.end_ns {
+        network.cut(&fault.links);
+        cuts += 1;
+        let goes_on = wait(down).await;
+        network.restore(&fault.links);
+        if !goes_on || !wait(up).await {
+            break;
+        }
+    }
+    fault.healed = Some(context.now());
+    let felt = LinkEvidence { what: "messages", how: "dropped", count: |link| link.messages_dropped };
+    rule::weigh(context, fault, &felt, &before);
+    fault.evidence.numbers.insert("cuts".to_owned(), cuts);
+    fault.evidence.note += &format!(", cut {cuts} times{note}");
+}

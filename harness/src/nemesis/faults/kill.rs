@@ -1,0 +1,166 @@
+//! Kills. To undo the fault, the node is started again with the same data, which is complete when the node answers. The
+//! evidence is the wait status of the killed process, and the ID of the new one.
+
+use super::{Aim, Aims, FaultKind, Need, NemesisContext, PROCESS, PlannedFault, Reservation, Target};
+use crate::{
+    future::join_all,
+    history::{Effect, Fault},
+    world::{Ended, ProcessState, WorldError},
+};
+use std::{os::unix::process::ExitStatusExt, time::Duration};
+
+pub(crate) static KILL: FaultKind = FaultKind {
+    name: "kill",
+    summary: "kill nodes with SIGKILL, and start them again",
+    needs: Need::Processes,
+    parameters: &[PROCESS],
+    aims: Aims::Nodes(&{
+        use Target::{All, Leader, Majority, Minority, One};
+        [Leader, Leader, One, One, Minority, Majority, All]
+    }),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+};
+
+/// The name of the evidence, after that of a node, for the time from its restart to its answer.
+pub const ANSWERING_AFTER: &str = "answering after ms";
+
+/// How long to wait for an answer before checking whether another fault has hit the node.
+pub(super) const ANSWER_STEP: Duration = Duration::from_millis(100);
+
+/// The outcome of bringing a node back.
+pub(super) enum Return {
+    /// The node answers. `pid` is its process, and `after` the time from its start to its answer.
+    Answering { pid: u32, after: Duration },
+    /// Another fault has hit the node or keeps it down. Contains a note on that.
+    Held(String),
+    /// The node stays as it is at the end of the run. Contains a note on that.
+    Left(String),
+    /// The node did not start or does not answer.
+    Failed(WorldError),
+}
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let cluster = context.cluster;
+    // Roles are chosen among the nodes that live. `all` means every node, even if other faults have killed some of
+    // them.
+    let is_eligible =
+        |node: &str| planned.aim == Aim::Nodes(Target::All) || !context.reservations.is_held(node, Reservation::Killed);
+    let mut notes = Vec::new();
+    let nodes = context.choose(is_eligible, planned, fault, &mut notes).await;
+    if nodes.is_empty() {
+        fault.evidence.note = "every node was dead already".to_owned();
+        return;
+    }
+
+    fault.started = Some(context.now());
+    nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));
+    let process = planned.parameters.name(PROCESS.name);
+    process.inspect(|process| fault.summary += &format!(" ({process})"));
+    let kill = |node| process.map_or_else(|| cluster.kill(node), |process| cluster.kill_process(node, process));
+    let kills = join_all(nodes.iter().map(|node| kill(node))).await;
+    let killed = weigh(fault, kills, &mut notes);
+    let is_down = |node: &&String| process.is_some() || cluster.state(node) == ProcessState::Dead;
+    fault.nodes_down = nodes.iter().filter(is_down).cloned().collect();
+    fault.evidence.effect = if killed > 0 { Effect::Installed } else { Effect::Indeterminate };
+    fault.evidence.note = format!("{killed} of {} processes killed by SIGKILL", nodes.len());
+    context.keep_in_force(planned, fault).await;
+
+    bring_all_back(context, &nodes, fault, &mut notes).await;
+    notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Restarts the nodes that this fault holds as killed, and records the outcome in the fault.
+pub(super) async fn bring_all_back(
+    context: &NemesisContext<'_>,
+    nodes: &[String],
+    fault: &mut Fault,
+    notes: &mut Vec<String>,
+) {
+    let returns = join_all(nodes.iter().map(|node| bring_back(context, node))).await;
+    let (mut answering, mut is_healed) = (0, true);
+    for (node, outcome) in nodes.iter().zip(returns) {
+        match outcome {
+            Return::Answering { pid, after } => {
+                answering += 1;
+                fault.evidence.numbers.insert(format!("{node} pid after"), pid.into());
+                fault.evidence.numbers.insert(format!("{node} {ANSWERING_AFTER}"), after.as_millis() as u64);
+            }
+            Return::Held(why) => notes.push(why),
+            Return::Left(why) => {
+                is_healed = false;
+                notes.push(why);
+            }
+            Return::Failed(error) => {
+                is_healed = false;
+                notes.push(error.to_string());
+            }
+        }
+    }
+    fault.healed = is_healed.then(|| context.now());
+    fault.evidence.numbers.insert("answering_again".to_owned(), answering);
+    fault.evidence.note += &format!(", {answering} answering again");
+}
+
+/// Records the wait statuses of the processes that were to be killed. Returns how many of them SIGKILL has ended.
+fn weigh(fault: &mut Fault, kills: Vec<Result<Ended, WorldError>>, notes: &mut Vec<String>) -> u64 {
+    let numbers = &mut fault.evidence.numbers;
+    let mut killed = 0;
+    for kill in kills {
+        match kill {
+            Ok(Ended { node, pid, status, .. }) => {
+                numbers.insert(format!("{node} pid"), pid.into());
+                match status.signal() {
+                    Some(9) => killed += 1,
+                    _ => notes.push(format!("{node} ended by itself at that moment ({status})")),
+                }
+                if let Some(signal) = status.signal() {
+                    numbers.insert(format!("{node} signal"), signal.unsigned_abs().into());
+                }
+            }
+            Err(error) => notes.push(error.to_string()),
+        }
+    }
+    numbers.insert("processes_killed".to_owned(), killed);
+    killed
+}
+
+/// Restarts a node unless another fault keeps it down, and waits until it answers.
+pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Return {
+    let cluster = context.cluster;
+    if !context.mends(node) {
+        return Return::Left(format!("{node} is left {}", cluster.state(node)));
+    }
+    if !context.reservations.release(node, Reservation::Killed) {
+        return Return::Held(format!("{node} stays dead for another fault"));
+    }
+    let (start, mut is_started) = (cluster.now(), false);
+    if let Err(error) = cluster.restart_processes(node) {
+        return Return::Failed(error);
+    }
+    loop {
+        // A program may take a moment to end after an error of its disk.
+        if !is_started && cluster.state(node) == ProcessState::Dead {
+            if let Err(error) = cluster.restart(node) {
+                return Return::Failed(error);
+            }
+            is_started = true;
+        }
+        let answer = cluster.wait_answering(node, ANSWER_STEP).await;
+        if let (Ok(_), Some(pid)) = (&answer, cluster.pid(node)) {
+            return Return::Answering { pid, after: cluster.now() - start };
+        }
+        if context.reservations.is_held(node, Reservation::Killed) || cluster.state(node) == ProcessState::Stopped {
+            return Return::Held(format!("{node} was hit by another fault before it answered"));
+        }
+        match answer {
+            Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error),
+            Err(mut error) if cluster.now() - start >= cluster.restart_limit() => {
+                if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {
+                    *limit = cluster.restart_limit();
+                }
+                return Return::Failed(error);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Losses: single messages do not arrive.
+//!
+//! Links are impaired if more than one message in ten is lost. Up to that share, an unnecessary election requires the
+//! loss of three consecutive heartbeats, which has a probability of at most one in a thousand.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
+    rule::{self, LinkEffect, LinkEvidence, SHAPES},
+};
+use crate::{history::Fault, net::Rule};
+
+/// Up to this probability, lost messages are repeated in time.
+const IMPAIRS_ABOVE: f64 = 0.1;
+
+pub(crate) static LOSS: FaultKind = FaultKind {
+    name: "loss",
+    summary: "drop single messages",
+    needs: Need::Links,
+    parameters: &[Parameter {
+        name: "probability",
+        summary: "the probability for each message",
+        allowed: Domain::Number(0.0, 1.0),
+        drawn: Domain::Number(0.01, 0.5),
+    }],
+    aims: Aims::Links(SHAPES),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let probability = planned.parameters.number("probability");
+    let ruling = LinkEffect {
+        rule: Rule::Loss { probability },
+        phrase: format!("loss {}", rule::percent(probability)),
+        felt: LinkEvidence { what: "messages", how: "lost", count: |link| link.messages_lost },
+        impairs: probability > IMPAIRS_ABOVE,
+    };
+    rule::inject(context, planned, fault, ruling).await;
+}

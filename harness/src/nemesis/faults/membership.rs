@@ -1,0 +1,327 @@
+//! Changes of the members and of the leader, as an operator makes them. To undo the fault, the original members are
+//! restored, except at the end of a run with `leave_broken`. The evidence is the configuration that a leader reports
+//! afterwards, or which node leads.
+//!
+//! A change is requested until it is in effect, because other faults may cause answers to be lost and leaders to fail.
+//! If it is never seen in effect, it is unknown whether it took place.
+//!
+//! A node that is removed continues to run, and returns with the data that it had. A node that is added has a process
+//! only while it is needed. Its data directory is empty the first time. `rejoin.rs` has the steps for systems that do not
+//! allow this.
+
+use super::{Aims, FaultKind, Need, NemesisContext, PlannedFault, Reservation, Target, rejoin::Rejoiner};
+use crate::{
+    history::{Effect, Fault},
+    system::{Change, Joining, NodeStatus},
+    world::ProcessState,
+};
+use std::{collections::BTreeSet, time::Duration};
+
+/// How long a request may take. A change is answered when it is committed.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
+/// The pause between two attempts.
+const PAUSE: Duration = Duration::from_millis(50);
+/// How long undoing a change may take. Nodes that other faults have killed have to return first.
+const UNDO_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(crate) static KINDS: [&FaultKind; 5] = [
+    &FaultKind {
+        name: "grow",
+        summary: "add a new node to the members",
+        needs: Need::Members,
+        parameters: &[],
+        // There is only one spare node, so there is nothing to choose.
+        aims: Aims::Nodes(&[Target::One]),
+        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Grow, planned, fault)),
+    },
+    &FaultKind {
+        name: "shrink",
+        summary: "remove a node from the members",
+        needs: Need::Members,
+        parameters: &[],
+        aims: Aims::Nodes(&[Target::One]),
+        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Shrink, planned, fault)),
+    },
+    &FaultKind {
+        name: "replace",
+        summary: "replace a member with a new node",
+        needs: Need::Members,
+        parameters: &[],
+        aims: Aims::Nodes(&[Target::One]),
+        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Replace, planned, fault)),
+    },
+    &FaultKind {
+        name: "remove-leader",
+        summary: "remove the leader from the members",
+        needs: Need::Members,
+        parameters: &[],
+        aims: Aims::Nodes(&[Target::Leader]),
+        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Shrink, planned, fault)),
+    },
+    &FaultKind {
+        name: "transfer",
+        summary: "transfer the leadership to another node",
+        needs: Need::Transfer,
+        parameters: &[],
+        aims: Aims::Nodes(&[Target::One]),
+        inject: |context, planned, fault| Box::pin(transfer(context, planned, fault)),
+    },
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wish {
+    Grow,
+    Shrink,
+    Replace,
+}
+
+pub(super) type Members = BTreeSet<String>;
+
+async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &PlannedFault, fault: &mut Fault) {
+    let (mut are_changed, cluster) = (context.operator.lock().await, context.cluster);
+    let founders: Members = cluster.test().first_nodes().into_iter().collect();
+    let rejoins = cluster.system().membership().is_some_and(|members| members.joining() != Joining::WithData);
+    let mut wanted = founders.clone();
+    let mut notes = Vec::new();
+    if let Some(reason) = obstacle(context, planned, if wish == Wish::Grow { 1 } else { 3 }) {
+        fault.evidence.note = reason;
+        return;
+    }
+    if rejoins && *are_changed {
+        fault.evidence.note = "an earlier change was not confirmed, so the members are not known".to_owned();
+        return;
+    }
+    if wish != Wish::Grow {
+        // The data of a node cannot be deleted while another fault works on it.
+        let is_free = |node: &str| !(rejoins && context.reservations.is_held(node, Reservation::Killed));
+        let is_eligible = |node: &str| founders.contains(node) && is_free(node);
+        let Some((_, nodes)) = context.choose_awaited("lived", is_eligible, planned, fault, &mut notes).await else {
+            return;
+        };
+        wanted.retain(|node| !nodes.contains(node));
+    }
+    if wish != Wish::Shrink {
+        let spare = &cluster.spares()[0];
+        wanted.insert(spare.clone());
+        fault.summary += &format!(" +{spare}");
+    }
+
+    fault.started = Some(context.now());
+    let mut operator = Operator::new(context);
+    operator.rejoiner = rejoins.then(|| Rejoiner::new(context, founders.clone()));
+    if rejoins {
+        // These changes take seconds.
+        context.tell(fault);
+    }
+    let reached = operator.reach(&wanted, || context.may_wait(planned)).await;
+    // If no request was necessary, the members were already as wanted.
+    let is_changed = reached.is_ok() && operator.requests > 0;
+    fault.evidence.effect = if is_changed { Effect::Installed } else { Effect::Indeterminate };
+    fault.evidence.note = told("voters", &wanted, &reached, rejoins);
+    fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
+    if !rejoins {
+        context.tell(fault);
+    }
+    context.await_end(planned, fault).await;
+    if context.leaves() {
+        fault.evidence.note += "; left so";
+        notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+        return;
+    }
+
+    let undoing = cluster.now();
+    let restored = operator.reach(&founders, || cluster.now() - undoing < UNDO_TIMEOUT).await;
+    *are_changed = restored.is_err();
+    fault.healed = restored.is_ok().then(|| context.now());
+    fault.evidence.numbers.insert("requests until undone".to_owned(), operator.requests);
+    fault.evidence.note += &format!("; then {}", told("voters", &founders, &restored, rejoins));
+    if restored.is_ok() && operator.stop_spares().await {
+        notes.push("the process of who was added is gone".to_owned());
+    }
+    notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Transfers the leadership. There is nothing to undo, because the new leader may lead for the rest of the run.
+async fn transfer(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let (_turn, mut notes) = (context.operator.lock().await, Vec::new());
+    if let Some(reason) = obstacle(context, planned, 2) {
+        fault.evidence.note = reason;
+        return;
+    }
+    let before = context.cluster.leader().await.map(|(leader, _)| leader);
+    let nodes = context.choose(|node| before.as_deref() != Some(node), planned, fault, &mut notes).await;
+    let Some(target) = nodes.first() else {
+        fault.evidence.note = "there is nobody else to lead".to_owned();
+        return;
+    };
+    fault.started = Some(context.now());
+    let mut operator = Operator::new(context);
+    // If the target is already the leader, another node is made the leader first. Otherwise nothing would happen.
+    let mut has_led_before = before.as_ref() == Some(target);
+    let is_up = |node: &&String| *node != target && context.cluster.state(node) == ProcessState::Running;
+    if has_led_before && let Some(other) = context.cluster.nodes().iter().find(is_up) {
+        has_led_before = operator.let_lead(other, planned).await.is_err();
+    }
+    let outcome = operator.let_lead(target, planned).await;
+    let is_taken = outcome.is_ok() && !has_led_before && operator.requests > 0;
+    fault.evidence.effect = if is_taken { Effect::Installed } else { Effect::Indeterminate };
+    fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
+    let before = before.as_deref().unwrap_or("nobody");
+    fault.evidence.note = format!("{before} led; {}", told("leader", &[target.clone()].into(), &outcome, false));
+    fault.healed = Some(context.now());
+}
+
+/// Returns the reason why a change cannot be made, if there is one.
+fn obstacle(context: &NemesisContext<'_>, planned: &PlannedFault, nodes_min: usize) -> Option<String> {
+    let cluster = context.cluster;
+    let nodes = cluster.test().first_nodes().len();
+    if nodes < nodes_min {
+        return Some(format!("{nodes} nodes are too few"));
+    }
+    (context.now() >= planned.end_ns).then(|| "the change before was under way until the end".to_owned())
+}
+
+/// Describes an outcome: `voters n1 n2, read back`, or why it was not reached.
+fn told(what: &str, wanted: &Members, outcome: &Result<(), String>, is_only_confirmed: bool) -> String {
+    let names = wanted.iter().cloned().collect::<Vec<_>>().join(" ");
+    match outcome {
+        Ok(()) if is_only_confirmed => format!("{what} {names}, confirmed by the system"),
+        Ok(()) => format!("{what} {names}, read back"),
+        Err(error) => format!("{what} {names} wanted and not seen: {error}"),
+    }
+}
+
+/// Requests changes, as an operator does.
+struct Operator<'a> {
+    context: &'a NemesisContext<'a>,
+    requests: u64,
+    /// Changes the members in place of this operator, if removed nodes cannot return with their data.
+    rejoiner: Option<Rejoiner<'a>>,
+}
+
+impl<'a> Operator<'a> {
+    fn new(context: &'a NemesisContext<'a>) -> Operator<'a> {
+        Operator { context, requests: 0, rejoiner: None }
+    }
+
+    /// Sends one request to the leader. After an error it is unknown whether the change will take place.
+    async fn ask(&mut self, leader: &str, change: &Change<'_>) -> Result<(), String> {
+        let cluster = self.context.cluster;
+        let members = cluster.system().membership().ok_or("the members of this system cannot be changed")?;
+        self.requests += 1;
+        let answer = members.change(cluster.control_address(leader), change, ANSWER_TIMEOUT).await;
+        answer.map_err(|error| format!("{leader}: {error}"))
+    }
+
+    /// Repeats the request until this node leads, or until the time is over.
+    async fn let_lead(&mut self, target: &String, planned: &PlannedFault) -> Result<(), String> {
+        let mut last = "there was no time to ask".to_owned();
+        loop {
+            let leader = self.context.cluster.leader().await.map(|(leader, _)| leader);
+            match &leader {
+                Some(leader) if leader == target => return Ok(()),
+                _ if !self.context.may_wait(planned) => return Err(last),
+                Some(leader) => {
+                    let asked = self.ask(leader, &Change::Transfer(target)).await;
+                    last = asked.err().unwrap_or_else(|| format!("{leader} leads"));
+                }
+                None => last = "nobody leads".to_owned(),
+            }
+            // The old leader answers as soon as it is a follower. The new one may need a moment to learn that it leads.
+            self.context.cluster.sleep(PAUSE).await;
+        }
+    }
+
+    /// Requests one change after the other until exactly the wanted nodes vote, and there are no other members. Nodes
+    /// are removed before others are added. This keeps the number of voters low, so a majority of the nodes that stay
+    /// is always sufficient.
+    async fn reach(&mut self, wanted: &Members, has_time: impl Fn() -> bool) -> Result<(), String> {
+        if let Some(rejoiner) = &mut self.rejoiner {
+            let reached = rejoiner.reach(wanted).await;
+            self.requests = rejoiner.requests;
+            return reached;
+        }
+        let cluster = self.context.cluster;
+        let mut last = "there was no time to ask".to_owned();
+        while has_time() {
+            if self.context.leaves() {
+                // The core is being chosen from the nodes that may vote now, so the members must not change any more.
+                return Err("the workload was over".to_owned());
+            }
+            match cluster.leader_status().await {
+                Some((_, status)) if is_reached(&status, wanted) => {
+                    self.context.vote(wanted.clone());
+                    return Ok(());
+                }
+                Some((leader, status)) => {
+                    if let Err(error) = self.next_change(&leader, &status, wanted).await {
+                        last = error;
+                        self.context.cluster.sleep(PAUSE).await;
+                    }
+                }
+                None => {
+                    last = "nobody leads".to_owned();
+                    self.context.cluster.sleep(PAUSE).await;
+                }
+            }
+        }
+        Err(last)
+    }
+
+    async fn next_change(&mut self, leader: &str, status: &NodeStatus, wanted: &Members) -> Result<(), String> {
+        let (context, cluster) = (self.context, self.context.cluster);
+        let mut voters: Members = status.voters.iter().cloned().collect();
+        let members = || status.voters.iter().chain(&status.learners);
+        if let Some(extra) = members().find(|member| !wanted.contains(*member)) {
+            voters.remove(extra);
+            context.may_vote(voters);
+            return self.ask(leader, &Change::Remove(extra)).await;
+        }
+        let Some(missing) = wanted.iter().find(|node| !status.voters.contains(node)) else { return Ok(()) };
+        if status.learners.contains(missing) {
+            voters.insert(missing.clone());
+            context.may_vote(voters);
+            return self.ask(leader, &Change::Promote(missing)).await;
+        }
+        if cluster.spares().contains(missing) && cluster.state(missing) != ProcessState::Running {
+            cluster.restart(missing).map_err(|error| error.to_string())?;
+        }
+        self.ask(leader, &Change::Add(missing, cluster.spec(missing).listen, cluster.client_address(missing))).await
+    }
+
+    /// Kills the spare nodes that are running, because they are no longer members. Returns whether there were any.
+    async fn stop_spares(&self) -> bool {
+        let cluster = self.context.cluster;
+        let mut is_one_stopped = false;
+        for spare in cluster.spares().iter().filter(|spare| cluster.state(spare) == ProcessState::Running) {
+            is_one_stopped |= cluster.kill(spare).await.is_ok();
+        }
+        is_one_stopped
+    }
+}
+
+fn is_reached(status: &NodeStatus, wanted: &Members) -> bool {
+    let voters: Members = status.voters.iter().cloned().collect();
+    voters == *wanted && status.learners.is_empty() && !status.is_joint
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn members_are_as_wanted_when_nothing_is_left_to_do() {
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
+        let wanted: Members = names(&["n1", "n2"]).into_iter().collect();
+        let status = |voters: &[&str], learners: &[&str], is_joint| NodeStatus {
+            voters: names(voters),
+            learners: names(learners),
+            is_joint,
+            ..NodeStatus::default()
+        };
+        assert!(is_reached(&status(&["n2", "n1"], &[], false), &wanted));
+        assert!(!is_reached(&status(&["n1", "n2", "n3"], &[], true), &wanted));
+        assert!(!is_reached(&status(&["n1", "n2"], &["n3"], false), &wanted));
+        assert!(!is_reached(&status(&["n1"], &["n2"], false), &wanted));
+    }
+}

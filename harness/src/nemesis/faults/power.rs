@@ -1,0 +1,183 @@
+//! Power failures: a node is killed, and of the data that it had not synced, none or only a part reaches the disk. The
+//! power fails during a sync, when there is data to lose. To undo the fault, the node is started again. The evidence is
+//! the wait status of the process, and how much data was not synced, according to the disk that the harness serves or to
+//! the node's last line on standard error.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target, Victim,
+    kill::bring_all_back,
+};
+use crate::{
+    cluster::Cluster,
+    disk::{NodeDisk, Unsynced},
+    future::join_all,
+    history::{Effect, Fault},
+    system::{InnerFault, InnerRequest, Loss, NodePart},
+    world::{Ended, OwnEnd},
+};
+use std::{os::unix::process::ExitStatusExt, time::Duration};
+
+/// The name of the evidence, after that of a node, that its power failure had nothing to lose.
+pub(crate) const STORED_NOTHING: &str = "stored nothing";
+
+const PARAMETERS: &[Parameter] = &[Parameter {
+    name: "sync",
+    summary: "the number of the sync in which the power fails; 1 is the first after the fault began, and 0 means at once",
+    allowed: Domain::Count(0, 1_000_000),
+    drawn: Domain::Count(1, 20),
+}];
+const AIMS: Aims = Aims::Nodes(&{
+    use Target::{All, Leader, Majority, Minority, One};
+    [Leader, Leader, One, One, Minority, Majority, All]
+});
+/// How long to wait until a node reaches the given sync. After that, the power fails immediately.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a node may take to die when the power fails immediately.
+const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often to check whether a power failure is complete.
+const STEP: Duration = Duration::from_millis(1);
+
+pub(crate) static WHOLE: FaultKind = FaultKind {
+    name: "whole",
+    summary: "the power of nodes fails; all data that was not synced is lost",
+    needs: Need::Power,
+    parameters: PARAMETERS,
+    aims: AIMS,
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Whole)),
+};
+
+pub(crate) static TORN: FaultKind = FaultKind {
+    name: "torn",
+    summary: "the power of nodes fails; only the first part of the data that was not synced is kept",
+    needs: Need::Power,
+    parameters: PARAMETERS,
+    aims: AIMS,
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Torn(planned.random))),
+};
+
+pub(crate) static SUBSET: FaultKind = FaultKind {
+    name: "subset",
+    summary: "the power of nodes fails; random parts of what was not synced are kept, as far as the file system allows it",
+    needs: Need::Power,
+    parameters: PARAMETERS,
+    aims: AIMS,
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Subset(planned.random))),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, loss: Loss) {
+    let mut notes = Vec::new();
+    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let cluster = context.cluster;
+    fault.started = Some(context.now());
+    for node in &nodes {
+        context.reservations.take(node, Reservation::Killed);
+        cluster.expect(node, OwnEnd::Killed);
+    }
+    let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
+    let (victims, patience) = match planned.parameters.count("sync") {
+        0 => (nodes.iter().filter_map(victim).collect(), Duration::ZERO),
+        sync => {
+            let failure = InnerFault::PowerFailure { loss, at_sync: Some(sync) };
+            (context.inject_inside(&nodes, &failure, &mut notes).await, SYNC_TIMEOUT)
+        }
+    };
+    let ends = join_all(victims.iter().map(|victim| die(cluster, victim, loss, patience))).await;
+    let mut failures = 0;
+    for (victim, end) in victims.iter().zip(ends) {
+        match end {
+            Some(Ended { status, .. }) if status.signal() == Some(9) => {
+                failures += 1;
+                enter_losses(cluster, victim, loss, fault, &mut notes).await;
+                fault.nodes_down.push(victim.node.clone());
+            }
+            Some(Ended { status, .. }) => {
+                notes.push(format!("{} ended by itself at that moment ({status})", victim.node))
+            }
+            None => notes.push(format!("{} lives", victim.node)),
+        }
+    }
+    let is_unused = |node: &&str| cluster.disk(node).is_some_and(|disk| !disk.has_data());
+    let unused: Vec<&str> = fault.nodes_down.iter().map(String::as_str).filter(is_unused).collect();
+    fault.evidence.effect = if failures > unused.len() as u64 { Effect::Installed } else { Effect::Indeterminate };
+    fault.evidence.numbers.insert("power_failures".to_owned(), failures);
+    let bytes: u64 =
+        nodes.iter().filter_map(|node| fault.evidence.numbers.get(&format!("{node} bytes not synced"))).sum();
+    fault.evidence.numbers.insert("bytes_not_synced".to_owned(), bytes);
+    fault.evidence.note =
+        format!("the power of {failures} of {} nodes failed, with {bytes} bytes not synced", nodes.len());
+    if !unused.is_empty() {
+        fault.evidence.numbers.extend(unused.iter().map(|node| (format!("{node} {STORED_NOTHING}"), 1)));
+        let said = format!(
+            "{} stored nothing in the data folder, {{data}}, so the power failure had nothing to lose",
+            unused.join(" ")
+        );
+        fault.evidence.note = format!("{said}; {}", fault.evidence.note);
+    }
+    context.keep_in_force(&planned, fault).await;
+
+    for node in &nodes {
+        // Cancel the fault in nodes that have not died, so that they do not die later.
+        if !fault.nodes_down.contains(node)
+            && cluster.inner_fault(node, &InnerRequest::End(NodePart::Disk)).await.is_ok()
+        {
+            cluster.no_longer_expect(node, OwnEnd::Killed);
+        }
+    }
+    bring_all_back(context, &nodes, fault, &mut notes).await;
+    notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `patience`.
+async fn die(cluster: &Cluster, victim: &Victim, loss: Loss, patience: Duration) -> Option<Ended> {
+    let Victim { node, pid } = victim;
+    if let Some(ended) = cluster.await_own_end(node, *pid, patience).await {
+        return Some(ended);
+    }
+    // The node dies instead of answering, so an error is expected.
+    let failure = InnerFault::PowerFailure { loss, at_sync: None };
+    let _ = cluster.inner_fault(node, &InnerRequest::Inject(failure)).await;
+    cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await
+}
+
+/// Records how much data was not synced.
+async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mut Fault, notes: &mut Vec<String>) {
+    let node = &victim.node;
+    let numbers = match cluster.disk(node) {
+        Some(disk) => match complete(cluster, victim, disk, loss).await {
+            Ok(unsynced) => {
+                notes.push(match unsynced == Unsynced::default() {
+                    true => format!("{node} had synced everything"),
+                    false => format!("{node} had not synced {unsynced}"),
+                });
+                unsynced.numbers().map(|(name, number)| (name.to_owned(), number)).to_vec()
+            }
+            Err(error) => {
+                notes.push(error);
+                Vec::new()
+            }
+        },
+        None => {
+            let stderr = cluster.last_output(node);
+            cluster.system().inner_faults().map_or_else(Vec::new, |faults| faults.unsynced(&stderr))
+        }
+    };
+    for (name, number) in numbers {
+        fault.evidence.numbers.insert(format!("{node} {name} not synced"), number);
+    }
+}
+
+/// Waits until the power failure of a disk is complete.
+async fn complete(cluster: &Cluster, victim: &Victim, disk: &NodeDisk, loss: Loss) -> Result<Unsynced, String> {
+    let (Victim { node, pid }, start) = (victim, cluster.now());
+    // A change of the members may start the node again, and the disk then forgets its losses.
+    while cluster.pid(node).is_none_or(|now| now == *pid) && cluster.now() - start < DEATH_TIMEOUT {
+        // If another fault has ended the node before, its power fails now.
+        disk.fail_power(loss, None);
+        if let Some(unsynced) = disk.unsynced() {
+            cluster.clear_memory(node);
+            return unsynced;
+        }
+        cluster.sleep(STEP).await;
+    }
+    Err(format!("the losses of {node} are not known, because another fault has started or ended it meanwhile"))
+}

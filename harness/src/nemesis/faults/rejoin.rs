@@ -1,0 +1,162 @@
+//! Changes of the members of a system whose removed nodes never return with their data. A removed node is killed, and its
+//! data is deleted. A new member starts empty.
+//!
+//! Each change is repeated until the system confirms it, even after the planned end of the fault. Otherwise a request that
+//! is executed late could remove a node whose end would then count as a crash.
+
+use super::{
+    NemesisContext, Reservation,
+    kill::{ANSWER_STEP, bring_back},
+    membership::Members,
+};
+use crate::{
+    system::{Change, Joining},
+    world::ProcessState,
+};
+use std::time::{Duration, Instant};
+
+/// The pause between two requests, and between two starts of a node that has not joined.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Changes the members, and knows them by the changes that the system has confirmed.
+pub(super) struct Rejoiner<'a> {
+    context: &'a NemesisContext<'a>,
+    members: Members,
+    /// Whether a change was given up, so that the members are not known.
+    is_lost: bool,
+    pub requests: u64,
+}
+
+impl<'a> Rejoiner<'a> {
+    pub fn new(context: &'a NemesisContext<'a>, members: Members) -> Rejoiner<'a> {
+        Rejoiner { context, members, is_lost: false, requests: 0 }
+    }
+
+    /// Removes and then adds nodes, until these are the members.
+    pub async fn reach(&mut self, wanted: &Members) -> Result<(), String> {
+        if self.is_lost {
+            return Err("the last change was not confirmed".to_owned());
+        }
+        self.is_lost = true;
+        for node in &self.members - wanted {
+            self.remove(&node).await?;
+        }
+        for node in wanted - &self.members {
+            self.add(&node).await?;
+        }
+        self.is_lost = false;
+        Ok(())
+    }
+
+    async fn remove(&mut self, node: &str) -> Result<(), String> {
+        let (context, cluster) = (self.context, self.context.cluster);
+        // No other fault may start the node until it has joined again.
+        context.reservations.take(node, Reservation::Killed);
+        cluster.excuse_ends(node, true);
+        let others: Members = self.members.iter().filter(|member| *member != node).cloned().collect();
+        context.may_vote(others.clone());
+        let mut patience = Patience::new(context, node);
+        while let Err(error) = self.ask(&Change::Remove(node), &others).await {
+            if !patience.wait().await {
+                bring_back(context, node).await;
+                return Err(error);
+            }
+        }
+        context.vote(others.clone());
+        self.members = others;
+        cluster.erase(node).await.map_err(|error| error.to_string())
+    }
+
+    async fn add(&mut self, node: &str) -> Result<(), String> {
+        let (context, cluster, others) = (self.context, self.context.cluster, self.members.clone());
+        let all: Members = others.iter().cloned().chain([node.to_owned()]).collect();
+        cluster.excuse_ends(node, true);
+        cluster.let_join(node, &others);
+        context.may_vote(all.clone());
+        let starts_first = cluster.system().membership().is_some_and(|it| it.joining() == Joining::EmptyBeforeRequest);
+        let add = Change::Add(node, cluster.spec(node).listen, cluster.client_address(node));
+        let (mut patience, mut changes) = (Patience::new(context, node), vec![Change::Promote(node), add]);
+        loop {
+            let mut step = async || {
+                if starts_first || changes.len() < 2 {
+                    self.keep_running(node).await?;
+                }
+                let Some(change) = changes.last() else {
+                    return cluster.wait_answering(node, ANSWER_STEP).await.map(|_| true).map_err(|it| it.to_string());
+                };
+                self.ask(change, &others).await?;
+                changes.pop();
+                Ok(false)
+            };
+            match step().await {
+                Ok(true) => break,
+                Err(error) if !patience.wait().await => return Err(error),
+                _ => {}
+            }
+        }
+        cluster.excuse_ends(node, false);
+        cluster.disk(node).inspect(|disk| disk.settle());
+        context.vote(all.clone());
+        self.members = all;
+        bring_back(context, node).await;
+        Ok(())
+    }
+
+    /// Starts a node that is to join, unless it runs.
+    async fn keep_running(&self, node: &str) -> Result<(), String> {
+        let cluster = self.context.cluster;
+        if matches!(cluster.state(node), ProcessState::Running | ProcessState::Stopped) {
+            return Ok(());
+        }
+        // A node that gave up by itself may have stored an outdated view of the members.
+        if cluster.take_excused_end(node) {
+            cluster.erase(node).await.map_err(|error| error.to_string())?;
+        }
+        cluster.restart(node).map(drop).map_err(|error| error.to_string())
+    }
+
+    /// Sends one request to the leader or, if the system names none, to one of `others` after the other.
+    async fn ask(&mut self, change: &Change<'_>, others: &Members) -> Result<(), String> {
+        let (cluster, system) = (self.context.cluster, self.context.cluster.system());
+        let asked = if system.names_leader() {
+            cluster.leader().await.map(|(leader, _)| leader).ok_or("no node leads")?
+        } else {
+            let running: Vec<_> = others.iter().filter(|node| cluster.state(node) == ProcessState::Running).collect();
+            (*running.get(self.requests as usize % running.len().max(1)).ok_or("no member runs")?).clone()
+        };
+        self.requests += 1;
+        let members = system.membership().ok_or("the members of this system cannot be changed")?;
+        let answer = members.change(cluster.control_address(&asked), change, cluster.test().fail_over()).await;
+        answer.map_err(|error| format!("{asked}: {}", error.to_string().replace('\n', " ")))
+    }
+}
+
+/// The time that a change may still take. Time in which other faults hinder it does not count.
+struct Patience<'a> {
+    context: &'a NemesisContext<'a>,
+    node: &'a str,
+    left: Duration,
+    since: Instant,
+}
+
+impl<'a> Patience<'a> {
+    fn new(context: &'a NemesisContext<'a>, node: &'a str) -> Patience<'a> {
+        let cluster = context.cluster;
+        Patience { context, node, left: cluster.start_limit() + cluster.restart_limit(), since: cluster.now() }
+    }
+
+    /// Waits until the next attempt. Returns false if there is no time for one.
+    async fn wait(&mut self) -> bool {
+        let (context, cluster) = (self.context, self.context.cluster);
+        cluster.sleep(PAUSE).await;
+        let is_held = |node: &&String| {
+            [Reservation::Killed, Reservation::Paused].into_iter().any(|kind| context.reservations.is_held(node, kind))
+        };
+        let is_one_down =
+            cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_excused(node));
+        let is_hindered = !context.is_over() && (is_one_down || !cluster.links().links_cut().is_empty());
+        let passed = cluster.now() - std::mem::replace(&mut self.since, cluster.now());
+        self.left = self.left.saturating_sub(if is_hindered { Duration::ZERO } else { passed });
+        !self.left.is_zero()
+    }
+}

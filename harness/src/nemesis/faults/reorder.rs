@@ -1,0 +1,44 @@
+//! Reordering: messages arrive after others that were sent later on the same connection.
+//!
+//! Links are impaired if messages may be held back for longer than a quarter of the shortest election timeout.
+
+use super::{
+    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
+    rule::{self, LinkEffect, LinkEvidence, SHAPES},
+};
+use crate::{history::Fault, net::Rule, span::Span};
+use std::time::Duration;
+
+pub(crate) static REORDER: FaultKind = FaultKind {
+    name: "reorder",
+    summary: "hold messages back, so that later ones arrive first",
+    needs: Need::Links,
+    parameters: &[
+        Parameter {
+            name: "probability",
+            summary: "the probability for each message",
+            allowed: Domain::Number(0.0, 1.0),
+            drawn: Domain::Number(0.05, 0.5),
+        },
+        Parameter {
+            name: "within",
+            summary: "the longest time that a message is held back",
+            allowed: Domain::Time(Duration::ZERO, Duration::from_secs(60)),
+            drawn: Domain::Time(Duration::from_millis(1), Duration::from_millis(200)),
+        },
+    ],
+    aims: Aims::Links(SHAPES),
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+};
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let probability = planned.parameters.number("probability");
+    let within = planned.parameters.time("within");
+    let ruling = LinkEffect {
+        rule: Rule::Reorder { probability, within },
+        phrase: format!("reorder {} within {}", rule::percent(probability), Span(within)),
+        felt: LinkEvidence { what: "messages", how: "reordered", count: |link| link.messages_reordered },
+        impairs: rule::is_late(context, within),
+    };
+    rule::inject(context, planned, fault, ruling).await;
+}

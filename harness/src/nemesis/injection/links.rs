@@ -1,0 +1,125 @@
+//! The choice of the links that a fault hits.
+
+use super::{Aim, PlannedFault, role, run::NemesisContext};
+use crate::{
+    history::{Fault, Link},
+    net::grudge::{self, Grudge, Shape},
+    world::ProcessState,
+};
+use std::collections::BTreeSet;
+
+/// The name of the choice if the schedule names the links or nodes.
+pub(super) const NAMED: &str = "named";
+
+/// The links of a fault.
+pub(crate) struct Chosen {
+    /// The name of the shape that was actually drawn, or [`NAMED`].
+    pub shape: &'static str,
+    /// A description, such as `n1 n3 | n2 n4 n5`.
+    pub phrase: String,
+    pub links: Vec<Link>,
+    /// A remark on the choice: either empty, or text that begins with `; `.
+    pub note: String,
+}
+
+impl NemesisContext<'_> {
+    /// Returns the links to hit, and records them in the fault. If the plan does not name them, they are chosen now.
+    /// Waits until a node lives before that: without a sender, nothing would show the effect on a link. The end of the
+    /// returned plan is updated.
+    ///
+    /// # Errors
+    /// Returns the reason why there are no links to hit.
+    pub async fn choose_links(
+        &self,
+        planned: &PlannedFault,
+        fault: &mut Fault,
+    ) -> Result<(Chosen, PlannedFault), &'static str> {
+        let planned = self.await_victim(planned, |node| self.lives(node)).await.ok_or("no node lived until the end")?;
+        let shape = match planned.aim {
+            Aim::Links(shape) => Some(shape),
+            Aim::Nodes(_) | Aim::Named => None,
+        };
+        let chosen = match shape {
+            Some(shape) if planned.links.is_empty() => self.draw(shape, &planned, fault).await,
+            _ => named(shape, self.cluster.nodes(), &planned, fault),
+        };
+        fault.summary.clone_from(&chosen.phrase);
+        fault.links.clone_from(&chosen.links);
+        if chosen.links.is_empty() { Err("there is no link between nodes") } else { Ok((chosen, planned)) }
+    }
+
+    fn lives(&self, node: &str) -> bool {
+        matches!(self.cluster.state(node), ProcessState::Running | ProcessState::Stopped)
+    }
+
+    /// Draws the links of a shape, given the nodes that currently lead and live.
+    async fn draw(&self, shape: Shape, planned: &PlannedFault, fault: &mut Fault) -> Chosen {
+        let cluster = self.cluster;
+        let leader = if shape.wants_leader() { cluster.leader().await } else { None };
+        let leader = leader.map(|(node, _)| node);
+        let nodes = role::candidates(planned, cluster.system(), cluster.test());
+        if nodes.len() == 1 {
+            // A role with a single node has links only to other roles.
+            return named(None, cluster.nodes(), &PlannedFault { nodes, ..planned.clone() }, fault);
+        }
+        let leader = leader.filter(|leader| nodes.contains(leader));
+        let down: Vec<String> = nodes.iter().filter(|node| !self.lives(node)).cloned().collect();
+        let grudge = grudge::draw(shape, &nodes, leader.as_deref(), &down, planned.random);
+        let note = if grudge.shape == shape {
+            String::new()
+        } else if shape.among(nodes.len()) == shape {
+            "; no leader was known, so chance has chosen".to_owned()
+        } else {
+            format!("; {} nodes are too few for {}", nodes.len(), shape.name())
+        };
+        fault.target = grudge.target.to_owned();
+        Chosen { note, ..enter(grudge, fault) }
+    }
+}
+
+/// Returns the links that the plan names, or those between the nodes that it names and all others.
+fn named(shape: Option<Shape>, nodes: &[String], planned: &PlannedFault, fault: &mut Fault) -> Chosen {
+    fault.target = NAMED.to_owned();
+    let part = &planned.nodes;
+    let mut links = planned.links.clone();
+    if links.is_empty() {
+        let pairs = nodes.iter().flat_map(|from| nodes.iter().map(move |to| (from, to)));
+        let parted = pairs.filter(|(from, to)| part.contains(from) != part.contains(to));
+        links.extend(parted.map(|(from, to)| Link { from: from.clone(), to: to.clone() }));
+    }
+    links.sort();
+    // Links that an earlier run has drawn get the name and the phrase of a draw that has exactly these links.
+    if let Some(grudge) =
+        shape.and_then(|shape| draws(shape, nodes, planned.random).find(|grudge| grudge.links == links))
+    {
+        return enter(grudge, fault);
+    }
+    let phrase = if planned.links.is_empty() {
+        let others: Vec<&str> = nodes.iter().filter(|node| !part.contains(node)).map(String::as_str).collect();
+        fault.nodes.clone_from(part);
+        format!("{} | {}", part.join(" "), others.join(" "))
+    } else {
+        let about: BTreeSet<&String> = links.iter().map(|link| &link.from).collect();
+        fault.nodes = about.into_iter().cloned().collect();
+        links.iter().map(Link::to_string).collect::<Vec<_>>().join(" ")
+    };
+    Chosen { shape: NAMED, phrase, links, note: String::new() }
+}
+
+/// Returns all possible draws, whichever node leads and whichever nodes are down. Two nodes that are up are enough for
+/// that: no shape depends on more of them.
+fn draws(shape: Shape, nodes: &[String], random: u64) -> impl Iterator<Item = Grudge> {
+    let leaders = || nodes.iter().map(|node| Some(node.as_str())).chain([None]);
+    let pairs = nodes.iter().flat_map(|one| nodes.iter().map(move |other| [one, other]));
+    let downs = pairs.map(|up| nodes.iter().filter(|node| !up.contains(node)).cloned().collect());
+    // The usual case comes first, because a large cluster has many others.
+    [Vec::<String>::new()]
+        .into_iter()
+        .chain(downs)
+        .flat_map(move |down| leaders().map(move |leader| grudge::draw(shape, nodes, leader, &down, random)))
+}
+
+fn enter(grudge: Grudge, fault: &mut Fault) -> Chosen {
+    fault.nodes = grudge.nodes;
+    Chosen { shape: grudge.shape.name(), phrase: grudge.phrase, links: grudge.links, note: String::new() }
+}

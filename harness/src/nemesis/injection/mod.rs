@@ -1,0 +1,18 @@
+//! Executes a plan, and offers the faults the steps that they share.
+
+mod core;
+pub(super) mod episode;
+mod inside;
+mod links;
+pub(super) mod paced;
+pub(super) mod rule;
+pub(super) mod run;
+mod turn;
+
+use super::{
+    Aim, Domain, Event, FAMILIES, Parameter, PlannedFault, Sink, Target, Wait, are_named,
+    plan::{role, step, wait},
+};
+use crate::cluster::reservation::{Reservation, Reservations};
+pub(super) use inside::Victim;
+pub(super) use run::{NemesisContext, POLL_NS};

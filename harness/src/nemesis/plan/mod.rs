@@ -1,0 +1,18 @@
+//! The faults of a run as data: drawn from the seed, or read from a schedule. This module is pure.
+
+mod contract;
+pub(super) mod draw;
+pub(super) mod event;
+pub(super) mod role;
+pub(super) mod round;
+pub(super) mod schedule;
+pub(super) mod step;
+pub(super) mod swarm;
+pub(super) mod wait;
+
+use super::{
+    Aim, Aims, Domain, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target,
+    UPGRADE, Wait,
+    faults::{action, at_rest, file_damage},
+    is_suitable,
+};
