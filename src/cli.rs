@@ -80,7 +80,7 @@ pub fn command() -> clap::Command {
 
 /// Adds the default of each setting to the help text of its option.
 fn with_defaults(test: clap::Command) -> clap::Command {
-    let defaults = config::defaults().into_iter().filter(|(_, default)| default != "false");
+    let defaults = config::DEFAULTS.iter().filter(|(_, default)| *default != "false");
     defaults.fold(test, |test, (setting, default)| {
         test.mut_arg(setting, |option| {
             let help = option.get_help().map(ToString::to_string).unwrap_or_default();

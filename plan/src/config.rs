@@ -2,52 +2,28 @@
 //! the system's file, and then the built-in ones.
 //!
 //! To add a setting, add a field to [`TestOptions`], which defines the option, its help and its form in a file, and an
-//! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]: `plan.rs`
-//! fills it in, and writes it into the command that repeats a run.
+//! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]:
+//! `planning.rs` fills it in, and `reproduce.rs` writes it into the command that repeats a run.
 
-use crate::{TestOptions, promise, registry, schedule, toml_text};
+use crate::{TestOptions, promise, registry, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, fmt, path::Path, time::Duration};
+use std::{collections::BTreeMap, fmt, path::Path, sync::LazyLock, time::Duration};
 use toml::{Table, Value};
 
 /// The built-in defaults, with a comment on each setting.
 pub const DEFAULT: &str = include_str!("default.toml");
 
-/// Returns the options, with missing settings taken from the configuration file, or else from the defaults of
-/// the system or the built-in ones.
-/// Options that are no settings, such as the seed, are left out.
-///
-/// # Errors
-/// If the file cannot be read or is invalid. The error is a sentence that names the file and the line or the setting.
-pub fn complete(options: &TestOptions, of_system: Table) -> Result<TestOptions, String> {
-    let mut settings = built_in();
-    settings.extend(of_system);
-    settings.extend(chosen(options)?);
-    typed(settings)
-}
-
-/// Returns the settings that the user has chosen: in a schedule, in the configuration file, and on the command line.
-///
-/// # Errors
-/// As for [`complete`].
-pub fn chosen(options: &TestOptions) -> Result<Table, String> {
-    let mut settings = Table::new();
-    if let Some(path) = &options.schedule {
-        settings = schedule::settings(path).map_err(|error| format!("--schedule {error}"))?;
-    }
-    if let Some(path) = &options.config {
-        settings.extend(read(path).map_err(|error| format!("--config {}: {error}", path.display()))?);
-    }
-    settings.extend(Table::try_from(options).map_err(|error| format!("the options cannot be used: {error}"))?);
-    Ok(settings)
-}
-
-/// Returns the default of each setting, as written on the command line. Settings with an empty default are left out.
-pub fn defaults() -> BTreeMap<String, String> {
+/// The default of each setting, as written on the command line. Settings with an empty default are left out.
+pub static DEFAULTS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let defaults = built_in().into_iter().map(|(setting, value)| (setting, written(value)));
     defaults.filter(|(_, default)| !default.is_empty()).collect()
+});
+
+/// Returns the settings of these files, with the built-in defaults for the others. A later file overrides an earlier one.
+pub(crate) fn completed<'a>(files: impl IntoIterator<Item = &'a Table>) -> Result<TestOptions, String> {
+    typed(built_in().into_iter().chain(files.into_iter().flat_map(Table::clone)).collect())
 }
 
 /// Returns the value of a setting as written on the command line.
@@ -55,6 +31,7 @@ pub fn written(value: Value) -> String {
     match value {
         Value::String(text) => text,
         Value::Array(values) => values.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(","),
+        Value::Float(number) => number.to_string(),
         other => other.to_string(),
     }
 }
@@ -69,7 +46,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     entries.map(|(name, _)| name).filter(|name| !name.contains(' '))
 }
 
-fn read(path: &Path) -> Result<Table, String> {
+pub(crate) fn read(path: &Path) -> Result<Table, String> {
     parse(&read_text(path).map_err(|error| error.to_string())?)
 }
 
@@ -89,7 +66,7 @@ fn check_name(name: &str) -> Result<(), String> {
 ///
 /// # Errors
 /// If its name or a name in its value is unknown, or its value has a wrong type.
-pub fn check(name: &str, value: &Value) -> Result<(), String> {
+pub(crate) fn check(name: &str, value: &Value) -> Result<(), String> {
     check_name(name)?;
     let setting = typed(Table::from_iter([(name.to_owned(), value.clone())]))?;
     registry::WORKLOADS.find_all("workload", setting.workload.as_slice())?;
@@ -98,12 +75,12 @@ pub fn check(name: &str, value: &Value) -> Result<(), String> {
     registry::fault_kinds().find_all("kind of fault", &setting.skip_faults.unwrap_or_default()).map(drop)
 }
 
-pub fn typed(settings: Table) -> Result<TestOptions, String> {
+fn typed(settings: Table) -> Result<TestOptions, String> {
     settings.try_into().map_err(|error| error.to_string().trim_end().replace('\n', ", "))
 }
 
 /// Deserializes a list of names, or a string with names separated by commas, as on the command line.
-pub fn name_list<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
+pub(crate) fn name_list<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged, expecting = "expected a name or a list of names")]
     enum Names {

@@ -3,11 +3,13 @@
 
 pub mod config;
 mod options;
+mod planner;
 mod planning;
 pub mod promise;
 pub mod recipe;
 pub mod recorded;
 pub mod registry;
+mod reproduce;
 pub mod schedule;
 pub mod system_defaults;
 pub mod system_file;
@@ -15,4 +17,6 @@ pub mod times;
 pub mod toml_text;
 
 pub use options::TestOptions;
+pub use planner::{Planner, plan, test};
 pub use planning::*;
+pub use reproduce::{option, reproduce, start_command};

@@ -156,3 +156,36 @@ impl TestOptions {
         matches.and_then(|matches| TestOptions::from_arg_matches(&matches)).map_err(|error| error.to_string())
     }
 }
+
+/// Defines the methods that treat all settings alike. The compiler refuses a list that lacks a field.
+macro_rules! for_all_settings {
+    ($($name:ident)*) => {
+        impl TestOptions {
+            /// Returns these settings, and those of `below` where these have none.
+            pub fn or(self, below: &TestOptions) -> TestOptions {
+                TestOptions { $($name: if is_set(&self.$name) { self.$name } else { below.$name.clone() }),* }
+            }
+
+            /// Returns the settings whose names pass a test.
+            pub fn only(self, is_kept: impl Fn(&str) -> bool) -> TestOptions {
+                TestOptions { $($name: if is_kept(stringify!($name)) { self.$name } else { Default::default() }),* }
+            }
+
+            /// Returns the names of the settings that have a value.
+            pub fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
+                [$(is_set(&self.$name).then_some(stringify!($name))),*].into_iter().flatten()
+            }
+        }
+    };
+}
+
+for_all_settings! {
+    system binary upgrade_to workload consistency may_lose_commits nemesis skip_faults role process schedule variant
+    network file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
+    end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
+    snapshot_bytes reads max_elections seed bug config out keep_data
+}
+
+fn is_set<T: Default + PartialEq>(value: &T) -> bool {
+    *value != T::default()
+}

@@ -1,28 +1,24 @@
-//! Converts options and a configuration file into a validated test, so that later code needs no further checks.
+//! Checks the settings of a test against each other and against its system.
 
 use crate::{
     TestOptions,
-    config::{self, Span, SpanRange},
-    promise, registry, schedule,
-    system_defaults::SystemDefaults,
-    system_file,
+    config::{Span, SpanRange},
+    promise, registry, system_file,
     times::{self, Times},
 };
 use harness::{
     nearest,
-    nemesis::{self, Family, PlannedFault, Targets, UPGRADE, suitable, swarm},
+    nemesis::{self, Family, PlannedFault, UPGRADE, suitable, swarm},
     runner::offered,
-    shell::quote,
     system::System,
-    test::{ANY_READS, NetworkKind, Pacing, STALE_READS, Test},
+    test::{ANY_READS, NetworkKind, STALE_READS, SystemFile, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::Duration,
 };
-use toml::Table;
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
 const NODES_MAX: usize = 15;
@@ -31,48 +27,6 @@ pub const PIPED_NODES_MAX: usize = 100;
 pub const CONCURRENCY_MAX: usize = 1000;
 pub const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// Returns the test that the options and the configuration file describe, and the faults to inject. The faults come
-/// from the schedule if one is given, and are generated for the nemeses otherwise.
-///
-/// # Errors
-/// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
-pub fn plan(options: &TestOptions) -> Result<(Test, Vec<PlannedFault>), String> {
-    let mut test = test(options)?;
-    let Some(path) = &options.schedule else {
-        let faults = nemesis::plan_for(&*system_file::system(&test)?, &test);
-        if let Some(fault) = faults.iter().find(|fault| test.skips(fault.kind.name)) {
-            return Err(format!("--skip-faults leaves no fault of nemesis {}", fault.kind.family().name));
-        }
-        if let Some(process) = &test.process
-            && !faults.is_empty()
-            && faults.iter().all(|fault| fault.parameters.name("process").is_none())
-        {
-            return Err(format!("--process {process}: only the nemeses kill and pause can hit one process"));
-        }
-        return Ok((test, faults));
-    };
-    for (option, is_given) in [
-        ("--nemesis", options.nemesis.is_some()),
-        ("--skip-faults", options.skip_faults.is_some()),
-        ("--role", options.role.is_some()),
-        ("--process", options.process.is_some()),
-    ] {
-        if is_given {
-            return Err(format!(
-                "{option} cannot be combined with --schedule, whose faults are injected instead of drawn ones"
-            ));
-        }
-    }
-    let faults = schedule::read(path, &test, Targets::Written).map_err(|error| format!("--schedule {error}"))?;
-    if let Some(refusal) = nemesis::refusal_of_schedule(&faults, &*system_file::system(&test)?) {
-        return Err(refusal);
-    }
-    (test.nemesis, test.skip_faults, test.swarm, test.pacing) = (families(&faults), Vec::new(), false, None);
-    (test.role, test.process) = (None, None);
-    test.reproduce = reproduce_over(&test, &format!("--schedule {}", quote(path)), schedule::settings(path)?);
-    Ok((test, faults))
-}
-
 /// Returns the families of these faults, which a test with these faults lists as its nemeses. If no fault of a family
 /// takes effect, the results of the test say so.
 pub fn families(faults: &[PlannedFault]) -> Vec<String> {
@@ -80,17 +34,13 @@ pub fn families(faults: &[PlannedFault]) -> Vec<String> {
     names.into_iter().map(str::to_owned).collect()
 }
 
-/// Returns the test that the options and the configuration file describe.
-///
-/// # Errors
-/// See [`plan`].
-pub fn test(options: &TestOptions) -> Result<Test, String> {
-    let seed = options.seed.unwrap_or_else(random_seed);
-    let given = config::complete(options, Table::new())?;
-    let (system, system_file) = system_file::chosen(given.system.as_ref().expect(BUILT_IN))?;
-    let defaults = SystemDefaults::of(system_file.as_ref())?;
-    let variant = defaults.variant(given.variant.as_deref(), seed)?;
-    let settings = config::complete(options, defaults.settings(variant.as_deref()))?;
+/// Returns the test with these settings, which are complete. It lacks only the command that repeats it.
+pub(crate) fn validated(
+    settings: TestOptions,
+    system: &dyn System,
+    system_file: Option<SystemFile>,
+) -> Result<Test, String> {
+    let seed = settings.seed.expect(BUILT_IN);
     let election_timeout = settings.election_timeout.expect(BUILT_IN);
     let SpanRange(election_min, election_max) = election_timeout;
     let Span(heartbeat) = settings.heartbeat.expect(BUILT_IN);
@@ -143,7 +93,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
     }
     let names = registry::nemeses().find_all("nemesis", &names)?;
     let duration = settings.nemesis_duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
-    let upgrade_to = binaries("--upgrade-to", &*system, &settings.upgrade_to.expect(BUILT_IN))?;
+    let upgrade_to = binaries("--upgrade-to", system, &settings.upgrade_to.expect(BUILT_IN))?;
     let maelstrom = system.maelstrom().cloned().map(Box::new);
     let (network, nodes_max) = match (&maelstrom, settings.network) {
         (Some(_), Some(network)) => {
@@ -170,7 +120,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         system: system.name().to_owned(),
         system_file,
         maelstrom,
-        variant,
+        variant: settings.variant,
         roles,
         role: settings.role,
         process: settings.process,
@@ -179,7 +129,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         functions: Vec::new(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         may_lose_commits: settings.may_lose_commits,
-        nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, &*system)?,
+        nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
         network,
@@ -209,7 +159,7 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         bugs,
         out: settings.out.expect(BUILT_IN),
         program: program()?,
-        binaries: binaries("--binary", &*system, &settings.binary.expect(BUILT_IN))?,
+        binaries: binaries("--binary", system, &settings.binary.expect(BUILT_IN))?,
         upgrade_to,
         program_version: PROGRAM_VERSION.to_owned(),
         reproduce: String::new(),
@@ -221,23 +171,12 @@ pub fn test(options: &TestOptions) -> Result<Test, String> {
         notes_events: false,
     };
     // The runner refuses a workload that the system lacks.
-    if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, &*system)) {
+    if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, system)) {
         test.functions = workload.functions().iter().map(ToString::to_string).collect();
     }
     if let Some(role) = &test.role {
         nemesis::nodes_of_role(role, &test).map_err(|error| format!("--role {role}: {error}"))?;
     }
-    let nemesis = match test.nemesis.join(",") {
-        _ if test.swarm => registry::SWARM.to_owned(),
-        _ if nemesis::are_all(&test.nemesis) => registry::ALL.to_owned(),
-        names if names.is_empty() => registry::NONE.to_owned(),
-        names => names,
-    };
-    let faults = match &test.skip_faults[..] {
-        [] => format!("--nemesis {nemesis}"),
-        kinds => format!("--nemesis {nemesis} --skip-faults {}", kinds.join(",")),
-    };
-    test.reproduce = reproduce(&test, &faults);
     Ok(test)
 }
 
@@ -282,26 +221,26 @@ fn skipped_kinds(names: &[String]) -> Result<Vec<String>, String> {
     registry::fault_kinds().find_all("kind of fault", names)
 }
 
-/// Returns the options of the same test with other programs. If the system has only one, its path is enough.
+/// Returns the setting that gives a test other programs. If the system has only one, its path is enough.
 ///
 /// # Errors
 /// If the system has no such program. The error is a sentence that names the nearest one.
-pub fn with_baseline(options: &TestOptions, test: &Test, baseline: &[String]) -> Result<TestOptions, String> {
-    let system = system_file::system(test)?;
+pub fn with_baseline(test: &Test, baseline: &[String]) -> Result<TestOptions, String> {
+    let system = &*system_file::system(test)?;
     let programs = system.program_names();
     let only = programs.first().filter(|_| programs.len() == 1);
     let named = baseline.iter().map(|path| match only {
         Some(program) if !path.contains('=') => format!("{program}={path}"),
         _ => path.clone(),
     });
-    let older = binaries("--baseline", &*system, &named.collect::<Vec<_>>())?;
+    let older = binaries("--baseline", system, &named.collect::<Vec<_>>())?;
     if let Some(missing) = older.values().find(|path| !path.is_file()) {
         return Err(format!("--baseline {}: there is no such file", missing.display()));
     }
     let mut files = test.binaries.clone();
     files.extend(older);
     let files = files.iter().map(|(name, path)| format!("{name}={}", path.display()));
-    Ok(TestOptions { binary: Some(files.collect()), ..options.clone() })
+    Ok(TestOptions { binary: Some(files.collect()), ..TestOptions::default() })
 }
 
 /// Returns the files that an option names as `NAME=PATH`, by the name of the program.
@@ -337,107 +276,9 @@ fn ms(option: &str, span: Option<Span>) -> Result<u64, String> {
     Ok(duration.as_millis() as u64)
 }
 
-fn random_seed() -> u64 {
-    let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    // The seed has at most nine digits, so that it is easy to read out. The process id distinguishes tests that start
-    // at the same moment.
-    (time.as_nanos() as u64 ^ u64::from(std::process::id()).rotate_left(20)) % 1_000_000_000
-}
-
 /// Returns whether a test is one of the own store.
 pub fn is_own(test: &Test) -> bool {
     test.system == registry::RAFT && test.system_file.is_none()
-}
-
-/// The settings that the command for repeating a test always contains, even at their defaults.
-const ALWAYS: [&str; 3] = ["nodes", "concurrency", "rate"];
-
-/// Returns the command that repeats a test. It contains every setting that matters, including those from a
-/// configuration file.
-pub fn reproduce(test: &Test, faults: &str) -> String {
-    reproduce_over(test, faults, Table::new())
-}
-
-/// Returns that command for faults from a file that has these settings.
-fn reproduce_over(test: &Test, faults: &str, mut of_files: Table) -> String {
-    let time = |ms| Span(Duration::from_millis(ms)).to_string();
-    let [election_min, election_max] =
-        [test.election_timeout_ms_min, test.election_timeout_ms_max].map(Duration::from_millis);
-    let files = |named: &BTreeMap<String, PathBuf>| {
-        let named: Vec<_> = named.iter().map(|(name, path)| format!("{name}={}", path.display())).collect();
-        named.join(",")
-    };
-    let system = test.system_file.as_ref().map_or(test.system.clone(), |file| file.path.display().to_string());
-    // Faults that are given a time do not follow the system.
-    let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
-    let fail_over = (!is_own(test)).then(|| test.fail_over());
-    // A setting for which a file has a default is always written, because the built-in one does not apply.
-    of_files
-        .extend(SystemDefaults::of(test.system_file.as_ref()).unwrap_or_default().settings(test.variant.as_deref()));
-    let unless_usual = |name, usual: Duration, ms: u64| {
-        (name, unless(usual.as_millis() == ms.into() && !of_files.contains_key(name), ms))
-    };
-    // The faults of a schedule have their own targets.
-    let drawn = |name: &Option<String>| name.clone().filter(|_| !faults.starts_with("--schedule")).unwrap_or_default();
-    let settings = [
-        ("system", system),
-        ("variant", test.variant.clone().unwrap_or_default()),
-        ("role", drawn(&test.role)),
-        ("process", drawn(&test.process)),
-        ("consistency", test.consistency.clone().unwrap_or_default()),
-        ("network", if test.network == NetworkKind::Sandbox { test.network.name().to_owned() } else { String::new() }),
-        ("file_system", test.file_system.name().to_owned()),
-        ("binary", files(&test.binaries)),
-        ("upgrade_to", files(&test.upgrade_to)),
-        ("bug", test.bugs.join(",")),
-        ("nodes", test.first_nodes().len().to_string()),
-        ("concurrency", test.concurrency.to_string()),
-        ("rate", test.rate.unwrap_or(0.0).to_string()),
-        ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
-        ("end_after_faults", test.end_after_faults_ms.map(time).unwrap_or_default()),
-        ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),
-        ("nemesis_duration", test.nemesis_duration_ms.map(time).unwrap_or_default()),
-        ("nemesis_intensity", test.nemesis_intensity.unwrap_or(1.0).to_string()),
-        unless_usual("operation_timeout", times::operation_timeout(fail_over), test.operation_timeout_ms),
-        unless_usual("recovery", times::recovery(fail_over), test.recovery_ms),
-        ("election_timeout", SpanRange(election_min, election_max).to_string()),
-        ("heartbeat", time(test.heartbeat_ms)),
-        ("snapshot_bytes", test.snapshot_bytes.map(|bytes| ByteSize(bytes).to_string()).unwrap_or_default()),
-        ("reads", test.reads.clone().unwrap_or_default()),
-        ("max_elections", test.elections_max.map(|most| most.to_string()).unwrap_or_default()),
-        ("keep_data", test.keep_data.name().to_owned()),
-        ("seed", test.seed.to_string()),
-        ("may_lose_commits", test.may_lose_commits.to_string()),
-        ("beyond_contract", test.beyond_contract.to_string()),
-        ("leave_broken", test.leave_broken.to_string()),
-        ("fail_fast", test.fail_fast.to_string()),
-    ];
-    let defaults = config::defaults();
-    // TOML writes the number 1 as `1.0`.
-    let is_default =
-        |name: &str, value: &str| defaults.get(name).is_some_and(|usual| usual.trim_end_matches(".0") == value);
-    let is_needed = |(name, value): &(&str, String)| {
-        let is_always = ALWAYS.contains(name) || of_files.contains_key(*name) && value != "false";
-        !value.is_empty() && (is_always || !is_default(name, value))
-    };
-    let options: String = settings.into_iter().filter(is_needed).map(|(name, value)| option(name, &value)).collect();
-    format!("{} test --workload {} {faults}{options}", start_command(), test.workload)
-}
-
-/// Returns a setting as an option of a command, with a space before it. A flag has no value.
-pub fn option(name: &str, value: &str) -> String {
-    let name = name.replace('_', "-");
-    if value == "true" { format!(" --{name}") } else { format!(" --{name} {}", quote(value)) }
-}
-
-/// Returns the command with which the user started this program: that of cargo, which sets the variable `CARGO`, or the
-/// program's name.
-pub fn start_command() -> &'static str {
-    match (std::env::var_os("CARGO").is_some(), cfg!(debug_assertions)) {
-        (true, true) => "cargo run --",
-        (true, false) => "cargo run --release --",
-        (false, _) => "whitewater",
-    }
 }
 
 /// Returns a description of the machine, such as `Linux 6.1.0, 2 processors`.
@@ -451,92 +292,4 @@ pub fn host() -> String {
 /// Returns the absolute form of a path that the user named, or the path itself if this fails.
 pub fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::collections::BTreeSet;
-
-    fn options(words: &str) -> TestOptions {
-        TestOptions::parse(words).expect("options of test")
-    }
-
-    fn system_with_defaults(folder: &Path) -> String {
-        let node = "command = ['a'], ready = 'tcp:1'";
-        let text = format!(
-            "node = {{ {node} }}\nroles.proxy = {{ {node}, count = 2 }}\nclient = {{ protocol = 'redis', port = 1 }}\n\
-             test = {{ nodes = 3, rate = 7, concurrency = 2, recovery = '1m', keep_data = 'never' }}\n\
-             variants = {{ small = {{}}, large.test = {{ rate = 8, concurrency = 3 }} }}"
-        );
-        std::fs::write(folder.join("system.toml"), text).expect("a file");
-        folder.join("system.toml").display().to_string()
-    }
-
-    #[test]
-    fn the_seed_chooses_a_variant_whose_defaults_override_those_of_the_system() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let system = system_with_defaults(folder.path());
-        let planned = |more: &str| test(&options(&format!("--system {system} {more}")));
-        let drawn = (0..20).map(|seed| planned(&format!("--seed {seed}")).expect("a plan"));
-        let drawn: BTreeSet<_> = drawn.map(|test| (test.variant.expect("a variant"), test.concurrency)).collect();
-        assert_eq!(drawn, [("large".to_owned(), 3), ("small".to_owned(), 2)].into());
-        let named = planned("--variant large --concurrency 4").expect("a plan");
-        assert_eq!((named.nodes, named.rate, named.concurrency), (5, Some(8.0), 4));
-        assert!(planned("--variant lage").expect_err("a typo").ends_with("did you mean `large`?"));
-        assert!(planned("--role prox").expect_err("a typo").ends_with("did you mean `proxy`?"));
-        assert!(planned("--nodes 14").expect_err("too many").ends_with("between 1 and 13"));
-    }
-
-    #[test]
-    fn the_command_that_repeats_a_test_contains_every_setting() {
-        let given = options(
-            "--system raft --network sandbox --workload set --nemesis kill,pause --nodes 3 --concurrency 4 --rate 0.5 --time-limit 3s \
-             --operation-timeout 2s --nemesis-interval 700ms --nemesis-duration 1s100ms --nemesis-intensity 0 \
-             --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
-             --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
-             --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
-             --consistency eventual --may-lose-commits --end-after-faults 1s --keep-data failed --process main",
-        );
-        let folder = tempfile::tempdir().expect("a folder");
-        let described = options(&format!(
-            "--system {} --variant large --role proxy --recovery 20s --keep-data always",
-            system_with_defaults(folder.path())
-        ));
-        let mut names = Table::try_from(&given).expect("settings");
-        names.extend(Table::try_from(&described).expect("settings"));
-        let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
-        assert_eq!(names, config::names().collect());
-
-        let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
-        for given in [given, described, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")] {
-            let first = test(&given).expect("a plan");
-            let (_, words) = first.reproduce.split_once(" test ").expect("a command");
-            let second = test(&options(words)).expect("a plan");
-            assert_eq!(Test { out: first.out.clone(), ..second }, first);
-        }
-    }
-
-    #[test]
-    fn faults_that_cannot_be_skipped_are_refused() {
-        for (words, expected) in [
-            ("--nemesis disk --skip-faults fail-snyc", "did you mean `fail-sync`?"),
-            ("--nemesis all --skip-faults kill", "this is a whole nemesis"),
-            ("--nemesis power --skip-faults whole,torn,subset", "leaves no fault of nemesis power"),
-            ("--schedule faults.toml --skip-faults full", "--skip-faults cannot be combined with --schedule"),
-        ] {
-            let error = plan(&options(words)).expect_err(words);
-            assert!(error.contains(expected), "{words}: {error}");
-        }
-    }
-
-    #[test]
-    fn the_command_line_overrides_the_file_which_overrides_the_defaults() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("settings.toml");
-        std::fs::write(&file, "nodes = 3\nrate = 7\nfail_fast = true\ntime_limit = 1.5").expect("a file");
-        let test = test(&options(&format!("--nodes 4 --leave-broken --config {}", file.display()))).expect("a plan");
-        assert_eq!((test.nodes, test.rate, test.time_limit_ms, test.concurrency), (4, Some(7.0), 1500, 10));
-        assert_eq!((test.fail_fast, test.leave_broken, test.beyond_contract), (true, true, false));
-    }
 }

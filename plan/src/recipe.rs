@@ -1,6 +1,6 @@
 //! The recipes for finding the seeded bugs, from `bugs.toml`.
 
-use crate::{TestOptions, planning, schedule};
+use crate::{TestOptions, schedule};
 use harness::{
     nemesis::{PlannedFault, Targets},
     shell::quote,
@@ -57,12 +57,12 @@ impl Recipe {
         options.out = Some(out.to_owned());
         options.bug = has_bug.then(|| vec![self.bug.clone()]);
         if self.faults.is_empty() {
-            return planning::plan(&options);
+            return crate::plan(&options);
         }
-        let mut test = planning::test(&options)?;
+        let mut test = crate::test(&options)?;
         let faults = schedule::parse(self.schedule(), &test, Targets::Written)?;
-        test.nemesis = planning::families(&faults);
-        test.reproduce = planning::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
+        test.nemesis = crate::families(&faults);
+        test.reproduce = crate::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
         Ok((test, faults))
     }
 

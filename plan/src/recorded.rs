@@ -1,6 +1,6 @@
 //! Reads an earlier run from its folder, so that it can be repeated.
 
-use crate::{planning, schedule};
+use crate::{planning, schedule::ScheduleFile};
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
@@ -86,7 +86,7 @@ impl Recorded {
     /// # Errors
     /// If the schedule is invalid. The error is a sentence that describes the problem.
     pub fn plan(&self, targets: Targets) -> Result<Vec<PlannedFault>, String> {
-        schedule::read(&RunDir::new(self.folder.as_path()).schedule(), &self.test, targets)
+        ScheduleFile::read(&RunDir::new(self.folder.as_path()).schedule())?.faults(&self.test, targets)
     }
 }
 

@@ -3,7 +3,8 @@
 use crate::{
     TestOptions,
     config::{self, Span},
-    planning, toml_text,
+    reproduce::reproduce,
+    toml_text,
 };
 use harness::shell::from_here;
 use harness::{
@@ -14,7 +15,12 @@ use harness::{
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
-use std::{collections::BTreeMap, num::NonZeroU32, path::Path, time::Duration};
+use std::{
+    collections::BTreeMap,
+    num::NonZeroU32,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 use toml::Table;
 
 /// The table of a schedule that has settings for its test.
@@ -32,35 +38,36 @@ struct Repeat {
     every: Span,
 }
 
-/// Reads the faults for a test from a schedule file.
-///
-/// # Errors
-/// If the schedule is invalid. The error is a sentence that names the file, the line or the fault and its field, and
-/// the nearest valid choice.
-pub fn read(path: &Path, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
-    value(path).and_then(|value| parse(value, test, targets)).map_err(|error| format!("{}: {error}", path.display()))
+/// A schedule as read from its file.
+pub(crate) struct ScheduleFile {
+    pub path: PathBuf,
+    /// The settings for its test.
+    pub settings: Table,
+    value: Value,
 }
 
-fn value(path: &Path) -> Result<Value, String> {
-    let text = read_text(path).map_err(|error| error.to_string())?;
-    if text.trim_start().starts_with('{') { json(&text) } else { toml_text::parse(&text) }
-}
-
-/// Reads the settings that a schedule has for its test.
-///
-/// # Errors
-/// If one of them is invalid, or the file cannot be read.
-pub fn settings(path: &Path) -> Result<Table, String> {
-    // A pipe can be read only once, and its faults are needed. `read` reports a missing file.
-    if !path.is_file() {
-        return Ok(Table::new());
+impl ScheduleFile {
+    /// # Errors
+    /// If the file cannot be read, or a setting is invalid. The error begins with the path.
+    pub fn read(path: &Path) -> Result<ScheduleFile, String> {
+        let read = || {
+            let text = read_text(path).map_err(|error| error.to_string())?;
+            let value: Value = if text.trim_start().starts_with('{') { json(&text) } else { toml_text::parse(&text) }?;
+            let settings = value.get(SETTINGS).map_or(Ok(Table::new()), Table::try_from);
+            let settings = settings.map_err(|_| format!("`{SETTINGS}` is no table of settings"))?;
+            settings.iter().try_for_each(|(name, value)| config::check(name, value))?;
+            Ok(ScheduleFile { path: path.to_owned(), settings, value })
+        };
+        read().map_err(|error: String| format!("{}: {error}", path.display()))
     }
-    let read = || {
-        let Some(settings) = value(path)?.get(SETTINGS).cloned() else { return Ok(Table::new()) };
-        let settings = Table::try_from(settings).map_err(|_| format!("`{SETTINGS}` is no table of settings"))?;
-        settings.iter().try_for_each(|(name, value)| config::check(name, value)).map(|()| settings)
-    };
-    read().map_err(|error: String| format!("{}: {error}", path.display()))
+
+    /// Returns the faults for a test.
+    ///
+    /// # Errors
+    /// As for [`parse`]. The error begins with the path.
+    pub fn faults(&self, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
+        parse(self.value.clone(), test, targets).map_err(|error| format!("{}: {error}", self.path.display()))
+    }
 }
 
 /// Returns the text of a schedule that has all settings of its test, with a comment at the top.
@@ -68,7 +75,7 @@ pub fn settings(path: &Path) -> Result<Table, String> {
 /// # Errors
 /// If a setting cannot be written as TOML.
 pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32)) -> Result<String, String> {
-    let command = planning::reproduce(test, "--schedule -");
+    let command = reproduce(test, "--schedule -");
     let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
     options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
@@ -87,7 +94,7 @@ pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32))
 /// Returns the faults for a test from a parsed schedule.
 ///
 /// # Errors
-/// As for [`read`], but without the name of the file.
+/// If the schedule is invalid. The error is a sentence that names the fault and its field, and the nearest valid choice.
 pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
     let repeat = value.get(REPEAT).map(|repeat| fields(repeat.clone(), &["rounds", "every"]).and_then(typed));
     let repeat: Option<Repeat> = repeat.transpose().map_err(|error| format!("`{REPEAT}`: {error}"))?;

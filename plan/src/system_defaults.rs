@@ -83,6 +83,15 @@ impl SystemDefaults {
         variant.and_then(|name| self.variants.get(name)).into_iter().flat_map(|variant| variant.test.keys())
     }
 
+    pub(crate) fn variants(&self) -> impl Iterator<Item = String> {
+        self.variants.keys().cloned()
+    }
+
+    /// Returns whether the file or this variant has a default for a setting.
+    pub fn has(&self, variant: Option<&str>, setting: &str) -> bool {
+        self.test.keys().chain(self.set_by(variant)).any(|name| name == setting)
+    }
+
     fn find(&self, name: &str) -> Result<String, String> {
         match self.variants.keys().map(String::as_str) {
             _ if self.variants.contains_key(name) => Ok(name.to_owned()),
@@ -91,7 +100,7 @@ impl SystemDefaults {
         }
     }
 
-    pub fn settings(&self, variant: Option<&str>) -> Table {
+    pub(crate) fn settings(&self, variant: Option<&str>) -> Table {
         let mut settings = self.test.clone();
         settings.extend(variant.and_then(|name| self.variants.get(name)).map(|it| it.test.clone()).unwrap_or_default());
         settings

@@ -61,8 +61,7 @@ mod tests {
     use crate::config;
 
     fn times(words: &str, fail_over: Option<u64>) -> (String, Option<Pacing>) {
-        let settings =
-            config::complete(&TestOptions::parse(words).expect("options"), toml::Table::new()).expect("settings");
+        let settings = TestOptions::parse(words).expect("options").or(&config::completed([]).expect("settings"));
         let times = Times::of(&settings, fail_over.map(Duration::from_secs));
         let Times { time_limit, nemesis_interval, operation_timeout, recovery, pacing } = times;
         (format!("{time_limit} {nemesis_interval} {operation_timeout} {recovery}"), pacing)

@@ -17,7 +17,7 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use harness::series::{Keep, Outcome, Proposal, Strategy};
-use plan::TestOptions;
+use plan::{Planner, TestOptions};
 use reports::wrap::beside;
 use serde_json::json;
 use std::{fmt, path::Path, str::FromStr};
@@ -56,8 +56,9 @@ impl fmt::Display for Percent {
 
 /// The strategy: a run of each side at the same time, with one seed after the other.
 struct Pairs<'a> {
+    planner: Planner,
     options: &'a BaselineOptions,
-    /// The sides that run, each with its test.
+    /// The sides that run, each with its own settings.
     sides: Vec<(usize, TestOptions)>,
     seed: u64,
     /// The numbers of runs that were proposed, and of those that have ended.
@@ -71,14 +72,15 @@ struct Pairs<'a> {
 /// Runs both programs side by side, or only the new one if there are earlier runs, and prints the differences.
 pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let baseline = &options.comparison.baseline;
-    let (first, _) = plan::plan(&options.test).map_err(Failure::bad_input)?;
+    let planner = Planner::new(&options.test).map_err(Failure::bad_input)?;
+    let (first, _) = planner.plan(&TestOptions::default()).map_err(Failure::bad_input)?;
     let earlier = match baseline.as_slice() {
         [folder] if Path::new(folder).is_dir() => Some(read_runs(Path::new(folder)).map_err(Failure::bad_input)?),
         _ => None,
     };
-    let mut sides = vec![(NEW, options.test.clone())];
+    let mut sides = vec![(NEW, TestOptions::default())];
     if earlier.is_none() {
-        sides.insert(0, (OLD, plan::with_baseline(&options.test, &first, baseline).map_err(Failure::bad_input)?));
+        sides.insert(0, (OLD, plan::with_baseline(&first, baseline).map_err(Failure::bad_input)?));
     }
     enter_network(first.network)?;
     let out = folder(&first.out, "baseline")?;
@@ -87,7 +89,8 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     }
     let is_fair = earlier.is_none();
     let (options, format, measured) = (&options.comparison, options.format, [earlier.unwrap_or_default(), Vec::new()]);
-    let mut pairs = Pairs { options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
+    let mut pairs =
+        Pairs { planner, options, sides, seed: first.seed, proposed: 0, ended: 0, measured, worst: Exit::Valid };
     series(Keep::FailuresAndResults, 2)?.run(&mut pairs)?;
     conclude(&pairs.comparison(), options.max_slowdown, is_fair, pairs.worst, format).map(exit_of)
 }
@@ -115,7 +118,7 @@ impl Strategy for Pairs<'_> {
         }
         self.proposed += 1;
         let (side, test) = &self.sides[place];
-        let plan = plan::plan(&TestOptions { seed: Some(self.seed.wrapping_add(pair as u64)), ..test.clone() });
+        let plan = self.planner.plan(&TestOptions { seed: Some(self.seed.wrapping_add(pair as u64)), ..test.clone() });
         Ok(Some(Proposal::new(SIDES[*side], plan.map_err(Failure::bad_input)?)))
     }
 

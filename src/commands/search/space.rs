@@ -14,16 +14,13 @@ use harness::{
 };
 use node::server::ByteSize;
 use plan::{
-    TestOptions,
-    config::{self, Span, SpanRange},
-    promise, registry,
-    system_defaults::SystemDefaults,
-    system_file,
+    Planner, TestOptions,
+    config::{Span, SpanRange},
+    promise, registry, system_file,
 };
 use rand::{RngExt, seq::IndexedRandom};
 use serde_json::json;
 use std::{fs::File, sync::Arc, time::Duration};
-use toml::Table;
 
 /// The share of the trials whose nemeses inject their faults independently, as in `test`. The others have episodes.
 const INDEPENDENT: f64 = 0.12;
@@ -76,7 +73,7 @@ impl Space {
         if given.schedule.is_some() {
             return Err("--schedule: a search draws its own faults; `test` runs a schedule".to_owned());
         }
-        let mut fixed: Vec<String> = config::chosen(&given)?.into_iter().map(|(name, _)| name).collect();
+        let Planner { chosen: mut fixed, defaults, .. } = Planner::new(&given)?;
         let named = given.workload.take();
         let first = named.as_ref().and_then(|names| names.split(',').next()).map(str::to_owned);
         let usual = plan::test(&TestOptions { workload: first, ..given.clone() });
@@ -89,11 +86,9 @@ impl Space {
         if let Some(most) = usual.elections_max.filter(|most| *most > ELECTIONS_MAX) {
             return Err(format!("--max-elections {most} is more than the {ELECTIONS_MAX} that a search can test"));
         }
-        let defaults = SystemDefaults::of(usual.system_file.as_ref())?;
-        let of_file = defaults.settings(usual.variant.as_deref());
         // A system may not work with another number of nodes than its file names, or survive other faults.
         let limits = ["nodes", "role", "process", "nemesis_intensity", "upgrade_to", "leave_broken"];
-        fixed.extend(limits.into_iter().filter(|name| of_file.contains_key(*name)).map(str::to_owned));
+        fixed.extend(limits.into_iter().filter(|name| defaults.has(usual.variant.as_deref(), name)).map(str::to_owned));
         fixed.extend(defaults.set_by(usual.variant.as_deref()).cloned());
         let workload = |name: &str| {
             let workload = promise::workload(&with(name)?).ok_or("the workload has no constructor")?;
@@ -126,14 +121,8 @@ impl Space {
 
     /// Returns the test for these settings, as far as the user has not chosen others.
     fn options(&self, drawn: TestOptions, seed: u64) -> Result<TestOptions, String> {
-        let mut settings = Table::try_from(&self.given).map_err(|error| error.to_string())?;
-        let drawn = Table::try_from(&drawn).map_err(|error| error.to_string())?;
-        settings.extend(
-            drawn
-                .into_iter()
-                .filter(|(name, _)| self.is_free(name) || ["workload", "nemesis"].contains(&name.as_str())),
-        );
-        Ok(TestOptions { seed: Some(seed), config: self.given.config.clone(), ..config::typed(settings)? })
+        let drawn = drawn.only(|name| self.is_free(name) || ["workload", "nemesis"].contains(&name));
+        Ok(TestOptions { seed: Some(seed), ..drawn.or(&self.given) })
     }
 
     fn small(&self, seed: u64, time_limit: Duration, rate: Option<f64>) -> Result<Test, String> {

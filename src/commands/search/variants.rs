@@ -1,9 +1,8 @@
 //! The variants of a system in a search. Each has its own settings, workloads and faults.
 
 use super::{space::Space, state::State};
-use plan::{TestOptions, config, system_defaults::SystemDefaults, system_file};
+use plan::{Planner, TestOptions};
 use std::time::Duration;
-use toml::Table;
 
 pub struct Variants {
     /// At least one. A system without variants has exactly one.
@@ -16,9 +15,8 @@ impl Variants {
     /// # Errors
     /// If the options fit no variant.
     pub fn new(mut given: TestOptions) -> Result<Variants, String> {
-        let settings = config::complete(&given, Table::new())?;
-        let (_, file) = system_file::chosen(settings.system.as_deref().unwrap_or_default())?;
-        let names = SystemDefaults::of(file.as_ref())?.choices(settings.variant.as_deref());
+        let planner = Planner::new(&TestOptions { schedule: None, ..given.clone() })?;
+        let names = planner.defaults.choices(planner.settings().variant.as_deref());
         if names.is_empty() {
             return Ok(Variants { spaces: vec![Space::new(given)?], left_out: Vec::new() });
         }

@@ -7,7 +7,7 @@ use harness::{
     series::Proposal,
     system::System,
 };
-use plan::{TestOptions, promise, registry, system_file};
+use plan::{Planner, TestOptions, promise, registry};
 use reports::text::plural;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{fmt, str::FromStr, time::Duration};
@@ -70,25 +70,28 @@ impl FromStr for Slice {
 /// # Errors
 /// If an option is invalid. The error is a sentence that names the option and the nearest valid choice.
 pub fn matrix(options: &TestAllOptions) -> Result<Vec<Proposal>, String> {
-    let any =
-        plan::test(&TestOptions { workload: any_workload(&options.test), nemesis: None, ..options.test.clone() })?;
-    let (first, system) = (any.seed, system_file::system(&any)?);
+    let planner = Planner::new(&TestOptions { workload: None, nemesis: None, ..options.test.clone() })?;
+    let any = planner.test(&TestOptions { workload: any_workload(&options.test), ..TestOptions::default() })?;
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.test.workload {
         Some(names) => names.split(',').map(str::to_owned).collect(),
-        None => keeping(any.consistency.as_deref(), workloads_of(&*system))?,
+        None => keeping(any.consistency.as_deref(), workloads_of(&*planner.system))?,
     };
     let nemeses = match (&options.test.schedule, &options.test.nemesis) {
         (Some(_), _) => vec![None],
         (None, Some(names)) => names.iter().cloned().map(Some).collect(),
-        (None, None) => nemeses_of(&*system).into_iter().map(Some).collect(),
+        (None, None) => nemeses_of(&*planner.system).into_iter().map(Some).collect(),
     };
     let mut cells = Vec::new();
-    for seed in (0..u64::from(options.times)).map(|number| first.wrapping_add(number)) {
+    for seed in (0..u64::from(options.times)).map(|number| any.seed.wrapping_add(number)) {
         for workload in &workloads {
             for nemesis in &nemeses {
-                let test = TestOptions { seed: Some(seed), ..options.test_of(workload, nemesis.as_deref()) };
-                let (test, faults) = plan::plan(&test)?;
+                let (test, faults) = planner.plan(&TestOptions {
+                    seed: Some(seed),
+                    workload: Some(workload.clone()),
+                    nemesis: nemesis.as_ref().map(|names| names.split('+').map(str::to_owned).collect()),
+                    ..TestOptions::default()
+                })?;
                 let nemesis = nemesis.clone().unwrap_or_else(|| "schedule".to_owned());
                 cells.push(Proposal { label: format!("{nemesis}, {}", test.workload), nemesis, test, faults });
             }
@@ -136,14 +139,6 @@ fn nemeses_of(system: &dyn System) -> Vec<String> {
     let names = registry::nemeses();
     let names = names.iter().map(|(name, _)| name);
     names.filter(|name| Family::find(name).is_none() || suitable.contains(name)).map(str::to_owned).collect()
-}
-
-impl TestAllOptions {
-    /// Returns the options of one test of the matrix.
-    fn test_of(&self, workload: &str, nemesis: Option<&str>) -> TestOptions {
-        let nemesis = nemesis.map(|names| names.split('+').map(str::to_owned).collect());
-        TestOptions { workload: Some(workload.to_owned()), nemesis, ..self.test.clone() }
-    }
 }
 
 #[cfg(test)]
