@@ -1,153 +1,10 @@
-//! The definition of the command line with clap.
+//! The options of the commands, as clap reads them.
 
-mod help;
-
-use crate::{
-    commands::{baseline::Percent, test_all::Slice},
-    exit::Exit,
-};
-use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
-use harness::{checker::Budget, disk::FileSystem, nemesis::Targets, test::NetworkKind};
+use clap::{Args, ValueEnum};
+use harness::{checker::Budget, disk::FileSystem, exit::Exit, nemesis::Targets, series::Slice, test::NetworkKind};
 use node::server::ByteSize;
-use plan::{
-    TestOptions,
-    config::{self, Span},
-    registry,
-};
-use std::path::PathBuf;
-
-/// Tests whether a replicated system keeps its promises under faults.
-///
-/// Starts a cluster of Whitewater's own Raft key-value store, or of
-/// another system, on this machine, injects faults such as network partitions, and checks whether the answers that clients got are
-/// linearizable. Recorded histories can be checked, too.
-#[derive(Debug, Parser)]
-#[command(name = "whitewater", version, after_long_help = Exit::table(), max_term_width = 120)]
-pub struct Cli {
-    #[command(subcommand)]
-    pub command: Command,
-}
-
-/// Returns the command line with help texts that depend on other modules: the default of each setting, and the names
-/// that options accept.
-pub fn command() -> clap::Command {
-    let names = registry::kinds()
-        .into_iter()
-        .filter(|(kind, _)| !["shapes", "targets", "checkers", "models"].contains(kind))
-        .map(|(kind, names)| {
-            let names: Vec<_> = names.iter().map(|(name, _)| name).collect();
-            format!("  {kind}: {}\n", names.join(", "))
-        });
-    let names = format!("Names (`whitewater list` describes them):\n{}\n{}", names.collect::<String>(), Exit::table());
-    let models: String = registry::models().iter().map(|(name, summary)| format!("  {name:14}  {summary}\n")).collect();
-    let models = format!("Models:\n{models}\n{}", Exit::table());
-    let command = Cli::command().mut_subcommand("check", |check| check.after_help(models));
-    let command =
-        command.mut_subcommand("test", |test| help::with_option_groups(with_defaults(test)).after_help(names.clone()));
-    let several = |test| {
-        let test = with_defaults(test)
-            .mut_arg("workload", |option| option.help("The workloads to test, separated by commas [default: all]"))
-            .mut_arg("nemesis", |option| {
-                option.help(
-                    "The faults to test: `kill,partition+pause` is one test with kill, and one with partition and pause together [default: one test with each nemesis, and one each with `none`, `all` and `swarm`]",
-                )
-            })
-            .mut_arg("out", |option| option.help("Where to make the folder `test-all` for the results. Of each valid run, it keeps only the settings, the faults and the results [default: runs]"))
-            .mut_arg("seed", |option| option.help("The seed of the first run; the next ones have the next numbers [default: random]"))
-            .after_help(names.clone());
-        help::with_option_groups(test)
-    };
-    let searching = |search: clap::Command| {
-        let search = search
-            .mut_arg("workload", |option| {
-                option.help("The workloads to draw from, separated by commas [default: all that the system offers]")
-            })
-            .mut_arg("nemesis", |option| {
-                option.help("The nemeses to draw from, separated by commas [default: all that the system can have]")
-            })
-            .mut_arg("time_limit", |option| {
-                option.help("How long each trial lasts at least [default: follows from the system]")
-            })
-            .mut_arg("fail_fast", |option| option.help("End the search at the first finding that is not accepted"))
-            .mut_arg("out", |option| option.help("Where to make the folder `search` for the results [default: runs]"))
-            .mut_arg("schedule", |option| option.hide(true))
-            .after_help("The search varies each setting that you do not give.");
-        help::with_option_groups(search)
-    };
-    let command = command.mut_subcommand("test-all", several).mut_subcommand("search", searching);
-    help::with_groups(command.mut_subcommand("plan", |plan| several(plan).mut_arg("slice", |slice| slice.hide(true))))
-}
-
-/// Adds the default of each setting to the help text of its option.
-fn with_defaults(test: clap::Command) -> clap::Command {
-    let defaults = config::DEFAULTS.iter().filter(|(_, default)| *default != "false");
-    defaults.fold(test, |test, (setting, default)| {
-        test.mut_arg(setting, |option| {
-            let help = option.get_help().map(ToString::to_string).unwrap_or_default();
-            option.help(format!("{help} [default: {default}]"))
-        })
-    })
-}
-
-/// What to do.
-#[derive(Debug, Subcommand)]
-pub enum Command {
-    /// Test a cluster under faults, and write a report
-    Test(TestCommandOptions),
-    /// Search for unknown bugs with many different short tests, and list the distinct findings
-    Search(Box<crate::commands::search::SearchOptions>),
-    /// Write an example to start from: a small system of your own, PostgreSQL, MongoDB and others
-    Init(crate::commands::init::InitOptions),
-    /// Test a program that was written for Maelstrom or for Fly.io's Gossip Glomers, with Maelstrom's own options
-    Maelstrom(crate::commands::maelstrom::MaelstromOptions),
-    /// Test each workload with each nemesis (kind of fault)
-    TestAll(TestAllOptions),
-    /// Start a cluster, keep it running, and inject faults into it by hand
-    Up(UpOptions),
-    /// Inject a fault into the cluster that `up` has started
-    Inject(InjectOptions),
-    /// Divide the tests of `test-all`, or a search, between several machines, and print the command for each
-    Plan(PlanOptions),
-    /// Combine the results of `test-all` or `search` from several machines
-    Merge(MergeOptions),
-    /// Measure the speed of Whitewater's own store, alone or compared with etcd
-    Bench(crate::commands::bench::BenchOptions),
-    /// Check recorded histories for linearizability and other guarantees, without a cluster
-    Check(CheckOptions),
-    /// Convert a history to the format of Knossos and Elle
-    Export(ExportOptions),
-    /// Generate a history, correct or with one error, to compare checkers
-    GenerateHistory(GenerateOptions),
-    /// Repeat a run with the same faults, to see how often the result is the same
-    Replay(ReplayOptions),
-    /// Find the smallest test that still causes a run's violation
-    Shrink(ShrinkOptions),
-    /// Switch on each built-in bug in turn, to see which ones are found
-    Bugs(BugsOptions),
-    /// Test systems that others wrote, such as Redis, for the weaknesses that they are known for
-    Findings(FindingsOptions),
-    /// Explain a run: what was violated, at which node, under which fault, and what to do next
-    Explain(ExplainOptions),
-    /// Compare the speed of runs, and tell real differences from noise
-    Compare(CompareOptions),
-    /// Write the report of a run again
-    Report(ReportOptions),
-    /// Show all runs on a web page, with their trends, and follow running tests
-    Serve(ServeOptions),
-    /// List the names for options and schedules: workloads, promises, nemeses, shapes, targets, systems, checkers, models, bugs, crash-points
-    List(ListOptions),
-    /// Print all settings with their defaults, to be saved as a file for --config
-    Config,
-    /// Print whether this machine supports all kinds of tests, and how to enable what is missing. With --system, try the description
-    /// of a system
-    Doctor(crate::commands::doctor::DoctorOptions),
-    /// Print a script with which a shell completes commands and options
-    Completions(CompletionsOptions),
-    /// Write a manual page for each command
-    Man(ManOptions),
-    /// Run one node of the Raft key-value store
-    Node(node::server::Arguments),
-}
+use plan::{TestOptions, config::Span};
+use std::{fmt, path::PathBuf, str::FromStr};
 
 /// Options of `test`: those of a test, and those that compare it with an older program.
 #[derive(Debug, Args)]
@@ -176,6 +33,32 @@ pub struct BaselineOptions {
     /// With --baseline: end with exit code 3 if latency or the time to recover is worse by more than this, and the difference is no noise
     #[arg(long, value_name = "PERCENT", default_value = "20%", requires = "baseline")]
     pub max_slowdown: Percent,
+}
+
+/// A percentage, written as `20%`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Percent(f64);
+
+impl Percent {
+    pub fn share(self) -> f64 {
+        self.0 / 100.0
+    }
+}
+
+impl FromStr for Percent {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Percent, String> {
+        let number = text.strip_suffix('%').and_then(|number| number.trim().parse::<f64>().ok());
+        let number = number.filter(|number| number.is_finite() && *number >= 0.0);
+        number.map(Percent).ok_or_else(|| format!("`{text}` is not a percentage such as 20%"))
+    }
+}
+
+impl fmt::Display for Percent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} %", self.0)
+    }
 }
 
 /// Options of `findings`.
@@ -604,4 +487,18 @@ pub enum Format {
     Human,
     /// For programs.
     Json,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_percentage_is_written_with_its_sign() {
+        assert_eq!("20%".parse(), Ok(Percent(20.0)));
+        assert_eq!("7.5 %".parse::<Percent>().map(|percent| percent.to_string()), Ok("7.5 %".to_owned()));
+        for wrong in ["20", "-3%", "%", "nan%", "a lot"] {
+            assert!(wrong.parse::<Percent>().expect_err("it is wrong").contains("such as 20%"), "{wrong}");
+        }
+    }
 }

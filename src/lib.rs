@@ -8,24 +8,17 @@
 //! }
 //! ```
 
-/// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.
-macro_rules! eprintln {
-    ($($text:tt)*) => {{
-        use std::io::Write as _;
-        let _ = writeln!(std::io::stderr(), $($text)*);
-    }};
-}
+#[macro_use(eprintln)]
+extern crate harness;
 
 mod cli;
 mod commands;
-mod failure;
 mod interrupt;
 mod out_of_memory;
 mod program;
 mod rust_test;
 
-use failure::Failure;
-use harness::exit;
+use harness::exit::{self, Failure};
 
 #[doc(hidden)]
 pub use out_of_memory::Reporting;

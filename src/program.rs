@@ -1,11 +1,11 @@
 //! The command line program: parses the arguments, runs the command, and turns the outcome into an exit code.
 
-use crate::{
-    Failure,
-    cli::{self, Cli, Command},
-    commands,
-    exit::Exit,
-};
+mod definition;
+mod help;
+
+pub(crate) use definition::{Cli, Command, command};
+
+use crate::{Failure, commands, exit::Exit};
 use clap::FromArgMatches;
 use plan::config;
 use std::{ffi::OsString, path::Path};
@@ -13,7 +13,7 @@ use std::{ffi::OsString, path::Path};
 /// Runs the program with the arguments of this process, and returns its exit code.
 pub fn run() -> u8 {
     // A panic is an error of the harness, and must never look like a verdict.
-    let parse = || Cli::from_arg_matches(&cli::command().try_get_matches_from(arguments())?);
+    let parse = || Cli::from_arg_matches(&command().try_get_matches_from(arguments())?);
     let outcome = std::panic::catch_unwind(|| match parse() {
         Ok(cli) => dispatch(cli.command),
         Err(error) => {
@@ -48,8 +48,8 @@ fn arguments() -> Vec<OsString> {
     words
 }
 
-fn dispatch(command: Command) -> Result<u8, Failure> {
-    match command {
+fn dispatch(chosen: Command) -> Result<u8, Failure> {
+    match chosen {
         Command::Test(options) => commands::test::run(&options).map(Exit::code),
         Command::Init(options) => commands::init::run(&options).map(Exit::code),
         Command::Maelstrom(options) => commands::maelstrom::run(options).map(Exit::code),
@@ -77,8 +77,8 @@ fn dispatch(command: Command) -> Result<u8, Failure> {
             Ok(Exit::Valid.code())
         }
         Command::Doctor(options) => commands::doctor::run(&options).map(Exit::code),
-        Command::Completions(options) => Ok(commands::completions::run(&options).code()),
-        Command::Man(options) => commands::completions::write_manual(&options).map(Exit::code),
+        Command::Completions(options) => Ok(commands::completions::run(&options, command()).code()),
+        Command::Man(options) => commands::completions::write_manual(&options, command()).map(Exit::code),
         Command::Node(arguments) => commands::node::run(arguments),
     }
 }

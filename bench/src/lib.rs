@@ -11,10 +11,14 @@
 //!
 //! The clients are tasks of a `tokio::task::LocalSet`, so measurements of a cluster must run in one.
 
+#[macro_use(eprintln)]
+extern crate harness;
+
 mod connection;
 mod cpu;
 mod delay;
 mod election;
+pub mod experiment;
 mod growth;
 mod judging;
 mod load;

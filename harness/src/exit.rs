@@ -1,5 +1,9 @@
 //! The exit codes. They are a public interface: the help text and the manual contain this table.
 
+mod failure;
+
+pub use failure::Failure;
+
 use crate::checker::Results;
 use serde::{Deserialize, Serialize};
 

@@ -5,6 +5,7 @@ pub mod clock;
 pub mod cluster;
 mod crash;
 pub mod disk;
+pub mod doctor;
 pub mod exit;
 pub mod future;
 pub mod generator;
@@ -33,3 +34,13 @@ pub mod world;
 
 pub use nearest::nearest;
 pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
+
+/// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! eprintln {
+    ($($text:tt)*) => {{
+        use std::io::Write as _;
+        let _ = writeln!(std::io::stderr(), $($text)*);
+    }};
+}

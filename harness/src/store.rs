@@ -2,10 +2,12 @@
 
 mod directory;
 mod history;
+mod named;
 mod states;
 
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
+pub use named::{folder_of, missing, read_json};
 pub use states::StateChange;
 pub use whitewater_checker::reader::*;
 

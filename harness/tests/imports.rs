@@ -35,6 +35,7 @@ const HARNESS: &[(&str, &str)] = &[
         "runner",
         "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
+    ("doctor", "checker client clock cluster history runner store system test workload world"),
     ("search", "checker disk history nemesis shrink system test"),
     ("series", "checker exit history nemesis shrink store test"),
 ];
@@ -48,6 +49,16 @@ const NODE: &[(&str, &str)] = &[
     ("storage", "crash_point raft"),
     ("transport", "raft"),
     ("server", "allocator crash_point kv raft storage transport"),
+];
+
+/// The modules of the command line, each with those that it may import. `exit` and `Failure` are those of the harness.
+const COMMAND_LINE: &[(&str, &str)] = &[
+    ("cli", ""),
+    ("interrupt", ""),
+    ("out_of_memory", ""),
+    ("commands", "cli interrupt out_of_memory"),
+    ("program", "cli commands"),
+    ("rust_test", "program"),
 ];
 
 /// Beginnings and ends of texts that only the RESP client and the modules of systems that speak RESP may contain:
@@ -163,6 +174,7 @@ fn assert_directions(folder: &str, modules: &[(&str, &str)], helpers: &str) {
 fn modules_import_each_other_in_one_direction() {
     assert_directions("harness/src", HARNESS, HELPERS);
     assert_directions("node/src", NODE, "");
+    assert_directions("src", COMMAND_LINE, "exit Failure");
 }
 
 #[test]

@@ -1,7 +1,14 @@
 //! Turns settings, system files and schedules into a validated test, so that later code needs no further checks. It also
 //! has the only list of the names of workloads, systems and checkers.
 
+#[macro_use(eprintln)]
+extern crate harness;
+
+pub mod check;
 pub mod config;
+pub mod fault_words;
+pub mod maelstrom;
+mod matrix;
 mod options;
 mod planner;
 mod planning;
@@ -16,6 +23,7 @@ pub mod system_file;
 pub mod times;
 pub mod toml_text;
 
+pub use matrix::matrix;
 pub use options::TestOptions;
 pub use planner::{Planner, plan, test};
 pub use planning::*;

@@ -4,29 +4,13 @@ use crate::{planning, schedule::ScheduleFile};
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
-    store::{RunDir, read_text},
+    store::{RunDir, folder_of, missing, read_json, read_text},
     test::Test,
 };
-use serde::de::DeserializeOwned;
 use std::{
     fs,
     path::{Path, PathBuf},
 };
-
-/// Returns the folder of the run that the user named. `latest` means the link `runs/latest`, unless the working
-/// directory contains a file with this name.
-pub fn folder_of(named: &Path) -> PathBuf {
-    let latest = Path::new("runs/latest");
-    if named == Path::new("latest") && !named.exists() && latest.exists() { latest.into() } else { named.into() }
-}
-
-/// Returns the error message for a folder that does not exist.
-pub fn missing(named: &Path) -> String {
-    match named == Path::new("latest") {
-        true => "there is no run yet: runs/latest does not exist".to_owned(),
-        false => format!("{} does not exist; name the folder of a run, such as runs/NAME, or latest", named.display()),
-    }
-}
 
 /// A run, as read from its folder.
 pub struct Recorded {
@@ -51,12 +35,15 @@ impl Recorded {
         let no_run = |why: &str| format!("{} is not the folder of a run: {why}", path.display());
         let folder = fs::canonicalize(&path).map_err(|error| no_run(&error.to_string()))?;
         let run = RunDir::new(folder.as_path());
-        let mut test: Test = read(&run.test()).map_err(|error| no_run(&error))?;
+        let mut test: Test = read_json(&run.test()).map_err(|error| no_run(&error))?;
         if let Some(file) = &mut test.system_file {
             file.text = read_text(&run.system_file()).map_err(|error| no_run(&format!("system.toml: {error}")))?;
         }
-        let results =
-            if run.results().exists() { Some(read(&run.results()).map_err(|error| no_run(&error))?) } else { None };
+        let results = if run.results().exists() {
+            Some(read_json(&run.results()).map_err(|error| no_run(&error))?)
+        } else {
+            None
+        };
         test.out = match (out, folder.parent()) {
             (Some(out), _) => out.to_owned(),
             (None, Some(parent)) => parent.to_owned(),
@@ -88,14 +75,4 @@ impl Recorded {
     pub fn plan(&self, targets: Targets) -> Result<Vec<PlannedFault>, String> {
         ScheduleFile::read(&RunDir::new(self.folder.as_path()).schedule())?.faults(&self.test, targets)
     }
-}
-
-/// Reads a JSON file of a run.
-///
-/// # Errors
-/// If the file is missing or broken. The error names it.
-pub fn read<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
-    let name = path.file_name().unwrap_or_default().display();
-    let bytes = fs::read(path).map_err(|error| format!("{name}: {error}"))?;
-    serde_json::from_slice(&bytes).map_err(|error| format!("{name}: {error}"))
 }

@@ -6,6 +6,7 @@
 //! run shows the data that exists and says what is missing.
 
 mod axis;
+pub mod compare;
 mod console;
 mod explanation;
 mod fault_row;
@@ -17,6 +18,7 @@ mod junit;
 mod lane;
 mod life;
 mod log_line;
+pub mod matrix;
 mod operation;
 mod outage;
 mod paint;
@@ -24,6 +26,7 @@ mod palette;
 mod plots;
 mod previous;
 mod run;
+pub mod serve;
 mod service;
 mod summary;
 pub mod text;

@@ -7,52 +7,28 @@
 
 use super::{
     carry_out::{enter_network, folder, results, series},
-    compare::{Comparison, MeasuredRun, percent, read_runs},
     print,
 };
 use crate::{
     Failure,
-    cli::{BaselineOptions, Format, TestCommandOptions},
+    cli::{BaselineOptions, Format, Percent, TestCommandOptions},
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use harness::series::{Keep, Outcome, Proposal, Strategy};
 use plan::{Planner, TestOptions};
-use reports::wrap::beside;
+use reports::{
+    compare::{Comparison, MeasuredRun, percent, read_runs},
+    wrap::beside,
+};
 use serde_json::json;
-use std::{fmt, path::Path, str::FromStr};
+use std::path::Path;
 
 /// The names of both sides in the output, and of the folders with their runs.
 const SIDES: [&str; 2] = ["old", "new"];
 const OLD: usize = 0;
 const NEW: usize = 1;
 const ROUNDS: usize = 2;
-
-/// A percentage, written as `20%`.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Percent(f64);
-
-impl Percent {
-    fn share(self) -> f64 {
-        self.0 / 100.0
-    }
-}
-
-impl FromStr for Percent {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Percent, String> {
-        let number = text.strip_suffix('%').and_then(|number| number.trim().parse::<f64>().ok());
-        let number = number.filter(|number| number.is_finite() && *number >= 0.0);
-        number.map(Percent).ok_or_else(|| format!("`{text}` is not a percentage such as 20%"))
-    }
-}
-
-impl fmt::Display for Percent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} %", self.0)
-    }
-}
 
 /// The strategy: a run of each side at the same time, with one seed after the other.
 struct Pairs<'a> {
@@ -181,18 +157,4 @@ fn conclude(
         }
     }
     Ok(exit)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_percentage_is_written_with_its_sign() {
-        assert_eq!("20%".parse(), Ok(Percent(20.0)));
-        assert_eq!("7.5 %".parse::<Percent>().map(|percent| percent.to_string()), Ok("7.5 %".to_owned()));
-        for wrong in ["20", "-3%", "%", "nan%", "a lot"] {
-            assert!(wrong.parse::<Percent>().expect_err("it is wrong").contains("such as 20%"), "{wrong}");
-        }
-    }
 }

@@ -1,8 +1,7 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
 use crate::{Failure, cli::ExplainOptions, exit::Exit};
-use harness::store::RunDir;
-use plan::recorded::{folder_of, missing};
+use harness::store::{RunDir, folder_of, missing};
 use reports::{Explanation, Question, text::from_here};
 
 pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {

@@ -8,9 +8,8 @@ use crate::{
 };
 use harness::{
     memory::free_bytes,
-    store::{self, RunDir},
+    store::{self, RunDir, folder_of},
 };
-use plan::recorded::folder_of;
 use std::{
     fs::File,
     io::{self, BufWriter, Write},

@@ -174,7 +174,7 @@ mod tests {
             let options = TestOptions::parse(&case.options).expect("options of test");
             let (test, _) = plan::plan(&options).expect("a plan");
             let help =
-                crate::cli::command().find_subcommand_mut("findings").expect("a command").render_help().to_string();
+                crate::program::command().find_subcommand_mut("findings").expect("a command").render_help().to_string();
             assert!(help.contains(&case.name), "the help does not name {}", case.name);
             assert_ne!(test.system, "raft", "{}", case.name);
         }

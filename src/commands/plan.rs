@@ -1,6 +1,6 @@
 //! `whitewater plan`: divides the tests of `test-all`, or a search, into slices for several machines.
 
-use super::{print, search, test_all::matrix};
+use super::{print, search};
 use crate::{
     Failure,
     cli::{Format, PlanOptions, TestAllOptions},
@@ -15,7 +15,7 @@ pub fn run(options: &PlanOptions) -> Result<Exit, Failure> {
     let (seed, cells) = match options.search {
         Some(budget) => (search::check(budget, &options.tests.test)?, None),
         None => {
-            let cells = matrix(&options.tests).map_err(Failure::bad_input)?;
+            let cells = plan::matrix(&options.tests.test, options.tests.times).map_err(Failure::bad_input)?;
             (cells[0].test.seed, Some(cells))
         }
     };
@@ -62,7 +62,7 @@ fn command(name: &str, options: &TestAllOptions) -> Result<String, toml::ser::Er
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{Cli, Command};
+    use crate::program::{Cli, Command};
     use clap::Parser as _;
 
     #[test]
@@ -73,6 +73,7 @@ mod tests {
                 Ok(Cli { command: Command::TestAll(options) }) => options,
                 other => panic!("{options} are options of test-all, not {other:?}"),
             };
+        assert_eq!(parse("--partition slice:2/3").slice, parse("--slice 2/3").slice, "both names mean the same");
         let command = command("test-all", &parse(given)).expect("a command");
         let (_, again) = command.split_once(" test-all ").expect("a command of test-all");
         assert_eq!(format!("{:?}", parse(again)), format!("{:?}", parse(given)));

@@ -2,11 +2,8 @@
 
 use super::{carry_out::draw, print};
 use crate::{Failure, cli::ReportOptions, exit::Exit, interrupt};
-use harness::store::RunDir;
-use plan::{
-    absolute,
-    recorded::{folder_of, missing},
-};
+use harness::store::{RunDir, folder_of, missing};
+use plan::absolute;
 use std::{path::Path, process::Command};
 
 pub fn run(options: &ReportOptions) -> Result<Exit, Failure> {

@@ -4,11 +4,13 @@
 mod cost;
 mod keep;
 mod outcome;
+mod slice;
 mod strategy;
 
 pub use cost::{Headroom, JOBS_MAX};
 pub use keep::Keep;
 pub use outcome::Outcome;
+pub use slice::{Slice, SliceLog, SliceRecord};
 pub use strategy::{Proposal, Strategy};
 
 use crate::exit::Exit;

@@ -19,10 +19,7 @@ mod tests;
 mod trials;
 mod variants;
 
-use super::{
-    carry_out::{enter_network, folder, series, writable},
-    test_all::Slice,
-};
+use super::carry_out::{enter_network, folder, series, writable};
 use crate::{
     Failure,
     exit::Exit,
@@ -31,6 +28,7 @@ use crate::{
 use accepted::Accepted;
 use controls::Control;
 use findings::Shrinking;
+use harness::series::Slice;
 use harness::{
     series::{Headroom, Keep, Series},
     system::missing,

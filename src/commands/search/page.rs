@@ -5,10 +5,10 @@ use super::{
     state::State,
     summary::{accepted, ends, events, evidence, learned, trend, undecided, warnings},
 };
-use crate::{commands::serve::STYLE, exit::Exit};
+use crate::exit::Exit;
 use harness::{search::Tally, store::RunDir};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use reports::{Explanation, Question, text::from_here};
+use reports::{Explanation, Question, serve::STYLE, text::from_here};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,

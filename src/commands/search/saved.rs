@@ -8,10 +8,7 @@ use harness::{
     store::{RunDir, replace_json},
     test::Test,
 };
-use plan::{
-    recorded::{self, Recorded},
-    schedule,
-};
+use plan::{recorded::Recorded, schedule};
 use reports::text::from_here;
 use serde_json::Value;
 use std::{
@@ -81,7 +78,7 @@ pub fn name_command(folder: &Path) -> Result<String, Failure> {
     let run = RunDir::new(folder.join(RUN));
     let mut command = format!("{} test --schedule {}", plan::start_command(), quote(from_here(&folder.join(TEST))));
     // A trial that has failed may lack these files.
-    let read = |path: &Path| recorded::read::<Value>(path).ok().filter(Value::is_object);
+    let read = |path: &Path| harness::store::read_json::<Value>(path).ok().filter(Value::is_object);
     command.extend(read(&run.test()).map(|test| format!(" --seed {}", test["seed"])));
     for path in [run.test(), run.results()] {
         let Some(mut content) = read(&path).filter(|content| content["reproduce"] != *command) else { continue };
@@ -119,7 +116,7 @@ pub fn join(state: &mut State, search: &Path, number: u32) -> Result<Vec<(u32, u
 /// Writes the reports that are missing.
 pub fn render_all(state: &mut State, search: &Path) {
     let runs = state.kept(search).into_iter().map(|(folder, _)| RunDir::new(folder.join(RUN)));
-    let is_judged = |run: &RunDir| recorded::read::<Value>(&run.results()).is_ok();
+    let is_judged = |run: &RunDir| harness::store::read_json::<Value>(&run.results()).is_ok();
     runs.filter(|run| !run.report().exists() && is_judged(run)).for_each(|run| render(&run));
 }
 

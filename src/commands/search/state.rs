@@ -5,12 +5,13 @@ use super::{
     controls::Control,
     finding::{Case, Finding},
 };
-use crate::{commands::test_all::Slice, exit::Exit};
+use crate::exit::Exit;
 use harness::{
     search::{Coverage, Observed, Tally},
+    series::Slice,
     store::replace_json,
 };
-use plan::{config::Span, recorded};
+use plan::config::Span;
 use reports::text::plural;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -140,7 +141,7 @@ impl State {
     /// # Errors
     /// If the folder has no search, or one of another system than the given one.
     pub fn read(folder: &Path, system: Option<&str>) -> Result<State, String> {
-        let mut state: State = recorded::read(&folder.join(FILE))?;
+        let mut state: State = harness::store::read_json(&folder.join(FILE))?;
         match system.filter(|system| *system != state.system) {
             _ if state.version != VERSION => return Err(format!("version {} of {FILE} is not known", state.version)),
             Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),

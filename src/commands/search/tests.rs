@@ -171,12 +171,6 @@ impl Stored {
     }
 }
 
-impl std::fmt::Debug for Failure {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
 #[test]
 fn valid_needs_a_drawn_trial_that_was_judged() {
     let obstacles = Obstacles { not_judged: Some("no write was seen".to_owned()), ..Obstacles::default() };
@@ -412,7 +406,7 @@ fn an_entry_whose_fields_do_not_fit_is_refused() {
 fn a_search_of_an_earlier_version_gets_its_cases_and_its_account() {
     let stored =
         Stored::of("", &[Made::default(), with(&[LOST]), Made { error: Some(Exit::Unknown), ..Made::default() }]);
-    let mut file: serde_json::Value = plan::recorded::read(&stored.path().join(state::FILE)).unwrap();
+    let mut file: serde_json::Value = harness::store::read_json(&stored.path().join(state::FILE)).unwrap();
     file.as_object_mut().unwrap().retain(|name, _| !["account", "doubts", "variants"].contains(&name.as_str()));
     file["findings"][0].as_object_mut().unwrap().remove("cases");
     file["findings"][0]["signature"]["kind"] = "wrong answers".into();

@@ -19,7 +19,7 @@ use harness::{
     shrink::Symptom,
     store::{RunDir, read_history},
 };
-use plan::{config::Span, recorded};
+use plan::config::Span;
 use rand::RngExt;
 use reports::text::{count, duration_of, from_here, plural};
 use std::{
@@ -285,7 +285,7 @@ impl Search<'_> {
             return;
         }
         // A cluster that never served has noted no events.
-        let sightings: Vec<Sighting> = recorded::read(&RunDir::new(run).events()).unwrap_or_default();
+        let sightings: Vec<Sighting> = harness::store::read_json(&RunDir::new(run).events()).unwrap_or_default();
         let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
         let trial = Seen { plan: &proposal.faults, faults: &results.faults, nodes: proposal.test.nodes, recovery };
         state.coverage.moments.add(&sightings, &trial, now_s);

@@ -1,6 +1,5 @@
 //! `whitewater up`: keeps a cluster running, into which its user injects faults by hand.
 
-mod fault;
 mod forward;
 mod requests;
 mod terminal;

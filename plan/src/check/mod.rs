@@ -1,0 +1,151 @@
+//! Chooses the checkers for recorded histories and runs, and applies them without a cluster.
+
+mod fitting;
+mod history;
+mod run;
+mod traces;
+
+use harness::{
+    checker::{
+        Budget, CheckResult, Remark, Verdict,
+        judge::{is_judged, is_trouble},
+    },
+    exit::Exit,
+    history::{Operation, Outcome},
+    store::{HistoryError, Recorded, RunDir, folder_of},
+};
+use history::Model;
+use std::path::{Path, PathBuf};
+
+/// The limits of a check.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    pub budget: Budget,
+    /// The greatest amount of memory, in bytes, that reading a history may take.
+    pub memory: u64,
+    /// Whether a truncated history is checked up to the cut.
+    pub truncated: bool,
+}
+
+/// The result for one file, or the reason why it could not be checked.
+pub struct Judged {
+    pub path: PathBuf,
+    pub result: Result<CheckResult, String>,
+}
+
+impl Judged {
+    pub fn exit(&self) -> Exit {
+        match &self.result {
+            Err(_) => Exit::BadInput,
+            Ok(result) => match result.verdict {
+                Verdict::Invalid => Exit::Violation,
+                Verdict::Unknown if is_trouble(result) => Exit::Trouble,
+                Verdict::Unknown => Exit::Unknown,
+                Verdict::Valid if !is_judged(result) => Exit::Nothing,
+                Verdict::Valid => Exit::Valid,
+            },
+        }
+    }
+}
+
+/// Checks each file with a model and a promise, which are named as on the command line. If a file cannot be read, the
+/// others are still checked. The traces of a Raft system are checked together. Notes go to standard error.
+///
+/// # Errors
+/// If the model, the promise and the initial value do not fit together.
+pub fn files(
+    files: &[PathBuf],
+    model: Option<&str>,
+    promise: Option<&str>,
+    initial: &str,
+    limits: Limits,
+) -> Result<Vec<Judged>, String> {
+    let files: Vec<PathBuf> = files.iter().map(|path| folder_of(path)).collect();
+    match model.map(str::trim) {
+        Some(traces::MODEL) if initial != "null" => {
+            Err(format!("--initial: the model {} knows no initial value", traces::MODEL))
+        }
+        Some(traces::MODEL) if promise.is_some() => {
+            Err(format!("--consistency: the model {} knows no promise", traces::MODEL))
+        }
+        Some(traces::MODEL) => Ok(vec![traces::judge(&files, limits)?]),
+        _ => Ok(each(files, &Model::of(model, promise, initial)?, limits)),
+    }
+}
+
+/// Checks the files one after the other.
+fn each(files: Vec<PathBuf>, model: &Model, limits: Limits) -> Vec<Judged> {
+    let judge = |path: &Path| match path.is_dir() && !model.is_chosen {
+        true => run::judge(path, model.promise, limits),
+        false => history::judge(path, model, limits),
+    };
+    files.into_iter().map(|path| Judged { result: judge(&path), path }).collect()
+}
+
+/// Prints notes on a history that has been read, and decides whether it can be checked. Returns a result if it is too
+/// large. Returns an error if it is empty or damaged, or if it is truncated and `--truncated` is not set.
+fn usable(path: &Path, recorded: &Recorded, limits: Limits) -> Result<Option<CheckResult>, String> {
+    for note in &recorded.notes {
+        eprintln!("note: {}: {note}", path.display());
+    }
+    match &recorded.error {
+        Some(HistoryError::TooLarge { bytes, .. }) => {
+            let mib = bytes >> 20;
+            let summary =
+                format!("not judged: it may take more than {mib} MiB of memory to read; --memory allows more");
+            return Ok(Some(CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() }));
+        }
+        Some(error @ HistoryError::Torn { .. }) if limits.truncated => eprintln!("note: {error}"),
+        Some(error @ HistoryError::Torn { .. }) => {
+            return Err(format!("{error}; --truncated checks the part before it"));
+        }
+        Some(error) => return Err(error.to_string()),
+        None => {}
+    }
+    match recorded.operations.is_empty() {
+        true => Err(format!("{}: the history has no operations; there is nothing to judge", path.display())),
+        false => Ok(None),
+    }
+}
+
+/// Returns whether any operation of a history succeeded.
+fn is_served(operations: &[Operation]) -> bool {
+    operations.iter().any(|operation| operation.outcome == Outcome::Ok)
+}
+
+/// Returns the result, but marks a valid one as not judged if no operation succeeded.
+fn confirmed(result: CheckResult, is_served: bool) -> CheckResult {
+    match result.verdict {
+        Verdict::Valid if !is_served => {
+            CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned())
+        }
+        _ => result,
+    }
+}
+
+/// Adds the remarks to a valid result. After a decisive one, the result has proved nothing.
+fn with_remarks(mut result: CheckResult, remarks: impl FnOnce() -> Vec<Remark>) -> CheckResult {
+    if result.verdict != Verdict::Valid {
+        return result;
+    }
+    for Remark { sentence, example, is_decisive } in remarks() {
+        if is_decisive {
+            return CheckResult::not_judged(format!("{sentence}: this proves nothing ({example})"));
+        }
+        result.summary += &format!("; but {sentence} ({example})");
+    }
+    result
+}
+
+/// Returns the result with the name of the promise in its summary, if one was stated.
+fn as_promised(result: CheckResult, promise: Option<&str>) -> CheckResult {
+    match promise {
+        Some(promise) => CheckResult { summary: format!("as {promise}: {}", result.summary), ..result },
+        None => result,
+    }
+}
+
+/// Returns the path of the history: that in the folder of a run, or the file itself.
+fn history_file(path: &Path) -> PathBuf {
+    if path.is_dir() { RunDir::new(path).history() } else { path.to_owned() }
+}

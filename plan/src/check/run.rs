@@ -1,0 +1,74 @@
+//! Checks a run of this program again with the checkers of its workload and its promise.
+
+use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
+use crate::promise;
+use harness::{
+    checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
+    runner::{record_of, untested_operations},
+    store::{RunDir, read_history},
+    test::Test,
+};
+use std::{collections::BTreeMap, fs, path::Path};
+
+/// Checks the run in the folder `path`, by the `other` promise or else by its own.
+pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<CheckResult, String> {
+    let refuse = |why: String| format!("{}: {why}", path.display());
+    let run = RunDir::new(path);
+    let test =
+        fs::read(run.test()).map_err(|error| refuse(format!("it is not the folder of a run: test.json: {error}")))?;
+    let mut test: Test = serde_json::from_slice(&test).map_err(|error| refuse(format!("test.json: {error}")))?;
+    let name = other.map(Promise::name).or(test.consistency.as_deref());
+    test.consistency = name.map(|name| promise::chosen(&test.workload, name)).transpose().map_err(refuse)?;
+    let workload = promise::workload(&test)
+        .ok_or_else(|| refuse(format!("no workload is named `{}`; --model chooses a model", test.workload)))?;
+    let recorded = read_history(&run.history(), limits.memory);
+    if let Some(result) = usable(path, &recorded, limits)? {
+        return Ok(result);
+    }
+    let served = is_served(&recorded.operations);
+    let (mut record, checkers) = (record_of(&run, &test, recorded).map_err(refuse)?, workload.checkers());
+    record.workload_end = workload_end(&run);
+    let unseen = checker::unseen_writes(&record);
+    // A node that is only assumed must not end sessions, or the verdict would differ from that of the run. But it does
+    // tell the last answers of the nodes apart.
+    if test.consistency.is_some()
+        && test.clients.is_some_and(|clients| clients.are_nodes_assumed)
+        && checkers.iter().all(|checker| checker.rounds() != Rounds::UntilNodesAgree)
+    {
+        record.operations.iter_mut().for_each(|operation| operation.node = None);
+    }
+    let (verdict, results) = checker::judge(&record, &checkers, limits.budget);
+    let untested = untested_operations(&record, &test).into_iter().find(|(_, is_decisive)| *is_decisive);
+    let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
+        Some((sentence, _)) => CheckResult::not_judged(sentence),
+        None => confirmed(joined(verdict, results), served),
+    };
+    let remarks = || unseen.into_iter().chain(checkers.iter().flat_map(|checker| checker.remarks(&record))).collect();
+    let result = with_remarks(result, remarks);
+    Ok(as_promised(result, test.consistency.as_deref()))
+}
+
+/// Returns the time at which the workload ended. In a run without results, no read is known to be a final one.
+fn workload_end(run: &RunDir) -> u64 {
+    let results = fs::read(run.results()).ok().and_then(|text| serde_json::from_slice::<Results>(&text).ok());
+    results.map_or(u64::MAX, |results| results.stats.duration)
+}
+
+/// Combines the results of several checkers. The summary contains only those that have the overall verdict.
+fn joined(verdict: Verdict, results: BTreeMap<String, CheckResult>) -> CheckResult {
+    if verdict == Verdict::Valid && results.iter().all(|(name, result)| name == "record" || !is_judged(result)) {
+        return CheckResult::not_judged("no checker had anything to judge: this proves nothing".to_owned());
+    }
+    let mut speaking: Vec<_> = results.iter().filter(|(_, result)| result.verdict == verdict).collect();
+    if speaking.len() > 1 {
+        speaking.retain(|(name, result)| *name != "record" && is_judged(result));
+    }
+    let summaries: Vec<String> = speaking.iter().map(|(name, result)| format!("{name}: {}", result.summary)).collect();
+    let counts = results.iter().flat_map(|(name, result)| {
+        result.counts.iter().map(move |(count, number)| (format!("{name} {count}"), *number))
+    });
+    let counts = counts.collect();
+    let mut violations: Vec<Violation> = results.into_values().flat_map(|result| result.violations).collect();
+    violations.sort_by_key(Violation::place);
+    CheckResult { verdict, summary: summaries.join("; "), violations, counts }
+}

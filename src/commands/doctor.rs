@@ -1,0 +1,78 @@
+//! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
+
+use super::{
+    carry_out::{enter_network, folder, interruptible},
+    print,
+};
+use crate::{Failure, exit::Exit};
+use harness::{doctor, machine::raise_open_files, store::RunDir, system::missing};
+use plan::{TestOptions, promise, registry, system_file};
+use std::{cell::Cell, fs, path::PathBuf};
+
+/// Options of `doctor`.
+#[derive(Debug, clap::Args)]
+pub struct DoctorOptions {
+    /// Start this system, and try each of its operations and actions, a restart and a fail-over once
+    #[arg(long, value_name = "NAME|FILE")]
+    pub system: Option<String>,
+    /// The variant of the system's settings, as for `test`
+    #[arg(long, value_name = "NAME", requires = "system")]
+    pub variant: Option<String>,
+    /// The number of nodes, as for `test`
+    #[arg(long, value_name = "N", requires = "system")]
+    pub nodes: Option<usize>,
+    /// Where to make the folder `doctor` with the output of the nodes. It is deleted if all is well [default: runs]
+    #[arg(long, value_name = "DIR", requires = "system")]
+    pub out: Option<PathBuf>,
+}
+
+pub fn run(options: &DoctorOptions) -> Result<Exit, Failure> {
+    if options.system.is_some() { system(options) } else { machine() }
+}
+
+/// Tries what a test with the default settings and any fault needs of the machine.
+fn machine() -> Result<Exit, Failure> {
+    let options = TestOptions { nemesis: Some(vec![registry::ALL.to_owned()]), ..TestOptions::default() };
+    let checks = doctor::machine(&plan::test(&options).map_err(Failure::bad_input)?);
+    for (name, is_allowed) in &checks {
+        match is_allowed {
+            Ok(()) => print(&format!("ok       {name}")),
+            Err(obstacle) => print(&format!("missing  {name}: {obstacle}")),
+        }
+    }
+    Ok(if checks.iter().all(|(_, is_allowed)| is_allowed.is_ok()) { Exit::Valid } else { Exit::Trouble })
+}
+
+fn system(DoctorOptions { system, variant, nodes, out }: &DoctorOptions) -> Result<Exit, Failure> {
+    let (system, variant, out, nemesis) =
+        (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
+    let options = TestOptions { system, variant, nodes: *nodes, out, nemesis: Some(nemesis), ..TestOptions::default() };
+    let test = plan::test(&options).map_err(Failure::bad_input)?;
+    let system = system_file::system(&test).map_err(Failure::bad_input)?;
+    if let Some(missing) = missing(system.programs(), &test) {
+        return Err(Failure::bad_input(missing));
+    }
+    enter_network(test.network)?;
+    raise_open_files();
+    let folder = folder(&test.out, "doctor")?;
+    let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
+    let is_wrong = Cell::new(false);
+    let is_complete = interruptible(async |mut interrupt| {
+        tokio::select! {
+            () = Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)) => Ok(true),
+            _ = interrupt.wait_for(|interrupt| *interrupt) => Ok(false),
+        }
+    })?;
+    let is_wrong = is_wrong.get();
+    if let Err(error) = if is_wrong { run.delete_data(&test) } else { fs::remove_dir_all(&folder) } {
+        eprintln!("warning: {} was not tidied up: {error}", folder.display());
+    }
+    if is_wrong {
+        print(&format!("The output of the nodes and the clients is in {}.", folder.display()));
+    }
+    Ok(match (is_complete, is_wrong) {
+        (false, _) => Exit::Interrupted,
+        (true, true) => Exit::BadInput,
+        (true, false) => Exit::Valid,
+    })
+}
