@@ -29,6 +29,7 @@ pub mod system;
 pub mod test;
 mod threads;
 mod view;
+pub mod words;
 pub mod workload;
 pub mod world;
 

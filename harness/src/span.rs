@@ -6,6 +6,8 @@ use std::{fmt, str::FromStr, time::Duration};
 /// The longest duration that is read: 100 years. Sums and small multiples of it fit into 64 bits of nanoseconds, and into
 /// an `Instant`.
 const MAX: Duration = Duration::from_secs(100 * 31_557_600);
+/// The longest time in the settings of a test.
+pub const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// A duration of at most 100 years, written as `30s`, `500ms`, or a number of seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

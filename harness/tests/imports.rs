@@ -8,8 +8,7 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str =
-    "crash future machine mask memory nearest number parallel pattern program seed shell span statistics threads view";
+const HELPERS: &str = "crash future machine mask memory nearest number parallel pattern program seed shell span statistics threads view words";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -36,8 +35,8 @@ const HARNESS: &[(&str, &str)] = &[
         "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
     ("doctor", "checker client clock cluster history runner store system test workload world"),
-    ("search", "checker disk history nemesis shrink system test"),
     ("series", "checker exit history nemesis shrink store test"),
+    ("search", "checker disk exit history nemesis series shrink store system test"),
 ];
 
 /// The modules of the node, each with those that it may import.

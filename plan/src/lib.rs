@@ -18,6 +18,7 @@ pub mod recorded;
 pub mod registry;
 mod reproduce;
 pub mod schedule;
+pub mod search;
 pub mod system_defaults;
 pub mod system_file;
 pub mod times;

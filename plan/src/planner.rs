@@ -1,11 +1,7 @@
 //! Reads all files that a test depends on once, and then plans any number of tests from them.
 
 use crate::{
-    TestOptions, config,
-    planning::{families, validated},
-    reproduce,
-    schedule::ScheduleFile,
-    system_defaults::SystemDefaults,
+    TestOptions, config, planning::validated, reproduce, schedule::ScheduleFile, system_defaults::SystemDefaults,
     system_file,
 };
 use harness::{
@@ -93,7 +89,8 @@ impl Planner {
         if let Some(refusal) = nemesis::refusal_of_schedule(&faults, &*self.system) {
             return Err(refusal);
         }
-        (test.nemesis, test.skip_faults, test.swarm, test.pacing) = (families(&faults), Vec::new(), false, None);
+        (test.nemesis, test.skip_faults, test.swarm, test.pacing) =
+            (PlannedFault::families(&faults), Vec::new(), false, None);
         (test.role, test.process) = (None, None);
         test.reproduce = self.command(&test, &format!("--schedule {}", quote(&schedule.path)));
         Ok((test, faults))

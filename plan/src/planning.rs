@@ -8,14 +8,15 @@ use crate::{
 };
 use harness::{
     nearest,
-    nemesis::{self, Family, PlannedFault, UPGRADE, suitable, swarm},
+    nemesis::{self, Family, UPGRADE, suitable, swarm},
     runner::offered,
+    span::TIME_LIMIT_MAX,
     system::System,
     test::{ANY_READS, NetworkKind, STALE_READS, SystemFile, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -25,14 +26,6 @@ const NODES_MAX: usize = 15;
 /// The same for nodes on pipes, whose links cost little.
 pub const PIPED_NODES_MAX: usize = 100;
 pub const CONCURRENCY_MAX: usize = 1000;
-pub const TIME_LIMIT_MAX: Duration = Duration::from_secs(24 * 3600);
-
-/// Returns the families of these faults, which a test with these faults lists as its nemeses. If no fault of a family
-/// takes effect, the results of the test say so.
-pub fn families(faults: &[PlannedFault]) -> Vec<String> {
-    let names: BTreeSet<&str> = faults.iter().map(|fault| fault.kind.family().name).collect();
-    names.into_iter().map(str::to_owned).collect()
-}
 
 /// Returns the test with these settings, which are complete. It lacks only the command that repeats it.
 pub(crate) fn validated(

@@ -61,7 +61,7 @@ impl Recipe {
         }
         let mut test = crate::test(&options)?;
         let faults = schedule::parse(self.schedule(), &test, Targets::Written)?;
-        test.nemesis = crate::families(&faults);
+        test.nemesis = PlannedFault::families(&faults);
         test.reproduce = crate::reproduce(&test, &format!("--schedule {}", quote(self.file(out))));
         Ok((test, faults))
     }

@@ -26,6 +26,7 @@ mod palette;
 mod plots;
 mod previous;
 mod run;
+pub mod search;
 pub mod serve;
 mod service;
 mod summary;

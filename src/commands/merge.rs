@@ -2,11 +2,11 @@
 
 use super::{search, test_all::conclude};
 use crate::{Failure, cli::MergeOptions, exit::Exit};
-use harness::series::SliceRecord;
+use harness::{search::State, series::SliceRecord};
 
 /// Prints one table of all tests, writes one JUnit file, and returns the worst outcome.
 pub fn run(options: &MergeOptions) -> Result<Exit, Failure> {
-    if options.folders.iter().any(|folder| search::is_search(folder)) {
+    if options.folders.iter().any(|folder| State::is_in(folder)) {
         return search::merge(options);
     }
     let records = options.folders.iter().map(|folder| SliceRecord::read(folder));

@@ -1,31 +1,65 @@
-//! The choices of a search for unknown bugs, and what it remembers. All of it is pure: `whitewater search` runs the tests.
+//! A search for unknown bugs: a series of short tests, its *trials*, each with its own load and its own faults.
 //!
-//! A search is a series of short tests, its *trials*. Each has its own load and its own faults.
+//! [`Search`] is the strategy of that series. It draws each trial from a [`Space`], whose [`Planner`] makes the test. It
+//! counts each outcome in its [`State`], which gives the verdict. A violation becomes a [`Finding`] at once, and is then
+//! shrunk and replayed. A missed limit becomes one only if replays confirm it.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod accepted;
+mod account;
+mod controls;
 mod coverage;
+mod earlier;
 mod episodes;
+mod finding;
+mod findings;
 mod identity;
+mod judge;
+mod learning;
 mod load;
+mod merge;
 mod moments;
 mod observed;
+mod outages;
+mod planner;
+mod printed;
 mod reduction;
 mod reveal;
+#[allow(clippy::disallowed_methods)]
+mod run;
+#[allow(clippy::disallowed_methods)]
+mod saved;
 mod signature;
+mod space;
+mod state;
 mod story;
 mod strike;
 mod timeline;
+#[allow(clippy::disallowed_methods)]
+mod trials;
+mod variants;
 
-pub use crate::pattern::matches;
+pub use accepted::Accepted;
+pub use account::{Account, Group, Undecided};
 pub use coverage::{Coverage, Tally};
+pub use finding::{Case, Finding};
+pub use findings::MESSAGES_MAX;
 pub use identity::Identity;
+pub use learning::Measurements;
 pub use load::Load;
+pub use merge::{merge, read_parts};
 pub use moments::{Moments, Seen};
 pub use observed::Observed;
-pub use reduction::{Attempt, Reduction, beginning_before, episode_at, without};
+pub use planner::{Planner, Settings};
+pub use printed::{PRINTED_MAX, printed_folder};
+pub use reduction::{Attempt, Reduction, episode_at};
+pub use run::{Listener, Search};
 pub use signature::{Signature, Suspect, cause};
+pub use space::Space;
+pub use state::State;
 pub use story::Purpose;
 pub use timeline::Episodes;
+pub use variants::Variants;
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use std::time::Duration;
@@ -37,3 +71,7 @@ pub fn multiple(rng: &mut Rng, time: Duration, least: f64, most: f64) -> Duratio
     let factor = least * (most / least).powf(rng.random());
     Duration::from_millis((time.mul_f64(factor).as_millis() as u64).max(1))
 }
+
+#[cfg(test)]
+#[allow(clippy::disallowed_methods)]
+mod tests;

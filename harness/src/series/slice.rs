@@ -1,6 +1,7 @@
 //! The part of a series that one machine runs, and its outcomes as a file, so that `merge` can combine those of all.
 
 use super::Outcome;
+use crate::words::plural;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{
     collections::BTreeMap,
@@ -25,7 +26,7 @@ impl Slice {
     /// If there are none.
     pub fn select<T>(self, tests: Vec<T>) -> Result<Vec<T>, String> {
         if self.number > tests.len() {
-            let tests = if tests.len() == 1 { "1 test is".to_owned() } else { format!("{} tests are", tests.len()) };
+            let tests = plural(tests.len() as u64, "test is", "tests are");
             return Err(format!("--slice {self} is empty: only {tests} planned"));
         }
         Ok(tests.into_iter().skip(self.number - 1).step_by(self.of).collect())

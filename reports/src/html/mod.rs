@@ -78,6 +78,38 @@ fn moments_of(run: &Run) -> Vec<u64> {
 fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
     let has_times = !run.is_timeless();
     let headline = run.results.as_ref().map_or_else(Headline::missing, Headline::new);
+    let head = html! {
+        title { (headline.word) " · " (run.summary_line()) }
+        style { (PreEscaped(STYLE)) }
+    };
+    let body = html! {
+        main {
+            (masthead(run, &headline))
+            @if has_times { (second::section(run, records)) }
+            (violation::section(run))
+            (messages::section(run))
+            (evidence::checkers(run))
+            (evidence::faults(run))
+            (proof::section(run))
+            (measure::availability(run))
+            (measure::operations(run))
+            (charts(run, records, lines))
+            (history::section(run))
+            (appendix::how_to_read())
+            (appendix::plan(run))
+            (appendix::warnings(run))
+        }
+        footer { "Whitewater" @if let Some(test) = &run.test { " " (test.program_version) } ", from "
+            code { (run.dir.path().display()) } }
+        @if has_times { (data::script(run, records, lines)) }
+        // A module has its own names, which no part of the page can shadow.
+        script type="module" { (PreEscaped(COPY)) @if has_times { @for part in SCRIPT { (PreEscaped(part)) } } }
+    };
+    frame(POLICY, head, body)
+}
+
+/// Returns a whole page. The policy says which scripts and styles it may use.
+pub fn frame(policy: &str, head: Markup, body: Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -85,34 +117,11 @@ fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                meta http-equiv="Content-Security-Policy" content=(POLICY);
+                meta http-equiv="Content-Security-Policy" content=(policy);
                 link rel="icon" href=(ICON);
-                title { (headline.word) " · " (run.summary_line()) }
-                style { (PreEscaped(STYLE)) }
+                (head)
             }
-            body {
-                main {
-                    (masthead(run, &headline))
-                    @if has_times { (second::section(run, records)) }
-                    (violation::section(run))
-                    (messages::section(run))
-                    (evidence::checkers(run))
-                    (evidence::faults(run))
-                    (proof::section(run))
-                    (measure::availability(run))
-                    (measure::operations(run))
-                    (charts(run, records, lines))
-                    (history::section(run))
-                    (appendix::how_to_read())
-                    (appendix::plan(run))
-                    (appendix::warnings(run))
-                }
-                footer { "Whitewater" @if let Some(test) = &run.test { " " (test.program_version) } ", from "
-                    code { (run.dir.path().display()) } }
-                @if has_times { (data::script(run, records, lines)) }
-                // A module has its own names, which no part of the page can shadow.
-                script type="module" { (PreEscaped(COPY)) @if has_times { @for part in SCRIPT { (PreEscaped(part)) } } }
-            }
+            body { (body) }
         }
     }
 }

@@ -5,7 +5,7 @@ mod page;
 mod running;
 mod runs;
 
-pub use page::STYLE;
+pub(crate) use page::STYLE;
 
 use http::{Request, Response};
 use runs::Runs;

@@ -7,9 +7,10 @@ use super::{
 };
 use crate::{
     Tone,
+    html::frame,
     text::{count, duration, millis, plural},
 };
-use maud::{DOCTYPE, Markup, html};
+use maud::{Markup, html};
 use std::collections::BTreeMap;
 
 pub const STYLE: &str = include_str!("page.css");
@@ -24,31 +25,21 @@ const TREND_RUNS_MAX: usize = 20;
 /// Returns the page with the runs that match a filter.
 pub fn page(runs: &Runs, filter: &str) -> String {
     let folder = runs.folder().display();
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                meta http-equiv="Content-Security-Policy" content=(POLICY);
-                link rel="icon" href="data:,";
-                link rel="stylesheet" href="/page.css";
-                script src="/page.js" defer {}
-                title { "Runs in " (folder) }
-            }
-            body {
-                h1 { "Runs in " code { (folder) } }
-                form role="search" {
-                    label for="filter" { "Show only" }
-                    input #filter type="search" name="filter" value=(filter) placeholder="invalid partition";
-                    button { "Filter" }
-                }
-                (list(&runs.list(), filter))
-            }
-        }
+    let head = html! {
+        link rel="stylesheet" href="/page.css";
+        script src="/page.js" defer {}
+        title { "Runs in " (folder) }
     };
-    page.into_string()
+    let body = html! {
+        h1 { "Runs in " code { (folder) } }
+        form role="search" {
+            label for="filter" { "Show only" }
+            input #filter type="search" name="filter" value=(filter) placeholder="invalid partition";
+            button { "Filter" }
+        }
+        (list(&runs.list(), filter))
+    };
+    frame(POLICY, head, body).into_string()
 }
 
 /// A run with the speed of the runs with the same summary before it, the oldest first, and its own.

@@ -6,6 +6,7 @@ use crate::{
     exit::Exit,
 };
 use harness::{
+    nemesis::PlannedFault,
     series::{Keep, Outcome, Proposal, Series},
     shrink::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner},
     statistics::Rate,
@@ -115,7 +116,7 @@ impl TrialRunner for Trials {
 /// Returns the test for a scenario, with all other settings from `template`.
 pub fn test(template: &Test, scenario: &Scenario) -> Test {
     Test {
-        nemesis: plan::families(&scenario.faults),
+        nemesis: PlannedFault::families(&scenario.faults),
         nodes: scenario.nodes,
         concurrency: scenario.clients,
         rate: scenario.rate,

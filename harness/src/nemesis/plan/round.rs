@@ -1,7 +1,7 @@
 //! Rounds: the same faults again and again, for a violation that they show only sometimes.
 
 use super::{EPISODE, PlannedFault, Wait};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The faults of a plan, numbered in their order, with the time that they and the recovery from them take.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +32,13 @@ impl Round {
 }
 
 impl PlannedFault {
+    /// Returns the families of these faults, which a test with these faults lists as its nemeses. If no fault of a family
+    /// takes effect, the results of the test say so.
+    pub fn families(faults: &[PlannedFault]) -> Vec<String> {
+        let names: BTreeSet<&str> = faults.iter().map(|fault| fault.kind.family().name).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
     /// Changes the time from which the fault counts. One that waits for another fault first moves with that one.
     pub(crate) fn moved(mut self, to: impl Fn(Duration) -> Duration) -> PlannedFault {
         match self.when.first_mut() {

@@ -1,14 +1,9 @@
 //! The file of findings that are known, and that do not fail a search.
 
-use super::finding::Finding;
-use harness::{
-    checker::objects::WrongAnswer,
-    search::{Identity, Observed, cause, matches},
-    store::read_text,
-};
-use plan::{registry, toml_text};
+use super::{Identity, Observed, cause, finding::Finding};
+use crate::{checker::objects::WrongAnswer, pattern::matches};
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, path::Path};
+use std::collections::BTreeSet;
 
 /// The field that has the kind in a stored [`Identity`].
 const TAG: &str = "symptom";
@@ -144,40 +139,34 @@ fn shown(finding: &Finding) -> impl Iterator<Item = (Observed, String)> {
 }
 
 impl Accepted {
+    /// Completes a file that was just read.
+    ///
     /// # Errors
-    /// If the file cannot be read, or has a mistake.
-    pub fn read(path: &Path) -> Result<Accepted, String> {
-        Accepted::parse(&read_text(path).map_err(|error| error.to_string())?)
-    }
-
-    pub fn parse(text: &str) -> Result<Accepted, String> {
-        let mut file: Accepted = toml_text::parse(text)?;
-        for (number, entry) in (1..).zip(&mut file.accepted) {
-            entry.nemeses.iter().try_for_each(|name| registry::nemeses().find("nemesis", name).map(drop))?;
+    /// If an entry has a mistake, or `check_nemesis` refuses one of its names.
+    pub fn checked(mut self, check_nemesis: impl Fn(&str) -> Result<(), String>) -> Result<Accepted, String> {
+        for (number, entry) in (1..).zip(&mut self.accepted) {
+            entry.nemeses.iter().try_for_each(|name| check_nemesis(name))?;
             entry.identity =
                 entry.read_identity().map_err(|error| format!("entry {number} ({}): {error}", entry.kind))?;
         }
-        Ok(file)
+        Ok(self)
     }
 
-    /// Returns the text of a file that accepts these findings.
-    pub fn text(findings: &[Finding]) -> String {
+    /// Returns the file that accepts these findings.
+    pub fn of(findings: &[Finding]) -> Accepted {
         let entries = findings.iter().filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
             let variants = finding.cases.iter().map(|it| (written(finding, &it.observed), &it.observed.variant));
             BTreeSet::from_iter(variants).into_iter().map(|(identity, variant)| Entry::of(finding, identity, variant))
         });
-        "# Copy the entries of known weaknesses into a file for `search --accept`. A `*` stands for any text.\n"
-            .to_owned()
-            + &toml::to_string(&Accepted { accepted: entries.collect() })
-                .expect("lists of texts can be written as TOML")
+        Accepted { accepted: entries.collect() }
     }
 
-    pub fn covers(&self, observed: &Observed) -> bool {
+    pub(super) fn covers(&self, observed: &Observed) -> bool {
         !self.covering(observed).is_empty()
     }
 
     /// Returns the positions of the entries that accept a symptom.
-    pub fn covering(&self, observed: &Observed) -> Vec<usize> {
+    pub(super) fn covering(&self, observed: &Observed) -> Vec<usize> {
         let name = observed.symptom.to_string();
         (0..self.accepted.len()).filter(|position| self.accepted[*position].covers(observed, &name)).collect()
     }
@@ -193,7 +182,7 @@ impl Accepted {
     }
 
     /// Notes which symptoms of a finding are accepted.
-    pub fn mark(&self, finding: &mut Finding) {
+    pub(super) fn mark(&self, finding: &mut Finding) {
         let is_covered =
             |(observed, name): (Observed, String)| self.accepted.iter().any(|it| it.covers(&observed, &name));
         let marks = Vec::from_iter(shown(finding).map(is_covered));
@@ -212,7 +201,7 @@ impl Accepted {
     }
 
     /// Returns a warning for each entry that accepts more than one bug.
-    pub fn too_wide(&self, findings: &[Finding], has_variants: bool) -> Vec<String> {
+    pub(super) fn too_wide(&self, findings: &[Finding], has_variants: bool) -> Vec<String> {
         let warnings = self.named().filter_map(|(name, entry)| {
             let width = entry.width(findings, has_variants)?;
             Some(format!("{name} is too wide: it accepts {width}; replace it with entries of findings.toml"))
@@ -221,7 +210,7 @@ impl Accepted {
     }
 
     /// Returns the names of the entries that match no symptom of these findings.
-    pub fn unused(&self, findings: &[Finding]) -> Vec<String> {
+    pub(super) fn unused(&self, findings: &[Finding]) -> Vec<String> {
         let all = Vec::from_iter(findings.iter().flat_map(shown));
         let is_used = |entry: &Entry| all.iter().any(|(observed, name)| entry.covers(observed, name));
         self.named().filter(|(_, entry)| !is_used(entry)).map(|(name, _)| name).collect()

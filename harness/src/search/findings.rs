@@ -1,17 +1,10 @@
 //! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
 
 use super::{
-    Search,
-    finding::Case,
+    Attempt, Case, Observed, Reduction, Search,
     saved::{self, trial},
-    space::Trial,
 };
-use crate::Failure;
-use harness::{
-    nemesis::Round,
-    search::{Attempt, Observed, Reduction},
-    test::Test,
-};
+use crate::{exit::Failure, nemesis::Round, series::Proposal, test::Test};
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
@@ -25,7 +18,7 @@ const LAST_TRIALS: f64 = 2.5;
 
 /// Each finding keeps a run. So of the lines and messages in one trial, only so many become findings: of those that are
 /// not accepted, and of those that one entry accepts.
-pub(super) const MESSAGES_MAX: usize = 100;
+pub const MESSAGES_MAX: usize = 100;
 pub(super) const ACCEPTED_MAX: usize = 3;
 
 /// A finding while it is shrunk and replayed.
@@ -67,7 +60,7 @@ impl Search<'_> {
                 ),
             };
             self.say(&line);
-            self.keep(number, position, run)?;
+            saved::keep_run(run, &self.folder_of(number, position))?;
             self.save_first_test(number, position)?;
             self.join(number)?;
         }
@@ -78,18 +71,11 @@ impl Search<'_> {
         self.state.finding(number).folder(&self.folder, position)
     }
 
-    /// Makes a run that of a case.
-    fn keep(&mut self, number: u32, position: usize, run: &Path) -> Result<(), Failure> {
-        let folder = self.folder_of(number, position);
-        saved::keep_run(run, &folder)?;
-        self.state.finding(number).cases[position].reproduce = saved::name_command(&folder)?;
-        Ok(())
-    }
-
     /// Saves the test of a case, and lets it be shrunk if it is the first one of a violation. The machine's load could
     /// cause a missed limit.
     pub(super) fn save_first_test(&mut self, number: u32, position: usize) -> Result<(), Failure> {
-        let (test, round) = saved::recorded(&self.folder_of(number, position))?;
+        let folder = self.folder_of(number, position);
+        let (test, round) = self.recorded(&folder)?;
         let observed = &self.state.finding(number).cases[position].observed;
         if !observed.symptom.is_safety() {
             return self.save_test((number, position), &test, (&round, 1));
@@ -113,7 +99,8 @@ impl Search<'_> {
             (finding.faults, finding.rounds) = (round.faults.len(), rounds);
         }
         let Observed { signature, summary, .. } = &finding.cases[position].observed;
-        saved::write_test(&folder, &format!("{signature}\n{summary}"), test, (round, rounds))
+        let head = format!("{signature}\n{summary}");
+        self.write_test(&folder, &head, test, (round, rounds))
     }
 
     /// Returns whether shrinking and replays have used up their share of the budget.
@@ -122,7 +109,7 @@ impl Search<'_> {
     }
 
     /// Returns the next trial of a finding, if one fits into the rest of the budget.
-    pub(super) fn next_attempt(&mut self) -> Option<(u32, Attempt, Trial)> {
+    pub(super) fn next_attempt(&mut self) -> Option<(u32, Attempt, Proposal)> {
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
             let Shrinking { test, reduction } = self.shrinking.get(&finding.number)?;
@@ -174,16 +161,16 @@ impl Search<'_> {
     fn replace_first(&mut self, number: u32, observed: Observed, run: &Path) -> Result<(), Failure> {
         let finding = self.state.finding(number);
         let position = finding.position(&observed).unwrap_or(finding.cases.len());
-        let mut earlier = mem::replace(&mut finding.cases[0], Case::new(observed));
+        let earlier = mem::replace(&mut finding.cases[0], Case::new(observed));
         if position > 0 {
             let [from, to] = [0, position].map(|position| finding.folder(&self.folder, position));
-            earlier.reproduce = saved::relocate(&from, &to)?;
+            saved::relocate(&from, &to)?;
             match finding.cases.get_mut(position) {
                 Some(case) => *case = earlier,
                 None => finding.cases.push(earlier),
             }
         }
-        self.keep(number, 0, run)
+        saved::keep_run(run, &self.folder_of(number, 0))
     }
 
     /// Joins the findings that this one explains, or that explain it.

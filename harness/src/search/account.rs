@@ -1,7 +1,6 @@
 //! How each trial of a search has ended: clean, with a finding, or undecided.
 
-use crate::exit::Exit;
-use harness::series::Outcome;
+use crate::{exit::Exit, series::Outcome};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
@@ -25,7 +24,7 @@ pub enum Undecided {
 
 impl Undecided {
     /// Returns what has kept a trial from a verdict, with a sentence. A violation does not hide it.
-    pub fn of(outcome: &Outcome, has_faults: bool) -> Option<(Undecided, String)> {
+    pub(super) fn of(outcome: &Outcome, has_faults: bool) -> Option<(Undecided, String)> {
         let Some(results) = &outcome.results else {
             return Some((Undecided::with_exit(outcome.exit), outcome.reason.clone()));
         };
@@ -42,7 +41,7 @@ impl Undecided {
         reasons.into_iter().find_map(|(kind, reason)| Some((kind, reason?)))
     }
 
-    pub fn with_exit(exit: Exit) -> Undecided {
+    pub(super) fn with_exit(exit: Exit) -> Undecided {
         match exit {
             Exit::BadInput => Undecided::Refused,
             Exit::Unknown => Undecided::Unknown,
@@ -53,7 +52,7 @@ impl Undecided {
     }
 
     /// Returns the exit code of such a trial.
-    pub fn exit(self) -> Exit {
+    pub(super) fn exit(self) -> Exit {
         match self {
             Undecided::Failure => Exit::Trouble,
             Undecided::Refused => Exit::BadInput,
@@ -67,7 +66,7 @@ impl Undecided {
     }
 
     /// Returns the exit code that one such trial gives a search at least.
-    pub fn exit_of_search(self) -> Exit {
+    pub(super) fn exit_of_search(self) -> Exit {
         match self {
             Undecided::Failure | Undecided::Refused => self.exit(),
             Undecided::Unconfirmed | Undecided::NotRecovered => Exit::Nothing,
@@ -76,7 +75,7 @@ impl Undecided {
     }
 
     /// Returns whether the trial did not run to its end, so that its limits say nothing.
-    pub fn is_cut_short(self) -> bool {
+    pub(super) fn is_cut_short(self) -> bool {
         matches!(self, Undecided::Failure | Undecided::Refused | Undecided::Interrupted)
     }
 
@@ -96,7 +95,7 @@ impl Undecided {
     }
 
     /// Returns the folder for the first run of this kind.
-    pub fn folder(self, search: &Path) -> PathBuf {
+    pub(super) fn folder(self, search: &Path) -> PathBuf {
         let name = serde_json::to_value(self).unwrap_or_default();
         search.join("undecided").join(name.as_str().unwrap_or_default())
     }
@@ -145,7 +144,7 @@ pub struct Group {
     pub trials: u64,
     /// The reason of the first one.
     pub reason: String,
-    /// The command that repeats the first one, if it is kept.
+    /// The command that repeats the first one, if it is kept. It is empty until the search is saved.
     pub reproduce: Option<String>,
 }
 
@@ -169,13 +168,13 @@ pub struct Account {
 
 impl Account {
     /// Counts undecided trials, and returns their group.
-    pub fn add(&mut self, kind: Undecided, trials: u64, reason: &str) -> &mut Group {
+    pub(super) fn add(&mut self, kind: Undecided, trials: u64, reason: &str) -> &mut Group {
         let group = self.kinds.entry(kind).or_insert_with(|| Group { reason: reason.to_owned(), ..Group::default() });
         group.trials += trials;
         group
     }
 
-    pub fn merge(&mut self, other: Account) {
+    pub(super) fn merge(&mut self, other: Account) {
         self.clean += other.clean;
         self.with_finding += other.with_finding;
         self.passed += other.passed;

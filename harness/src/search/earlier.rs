@@ -1,12 +1,11 @@
 //! Completes a search that an earlier version has stored, without an account and without the cases of its findings.
 
-use super::{
-    account::Undecided,
-    finding::{Case, Finding},
-    saved::RUN,
-    state::State,
+use super::{Case, Finding, Observed, State, Undecided, saved::RUN};
+use crate::{
+    checker::Results,
+    store::{RunDir, read_json},
+    test::Test,
 };
-use harness::{checker::Results, search::Observed, store::RunDir, test::Test};
 use std::path::Path;
 
 /// The number of trials that measure the system.
@@ -17,7 +16,7 @@ pub fn complete(state: &mut State, search: &Path) -> Result<(), String> {
         let case = case_of(finding, search).map_err(|error| format!("finding {}: {error}", finding.number))?;
         finding.cases.push(case);
     }
-    let file: serde_json::Value = harness::store::read_json(&search.join(super::state::FILE))?;
+    let file: serde_json::Value = read_json(&search.join(super::state::FILE))?;
     if file.get("account").is_some() {
         return Ok(());
     }
@@ -42,8 +41,7 @@ pub fn complete(state: &mut State, search: &Path) -> Result<(), String> {
 /// Returns the case that the saved run of a finding shows.
 fn case_of(finding: &Finding, search: &Path) -> Result<Case, String> {
     let run = RunDir::new(finding.folder(search, 0).join(RUN));
-    let (test, results): (Test, Results) =
-        (harness::store::read_json(&run.test())?, harness::store::read_json(&run.results())?);
+    let (test, results): (Test, Results) = (read_json(&run.test())?, read_json(&run.results())?);
     let all = Observed::all(&results, test.variant.as_deref()).into_iter();
     let fitting = all.filter(|observed| observed.symptom == finding.symptom);
     let observed = fitting.min_by_key(|observed| observed.summary != finding.summary);

@@ -2,7 +2,7 @@
 //! so does a search.
 
 use super::{saved, state::State};
-use crate::Failure;
+use crate::exit::Failure;
 use std::path::{Path, PathBuf};
 
 /// The number of different reports that keep a run.
@@ -16,17 +16,17 @@ fn quoted(warning: &str) -> Option<String> {
 }
 
 /// Returns the folder of the report at this position.
-pub fn folder(search: &Path, position: usize) -> PathBuf {
+pub fn printed_folder(search: &Path, position: usize) -> PathBuf {
     search.join("warnings").join((position + 1).to_string())
 }
 
 impl State {
     /// Keeps the run of a warning if it is about a new report.
-    pub fn note_printed(&mut self, warning: &str, run: &Path, search: &Path) -> Result<(), Failure> {
+    pub(super) fn note_printed(&mut self, warning: &str, run: &Path, search: &Path) -> Result<(), Failure> {
         let report = quoted(warning);
         let is_new = report.is_some() && self.printed.iter().all(|known| quoted(known) != report);
         if is_new && self.printed.len() < PRINTED_MAX {
-            saved::keep_run(run, &folder(search, self.printed.len()))?;
+            saved::keep_run(run, &printed_folder(search, self.printed.len()))?;
             self.printed.push(warning.to_owned());
         }
         Ok(())

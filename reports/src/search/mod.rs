@@ -1,58 +1,26 @@
-//! The result of a search as text, as JSON, and in the files of its folder.
+//! The result of a search as text, and in the files of its folder.
 
-use super::{
-    accepted::Accepted,
-    account::{Account, Group, Undecided},
-    finding::Finding,
-    findings::MESSAGES_MAX,
-    page, printed,
-    state::{Profile, State},
-};
-use crate::exit::Exit;
-use harness::checker::{Results, Verdict};
-use reports::{
+mod page;
+
+use crate::{
     Ended, Headline,
     text::{count, duration_of, from_here, plural},
     wrap::{beside, command},
 };
-use serde::Serialize;
+use harness::{
+    checker::{Results, Verdict},
+    exit::Exit,
+    search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, State, Undecided, printed_folder},
+};
 use std::{fs, path::Path, time::Duration};
 
-/// The result as `--format json` prints it.
-#[derive(Serialize)]
-pub struct Json<'a> {
-    exit_code: u8,
-    reason: String,
-    #[serde(flatten)]
-    state: &'a State,
-}
-
-impl Json<'_> {
-    pub fn of(state: &State) -> Json<'_> {
-        let (exit, reason) = state.verdict();
-        Json { exit_code: crate::interrupt::exit_of(exit).code(), reason, state }
-    }
-}
-
-pub fn learned(Profile { overhead, fail_over, is_measured, greatest_rate, jobs, .. }: &Profile) -> String {
-    let fail_over = match (is_measured, duration_of(fail_over.0)) {
-        (true, time) => format!("a fail-over took about {time}"),
-        (false, time) => format!("faults are timed for a fail-over of {time}, which is assumed and not measured"),
-    };
-    format!(
-        "a cluster starts and ends in {}, and has served {} operations a second; {fail_over}; up to {jobs} run at a time",
-        duration_of(overhead.0),
-        count(*greatest_rate as u64)
-    )
-}
-
 /// Returns words such as `10 clean, 1 with a finding, 2 undecided`.
-pub fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
+fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
     format!("{} clean, {} with a finding, {} undecided", count(*clean), count(*with_finding), count(*undecided))
 }
 
 /// Returns a sentence that says for how many events of the nodes a fault has waited.
-pub fn events(state: &State) -> String {
+fn events(state: &State) -> String {
     let moments = state.coverage.moments.0.values();
     let (all, hit) = (moments.len() as u64, moments.filter(|row| row.hit > 0).count());
     let all = plural(all, "kind of event", "kinds of events");
@@ -60,7 +28,7 @@ pub fn events(state: &State) -> String {
 }
 
 /// Returns how often a finding was seen, and how reliable its saved test is.
-pub fn evidence(finding: &Finding) -> String {
+fn evidence(finding: &Finding) -> String {
     let (trials, faults) =
         (plural(finding.trials, "trial", "trials"), plural(finding.faults as u64, "fault", "faults"));
     let shrunk = if finding.is_shrunk { "shrunk to" } else { "not shrunk, so some nemeses may not matter:" };
@@ -73,7 +41,7 @@ pub fn evidence(finding: &Finding) -> String {
 }
 
 /// Returns a sentence that says whether a longer search would still reach something new.
-pub fn trend(state: &State) -> String {
+fn trend(state: &State) -> String {
     let times = state.coverage.discoveries();
     let late = times.iter().filter(|time| **time > state.spent_s * 0.75).count();
     format!(
@@ -83,25 +51,25 @@ pub fn trend(state: &State) -> String {
 }
 
 /// Returns a sentence about undecided trials.
-pub fn undecided(kind: Undecided, Group { trials, reason, .. }: &Group) -> String {
+fn undecided(kind: Undecided, Group { trials, reason, .. }: &Group) -> String {
     let first = if *trials > 1 { ", the first one" } else { "" };
     format!("{} {}{first}: {reason}", plural((*trials).max(1), "trial", "trials"), kind.phrase())
 }
 
-pub fn warnings(state: &State) -> Vec<String> {
+fn warnings(state: &State) -> Vec<String> {
     let unused = state.unused.iter().map(|entry| format!("{entry} matches nothing that this search has found"));
     let unlisted = Some(state.account.with_unlisted).filter(|trials| *trials > 0).map(|trials| {
         let trials = plural(trials, "trial", "trials");
         format!("{trials} had more than {MESSAGES_MAX} different lines or messages; only the first are findings")
     });
     let reports = state.printed.iter().enumerate().map(|(position, warning)| {
-        let more = if position + 1 == printed::PRINTED_MAX { "; further reports are not listed" } else { "" };
-        format!("{warning}; its run is in {} of this search{more}", printed::folder(Path::new(""), position).display())
+        let more = if position + 1 == PRINTED_MAX { "; further reports are not listed" } else { "" };
+        format!("{warning}; its run is in {} of this search{more}", printed_folder(Path::new(""), position).display())
     });
     state.warnings.iter().cloned().chain(unused).chain(unlisted).chain(reports).collect()
 }
 
-pub fn accepted(is_accepted: bool) -> &'static str {
+fn accepted(is_accepted: bool) -> &'static str {
     if is_accepted { " (accepted)" } else { "" }
 }
 
@@ -143,12 +111,10 @@ pub fn text(state: &State, folder: &Path) -> String {
     format!("{text}\nreport  {}\n\n{verdict}", from_here(&folder.join(page::FILE)).display())
 }
 
-/// Writes the page, the JUnit file, and the findings in the format of `--accept`.
+/// Writes the page and the JUnit file into the folder of a search.
 pub fn write(state: &State, folder: &Path) -> Result<(), String> {
-    let save =
-        |name: &str, text: String| fs::write(folder.join(name), text).map_err(|error| format!("{name}: {error}"));
-    save(page::FILE, page::page(state, folder))?;
-    save("findings.toml", Accepted::text(&state.findings))?;
+    fs::write(folder.join(page::FILE), page::page(state, folder))
+        .map_err(|error| format!("{}: {error}", page::FILE))?;
     write_junit(state, &folder.join("junit.xml"))
 }
 
@@ -181,5 +147,35 @@ pub fn write_junit(state: &State, path: &Path) -> Result<(), String> {
         })
     });
     let cases: Vec<Ended> = [whole].into_iter().chain(findings).collect();
-    reports::write_junit(&cases, path).map_err(|error| error.to_string())
+    crate::write_junit(&cases, path).map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn each_report_names_the_variant_and_the_command_of_a_finding() {
+        let signature = json!({"kind": "outage", "nemeses": []});
+        let symptom = json!({"checker": "availability", "property": "Availability"});
+        let case = json!({
+            "identity": {"symptom": "outage"}, "signature": signature, "earlier_kind": "", "symptom": symptom,
+            "variant": "safe", "summary": "<no answer>", "is_accepted": false, "reproduce": "again",
+        });
+        let finding = json!({
+            "number": 1, "signature": signature, "symptom": symptom, "symptoms": [], "summary": "", "cases": [case],
+            "trials": 1, "first_s": 1, "is_shrunk": true, "is_accepted": false, "faults": 0, "reproduce": "",
+        });
+        let findings = vec![serde_json::from_value(finding).expect("a finding")];
+        let state = State { findings, unused: vec!["entry 1".to_owned()], ..State::default() };
+        let folder = tempfile::tempdir().expect("a folder");
+        write(&state, folder.path()).expect("two files");
+        let [page, junit] =
+            [page::FILE, "junit.xml"].map(|name| fs::read_to_string(folder.path().join(name)).expect(name));
+        assert!(page.contains("&lt;no answer&gt;") && page.contains("entry 1 matches nothing"));
+        for report in [page, junit, text(&state, folder.path())] {
+            assert!(report.contains("in the variant safe") && report.contains("again"), "{report}");
+        }
+    }
 }

@@ -1,11 +1,7 @@
 //! A finding, and its symptoms. Each symptom has a run and a test of its own.
 
-use crate::exit::Exit;
-use harness::{
-    search::{Identity, Observed, Signature},
-    shrink::Symptom,
-    statistics::Rate,
-};
+use super::{Identity, Observed, Signature};
+use crate::{exit::Exit, shrink::Symptom, statistics::Rate};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeSet,
@@ -54,7 +50,7 @@ pub struct Case {
 }
 
 impl Case {
-    pub fn new(observed: Observed) -> Case {
+    pub(super) fn new(observed: Observed) -> Case {
         Case { observed, is_accepted: false, accepted_under: BTreeSet::new(), reproduce: String::new() }
     }
 
@@ -66,7 +62,7 @@ impl Case {
 }
 
 impl Finding {
-    pub fn new(number: u32, observed: Observed, first_s: f64) -> Finding {
+    pub(super) fn new(number: u32, observed: Observed, first_s: f64) -> Finding {
         Finding {
             number,
             signature: observed.signature.clone(),
@@ -90,7 +86,7 @@ impl Finding {
     }
 
     /// Returns the symptom of a case under the nemeses that the finding needs.
-    pub fn shown(&self, case: &Case) -> Observed {
+    pub(super) fn shown(&self, case: &Case) -> Observed {
         let mut observed = case.observed.clone();
         observed.signature.nemeses.clone_from(&self.first().signature.nemeses);
         observed
@@ -109,7 +105,7 @@ impl Finding {
     }
 
     /// Updates the fields that repeat those of the cases.
-    pub fn sum_up(&mut self) {
+    pub(super) fn sum_up(&mut self) {
         let Case { observed, reproduce, .. } = self.cases[0].clone();
         (self.signature, self.symptom) = (observed.signature, observed.symptom);
         (self.summary, self.reproduce) = (observed.summary, reproduce);
@@ -117,7 +113,7 @@ impl Finding {
     }
 
     /// Returns the position of the case with the symptom and the variant of this violation.
-    pub fn position(&self, other: &Observed) -> Option<usize> {
+    pub(super) fn position(&self, other: &Observed) -> Option<usize> {
         self.cases.iter().position(|case| case.observed.is_like(other))
     }
 

@@ -1,18 +1,17 @@
 //! All that a search knows, as `search.json` has it. The file is replaced after each trial, so a search can go on from it.
 
 use super::{
+    Case, Coverage, Finding, Measurements, Observed, Tally,
     account::{Account, End, Group, Undecided},
     controls::Control,
-    finding::{Case, Finding},
 };
-use crate::exit::Exit;
-use harness::{
-    search::{Coverage, Observed, Tally},
+use crate::{
+    exit::Exit,
     series::Slice,
-    store::replace_json,
+    span::Span,
+    store::{read_json, replace_json},
+    words::plural,
 };
-use plan::config::Span;
-use reports::text::plural;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,7 +48,7 @@ pub struct State {
     /// The budget that the first drawn trial would have needed, if there was no time for it.
     #[serde(default)]
     pub needed: Option<Span>,
-    pub profile: Option<Profile>,
+    pub profile: Option<Measurements>,
     pub coverage: Coverage,
     /// The trials by their variant, and how many of them were judged.
     #[serde(default)]
@@ -81,24 +80,6 @@ pub struct State {
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,
-}
-
-/// What the first trials have measured.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Profile {
-    /// The time of a trial outside of its workload.
-    pub overhead: Span,
-    pub fail_over: Span,
-    /// Whether a killed leader was replaced in that time. Otherwise the time is assumed.
-    #[serde(default)]
-    pub is_measured: bool,
-    /// The time from the restart of a node to its first answer.
-    #[serde(default)]
-    pub restart: Option<Span>,
-    /// The most operations per second in any trial so far.
-    pub greatest_rate: f64,
-    /// The number of clusters that fit on this machine.
-    pub jobs: usize,
 }
 
 /// The limits that one trial has missed, until replays have decided whether they are findings.
@@ -138,10 +119,15 @@ impl State {
         State { version: VERSION, system, seed, is_finished: true, ..State::default() }
     }
 
+    /// Returns whether a folder is that of a search.
+    pub fn is_in(folder: &Path) -> bool {
+        folder.join(FILE).exists()
+    }
+
     /// # Errors
     /// If the folder has no search, or one of another system than the given one.
     pub fn read(folder: &Path, system: Option<&str>) -> Result<State, String> {
-        let mut state: State = harness::store::read_json(&folder.join(FILE))?;
+        let mut state: State = read_json(&folder.join(FILE))?;
         match system.filter(|system| *system != state.system) {
             _ if state.version != VERSION => return Err(format!("version {} of {FILE} is not known", state.version)),
             Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),
@@ -159,12 +145,12 @@ impl State {
         Ok(state)
     }
 
-    pub fn finding(&mut self, number: u32) -> &mut Finding {
+    pub(super) fn finding(&mut self, number: u32) -> &mut Finding {
         self.findings.iter_mut().find(|finding| finding.number == number).expect("the finding is known")
     }
 
     /// Adds a violation to its finding. Returns the number of that finding, and the position of the case if it is new.
-    pub fn note(&mut self, observed: Observed, now_s: f64) -> (u32, Option<usize>) {
+    pub(super) fn note(&mut self, observed: Observed, now_s: f64) -> (u32, Option<usize>) {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
@@ -187,7 +173,7 @@ impl State {
     }
 
     /// Counts the end of a trial.
-    pub fn count(&mut self, end: &End, is_drawn: bool) {
+    pub(super) fn count(&mut self, end: &End, is_drawn: bool) {
         self.account.passed += u64::from(is_drawn && matches!(end, End::Clean | End::Accepted));
         match end {
             End::Clean => self.account.clean += 1,
@@ -200,7 +186,7 @@ impl State {
     }
 
     /// Joins the findings that this one explains, or that explain it.
-    pub fn join(&mut self, number: u32) -> Vec<Joined> {
+    pub(super) fn join(&mut self, number: u32) -> Vec<Joined> {
         let Some(finding) = self.findings.iter().find(|finding| finding.number == number) else { return Vec::new() };
         let causes = self.findings.iter().filter(|it| it.first().explains(finding.first()));
         let simplest =
@@ -228,7 +214,7 @@ impl State {
     }
 
     /// Adds a search that ran at the same time. Its findings and doubts get the next numbers, in their order.
-    pub fn add(&mut self, other: State) {
+    pub(super) fn add(&mut self, other: State) {
         self.unused = match self.trials {
             0 => other.unused,
             _ => other.unused.into_iter().filter(|entry| self.unused.contains(entry)).collect(),
@@ -257,7 +243,7 @@ impl State {
     }
 
     /// Returns the folder and the command of each trial that is kept.
-    pub fn kept(&mut self, search: &Path) -> Vec<(PathBuf, &mut String)> {
+    pub(super) fn kept(&mut self, search: &Path) -> Vec<(PathBuf, &mut String)> {
         let mut kept = Vec::new();
         for finding in &mut self.findings {
             let folders = Vec::from_iter((0..finding.cases.len()).map(|position| finding.folder(search, position)));
@@ -279,7 +265,7 @@ impl State {
     }
 
     /// Updates the fields that follow from others, and writes the file.
-    pub fn save(&mut self, folder: &Path) -> io::Result<()> {
+    pub(super) fn save(&mut self, folder: &Path) -> io::Result<()> {
         self.findings.iter_mut().for_each(Finding::sum_up);
         (self.account.undecided, self.unconfirmed, self.undecided) = Default::default();
         for (kind, Group { trials, reason, .. }) in self.groups() {
@@ -293,7 +279,7 @@ impl State {
     }
 
     /// Returns whether both are one search, or copies of it. No two searches take exactly the same time.
-    pub fn is_same(&self, other: &State) -> bool {
+    pub(super) fn is_same(&self, other: &State) -> bool {
         let key = |it: &State| (it.seed, it.slice.map(|it| it.number), it.trials, it.spent_s, it.trials_s);
         key(self) == key(other)
     }
@@ -361,13 +347,5 @@ impl State {
         reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
         (exit, reason + &self.gaps())
-    }
-}
-
-#[cfg(test)]
-impl Profile {
-    pub fn example() -> Profile {
-        let time = Span(std::time::Duration::from_millis(500));
-        Profile { overhead: time, fail_over: time, is_measured: true, restart: None, greatest_rate: 5000.0, jobs: 1 }
     }
 }

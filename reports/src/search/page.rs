@@ -1,20 +1,20 @@
 //! The page of a search. All texts of runs are escaped, and the page loads nothing.
 
-use super::{
-    finding::{Case, Finding},
-    state::State,
-    summary::{accepted, ends, events, evidence, learned, trend, undecided, warnings},
+use super::{accepted, ends, events, evidence, trend, undecided, warnings};
+use crate::{Explanation, Question, glossary, html::frame, serve::STYLE, text::from_here};
+use harness::{
+    exit::Exit,
+    search::{Case, Finding, State, Tally},
+    store::RunDir,
 };
-use crate::exit::Exit;
-use harness::{search::Tally, store::RunDir};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
-use reports::{Explanation, Question, serve::STYLE, text::from_here};
+use maud::{Markup, PreEscaped, html};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
 };
 
 pub const FILE: &str = "report.html";
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src data:";
 const MORE_STYLE: &str = "h2 { margin-top: 28px; } h3 { font-size: 15px; margin: 0; } svg { margin: 0; max-width: 100%; }
 pre { overflow-x: auto; } section { background: var(--panel); padding: 12px 16px; margin: 12px 0; }
 section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; flex-wrap: wrap; gap: 0 48px; align-items: start; }
@@ -31,51 +31,42 @@ pub fn page(state: &State, folder: &Path) -> String {
         Exit::Violation | Exit::Gate | Exit::Trouble | Exit::BadInput => "bad",
         _ => "doubt",
     };
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
-                title { "Search in " (state.system) }
-                style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
-            }
-            body {
-                h1 { "Search in " (state.system) ": " span class=(tone) { (reason) } }
-                p.muted {
-                    "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
-                    @if let Some(profile) = &state.profile { "; " (learned(profile)) } "."
-                }
-                p { "Trials: " (ends(&state.account)) "." }
-                @for warning in warnings(state) { p.doubt { (warning) } }
-                @for one in &state.findings { (finding(one, folder)) }
-                @for (kind, group) in state.groups() {
-                    section {
-                        p.doubt { (undecided(kind, &group)) }
-                        @if let Some(reproduce) = &group.reproduce { pre { (reproduce) } }
-                    }
-                }
-                h2 { "New situations over time" }
-                p { (trend(state)) "." }
-                (chart(state))
-                h2 { "Never reached" }
-                @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
-                    p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| reports::glossary::situation(name))).join(", ")) } }
-                }
-                @if !state.untested_variants().is_empty() { p { b { "Variants: " } (state.untested_variants().join(", ")) } }
-                h2 { "Tried" }
-                div.columns {
-                    (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
-                    (tallies(["workload", "trials", "judged"], &state.coverage.workloads))
-                    @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
-                }
-                (moments(state))
+    let head = html! {
+        title { "Search in " (state.system) }
+        style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
+    };
+    let body = html! {
+        h1 { "Search in " (state.system) ": " span class=(tone) { (reason) } }
+        p.muted {
+            "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
+            @if let Some(profile) = &state.profile { "; " (profile) } "."
+        }
+        p { "Trials: " (ends(&state.account)) "." }
+        @for warning in warnings(state) { p.doubt { (warning) } }
+        @for one in &state.findings { (finding(one, folder)) }
+        @for (kind, group) in state.groups() {
+            section {
+                p.doubt { (undecided(kind, &group)) }
+                @if let Some(reproduce) = &group.reproduce { pre { (reproduce) } }
             }
         }
+        h2 { "New situations over time" }
+        p { (trend(state)) "." }
+        (chart(state))
+        h2 { "Never reached" }
+        @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
+            p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", ")) } }
+        }
+        @if !state.untested_variants().is_empty() { p { b { "Variants: " } (state.untested_variants().join(", ")) } }
+        h2 { "Tried" }
+        div.columns {
+            (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
+            (tallies(["workload", "trials", "judged"], &state.coverage.workloads))
+            @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
+        }
+        (moments(state))
     };
-    page.into_string()
+    frame(POLICY, head, body).into_string()
 }
 
 fn finding(finding: &Finding, folder: &Path) -> Markup {

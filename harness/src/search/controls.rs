@@ -1,12 +1,8 @@
 //! An entry that accepts a symptom under some nemeses must not hide a bug that needs none of them. So the trial of such a
 //! symptom is replayed once without these nemeses. What this *control* shows counts as in any other trial.
 
-use super::{Search, saved, space::Trial, state::State};
-use crate::Failure;
-use harness::{
-    search::{Observed, without},
-    shrink::RECOVERY,
-};
+use super::{Observed, Search, State, reduction::without, saved};
+use crate::{exit::Failure, series::Proposal, shrink::RECOVERY};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -18,6 +14,11 @@ pub struct Control {
 }
 
 impl Control {
+    /// Returns whether the system has to bear its load. Only then can the limit that it looks for be a finding.
+    pub fn is_bearable(&self) -> bool {
+        !self.observed.symptom.is_safety() && self.observed.symptom.checker != RECOVERY
+    }
+
     /// Returns whether it makes the other one needless.
     fn covers(&self, other: &Control) -> bool {
         self.observed.is_like(&other.observed)
@@ -28,7 +29,7 @@ impl Control {
 
 impl State {
     /// Returns the controls that accepted findings still lack, each with its finding and the position of its case.
-    pub fn due_controls(&self) -> impl Iterator<Item = (usize, usize, Control)> {
+    pub(super) fn due_controls(&self) -> impl Iterator<Item = (usize, usize, Control)> {
         let accepted = self.findings.iter().enumerate().filter(|(_, finding)| finding.is_accepted);
         let all = accepted.flat_map(|(index, finding)| {
             let cases = finding.cases.iter().enumerate().filter(|(_, case)| !case.accepted_under.is_empty());
@@ -43,7 +44,7 @@ impl State {
 impl Search<'_> {
     /// Begins the next control that fits into the rest of the budget. Without a finding, the verdict depends on the
     /// controls, so they may exceed their share. It depends on a drawn trial even more, so one comes first.
-    pub(super) fn next_control(&mut self) -> Result<Option<(Trial, Control)>, Failure> {
+    pub(super) fn next_control(&mut self) -> Result<Option<(Proposal, Control)>, Failure> {
         if self.has_finding() && self.is_share_spent() || self.drawn + self.state.account.passed == 0 {
             return Ok(None);
         }
@@ -53,15 +54,13 @@ impl Search<'_> {
             }
             // One that does not fit now never will.
             self.tried_controls.push(control.clone());
-            let (test, round) = saved::recorded(&self.state.findings[index].folder(&self.folder, position))?;
+            let (test, round) = self.recorded(&self.state.findings[index].folder(&self.folder, position))?;
             let mut round = without(&round, &control.without);
             // A trial that measures the system is too short to show much.
             round.length = round.length.max(self.variants.shortest_trial());
             let mut trial = saved::trial(&test, &round, 1);
             // Another accepted violation must not end it early.
             trial.test.fail_fast = false;
-            // Such a limit is a finding only under a load that the system has to bear.
-            trial.is_bearable = !control.observed.symptom.is_safety() && control.observed.symptom.checker != RECOVERY;
             if self.cost(&trial.test) <= self.left() {
                 return Ok(Some((trial, control)));
             }

@@ -1,15 +1,12 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
-use super::{account::Undecided, trials::Task, *};
-use harness::{
-    checker::{Aftermath, CheckResult, Obstacles, Results, Verdict, Violation, Witness},
-    history::{Effect, Fault},
-    nemesis::Schedule,
-    series::{Outcome, Proposal},
-    store::{RunDir, save_json},
-};
-use state::Profile;
-use std::path::Path;
+mod made_up;
+mod whole;
+
+use super::{trials::Task, *};
+use crate::{checker::Obstacles, exit::Exit, store::read_json};
+use made_up::{Made, Stored, accepted, entries, with};
+use std::fs;
 
 /// The checker, the property and the text of a violation.
 type Said = (&'static str, &'static str, &'static str);
@@ -22,153 +19,9 @@ const CHECKSUM: Said = ("logs", "Clean Logs", "ERROR bad checksum");
 const OUTAGE: Said = ("availability", "Availability", "no answer for 4 s");
 const KNOWN_LINE: &str = "[[accepted]]\nkind = 'forbidden-line'\nline = 'ERROR no *'\nnemeses = []\n";
 
-/// A trial under one kill.
-#[derive(Clone, Default)]
-struct Made {
-    violations: Vec<Said>,
-    obstacles: Obstacles,
-    variant: Option<&'static str>,
-    is_unbearable: bool,
-    lacks_kill: bool,
-    warnings: Vec<String>,
-    /// The exit code of a trial that could not be run.
-    error: Option<Exit>,
-}
-
-fn with(violations: &[Said]) -> Made {
-    Made { violations: violations.to_vec(), ..Made::default() }
-}
-
 fn not_recovered() -> Made {
     let obstacles = Obstacles { not_recovered: Some("n1 did not come back".to_owned()), ..Obstacles::default() };
     Made { obstacles, is_unbearable: true, ..Made::default() }
-}
-
-impl Made {
-    fn results(&self) -> Results {
-        let mut kill = Fault { nemesis: "kill".to_owned(), started: Some(1), ..Fault::default() };
-        kill.evidence.effect = Effect::Installed;
-        let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
-        let mut results = Results { faults: vec![kill], obstacles, aftermath, ..Results::default() };
-        results.warnings.clone_from(&self.warnings);
-        results.faults.retain(|_| !self.lacks_kill);
-        for &(checker, property, text) in &self.violations {
-            let (summary, explanation) = (text.to_owned(), vec![String::new(), text.to_owned()]);
-            let invalid = || CheckResult { verdict: Verdict::Invalid, ..CheckResult::default() };
-            let violation =
-                Violation { property: property.to_owned(), summary, explanation, time: None, witness: Witness::None };
-            results.checkers.entry(checker.to_owned()).or_insert_with(invalid).violations.push(violation);
-        }
-        results
-    }
-
-    /// Lets the search observe this trial, with the files of its run.
-    fn end(&self, search: &mut Search<'_>, task: Task) {
-        search.state.trials += 1;
-        let (out, variant) = (search.trials_folder(), self.variant.map(str::to_owned));
-        let test = Test { out, variant, ..search.variants.first().usual.clone() };
-        let (run, results) = (RunDir::new(test.out.join("run")), self.results());
-        fs::create_dir_all(run.path()).unwrap();
-        save_json(&run.test(), &test).unwrap();
-        save_json(&run.results(), &results).unwrap();
-        save_json(&run.schedule(), &Schedule::of(0, &[], &BTreeMap::new())).unwrap();
-        let outcome = Outcome {
-            workload: test.workload.clone(),
-            nemesis: "kill".to_owned(),
-            seed: test.seed,
-            exit: self.error.unwrap_or(Exit::Valid),
-            reason: "the harness panicked".to_owned(),
-            symptom: None,
-            time_s: None,
-            duration: 1,
-            operations: 9,
-            faults: 1,
-            reproduce: String::new(),
-            folder: None,
-            results: self.error.is_none().then(|| Box::new(results)),
-        };
-        search.end_trial((task, !self.is_unbearable), &Proposal::new("", (test, Vec::new())), &outcome).unwrap();
-    }
-
-    fn control(&self, search: &mut Search<'_>) {
-        let (_, control) = search.next_control().unwrap().expect("a control is due");
-        Made { lacks_kill: true, ..self.clone() }.end(search, Task::Control(Box::new(control)));
-        assert!(search.next_control().unwrap().is_none());
-    }
-
-    fn replay(&self, search: &mut Search<'_>) {
-        let replay = search.next_replay().expect("a replay is due");
-        search.begin_replay(replay.number);
-        self.end(search, Task::Replay { number: replay.number, is_alone: replay.is_alone });
-    }
-}
-
-/// A stored search.
-struct Stored(tempfile::TempDir);
-
-impl Stored {
-    fn of(accepted: &str, trials: &[Made]) -> Stored {
-        let stored = Stored(tempfile::tempdir().unwrap());
-        State { profile: Some(Profile::example()), ..State::new("raft".to_owned(), 1) }.save(stored.path()).unwrap();
-        stored.resume(accepted, |search| trials.iter().for_each(|trial| trial.end(search, Task::Explore)));
-        stored
-    }
-
-    fn path(&self) -> &Path {
-        self.0.path()
-    }
-
-    fn resume(&self, accepted: &str, act: impl FnOnce(&mut Search<'_>)) {
-        let (test, budget) = (TestOptions::parse("--nemesis kill").unwrap(), Duration::from_secs(3600));
-        let variants = Variants::new(test.clone()).unwrap();
-        let options = SearchOptions {
-            budget: Span(budget),
-            accept: None,
-            resume: None,
-            black_box: false,
-            jobs: Some(1),
-            slice: None,
-            format: Default::default(),
-            test,
-        };
-        let (accepted, stored) = (Accepted::parse(accepted).unwrap(), (self.state(), self.path().to_owned()));
-        let mut search = Search::new(&options, &variants, accepted, stored, budget).ok().unwrap();
-        search.take_up().unwrap();
-        act(&mut search);
-        search.save().unwrap();
-    }
-
-    fn state(&self) -> State {
-        State::read(self.path(), None).unwrap()
-    }
-
-    /// Returns the exit code, and the numbers of clean trials, of those with findings, and of undecided ones.
-    fn ends(&self) -> (u8, [u64; 3]) {
-        let state = self.state();
-        let counts = [state.account.clean, state.account.with_finding, state.account.undecided];
-        assert_eq!(counts.iter().sum::<u64>(), state.trials);
-        (state.verdict().0.code(), counts)
-    }
-
-    /// Returns the results in a folder, which must have a test that the summary names.
-    fn kept(&self, folder: &str) -> String {
-        let (folder, summary) = (self.path().join(folder), summary::text(&self.state(), self.path()));
-        assert!(summary.contains(folder.join("test.toml").to_str().unwrap()), "{summary}");
-        let options = format!("--schedule {}", folder.join("test.toml").display());
-        plan::plan(&TestOptions::parse(&options).unwrap())
-            .map(drop)
-            .or_else(|error| if error.contains("no variants") { Ok(()) } else { Err(error) })
-            .unwrap();
-        fs::read_to_string(folder.join("run/results.json")).unwrap()
-    }
-
-    fn merged(parts: &[&Stored]) -> Stored {
-        let (merged, mut whole) = (Stored(tempfile::tempdir().unwrap()), State::new("raft".to_owned(), 1));
-        parts.iter().for_each(|part| merge::add(&mut whole, merged.path(), (part.state(), part.path())).unwrap());
-        saved::name_commands(&mut whole, merged.path()).unwrap();
-        whole.save(merged.path()).unwrap();
-        merged
-    }
 }
 
 #[test]
@@ -177,7 +30,7 @@ fn valid_needs_a_drawn_trial_that_was_judged() {
     let (vain, clean) = (Made { obstacles, ..Made::default() }, Made::default());
     assert_eq!(Stored::of("", &[clean.clone(), vain.clone()]).ends(), (0, [1, 0, 1]));
     let stored = Stored::of("", std::slice::from_ref(&vain));
-    stored.resume("", |search| (0..2).for_each(|_| clean.end(search, Task::Measure)));
+    stored.resume("", |search| (0..2).for_each(|_| clean.end(search, Task::Measure { is_bearable: true })));
     assert_eq!(stored.ends(), (4, [2, 0, 1]));
     assert!(stored.kept("undecided/nothing").contains("no write was seen"));
     assert_eq!(Stored::of(KNOWN_LINE, &[with(&[METRICS])]).ends(), (0, [0, 1, 0]));
@@ -224,10 +77,7 @@ fn a_new_symptom_or_variant_of_a_finding_has_its_own_run_also_after_a_merge() {
             stored.kept("findings/1").contains(LOST.2) && stored.kept("findings/1/symptoms/2").contains(LOST_SUM.2)
         );
         assert!(stored.kept("findings/1/symptoms/3").contains("99 is lost"));
-        summary::write(&state, stored.path()).unwrap();
-        for file in ["report.html", "junit.xml", "findings.toml", "search.json"] {
-            assert!(fs::read_to_string(stored.path().join(file)).unwrap().contains("safe"), "{file}");
-        }
+        assert!(entries(&state.findings).contains("safe"));
     }
 }
 
@@ -274,9 +124,9 @@ fn the_written_entries_accept_their_findings_and_no_others() {
     let own = |text| ("own-check", "Own Check", text);
     let fast = |said: Said| Made { variant: Some("fast"), ..with(&[said]) };
     let known = [LOST, METRICS, crash("panic: no log at 7"), own("replicas differ"), ("mine", "Mine", "x")].map(fast);
-    let text = Accepted::text(&Stored::of("", &known).state().findings);
+    let text = entries(&Stored::of("", &known).state().findings);
     let again = Stored::of(&text, &known);
-    assert_eq!((again.ends().0, summary::warnings(&again.state())), (0, Vec::new()), "{text}");
+    assert_eq!((again.ends().0, again.warnings()), (0, Vec::new()), "{text}");
     let others =
         [INVENTED, LOST_SUM, CHECKSUM, crash("panic: no vote"), own("a gap"), ("mine", "Other", "x")].map(fast);
     for other in others.into_iter().chain([Made { variant: Some("safe"), ..with(&[LOST]) }]) {
@@ -289,10 +139,10 @@ fn entries_of_earlier_versions_accept_as_before_with_warnings() {
     let entry = |kind: &str, nemeses: &str| format!("[[accepted]]\nkind = '{kind}'\nnemeses = [{nemeses}]\n");
     let text = entry("wrong answers", "'restart'") + &entry("forbidden line (ERROR no metrics at #)", "'pause'");
     let stored = Stored::of(&(text + &entry("outage", "")), &[with(&[LOST, INVENTED, METRICS])]);
-    let warnings = summary::warnings(&stored.state());
+    let warnings = stored.warnings();
     assert_eq!((stored.ends().0, warnings.len()), (0, 2), "{warnings:?}");
     assert!(warnings[0].starts_with("entry 1") && warnings[0].contains("too wide"));
-    assert!(warnings[1].starts_with("entry 3") && warnings[1].contains("matches nothing"));
+    assert!(warnings[1].starts_with("entry 3") && stored.state().unused.len() == 1);
     assert_eq!(Stored::of(&entry("wrong answers", "'pause'"), &[with(&[LOST])]).ends().0, 1);
     assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS])]).ends().0, 0);
     assert_eq!(Stored::of(&entry("forbidden line (*metrics*)", ""), &[with(&[METRICS, CHECKSUM])]).ends().0, 1);
@@ -300,7 +150,7 @@ fn entries_of_earlier_versions_accept_as_before_with_warnings() {
 
 #[test]
 fn an_entry_with_nemeses_hides_no_bug_that_needs_none() {
-    let known = Accepted::text(&Stored::of("", &[with(&[LOST])]).state().findings);
+    let known = entries(&Stored::of("", &[with(&[LOST])]).state().findings);
     let after = |control: Option<Made>| {
         let stored = Stored::of(&known, &[with(&[LOST])]);
         stored.resume(&known, |search| control.iter().for_each(|made| made.control(search)));
@@ -322,7 +172,7 @@ fn the_count_of_further_messages_is_never_accepted() {
                [[accepted]]\nkind = 'property'\nchecker = '*'\nproperty = '*'\nnemeses = []";
     let stored = Stored::of(all, &[with(&[more])]);
     assert_eq!(stored.ends().0, 1);
-    assert!(!Accepted::text(&stored.state().findings).contains("kind"));
+    assert!(!entries(&stored.state().findings).contains("kind"));
 }
 
 #[test]
@@ -335,7 +185,7 @@ fn many_accepted_lines_are_few_findings_and_hide_no_other() {
 #[test]
 fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
     let crash = ("processes", "Process Liveness", "panic: no log");
-    let known = Accepted::text(&Stored::of("", &[with(&[crash])]).state().findings);
+    let known = entries(&Stored::of("", &[with(&[crash])]).state().findings);
     let trials = [with(&[crash]), with(&[crash, OUTAGE]), Made { violations: vec![crash], ..not_recovered() }];
     let mut state = Stored::of(&known, &trials).state();
     state.variants.entry("safe".to_owned()).or_default();
@@ -349,7 +199,7 @@ fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
 
 #[test]
 fn two_symptoms_of_a_finding_have_two_names() {
-    use harness::{checker::objects::WrongAnswer, search::Identity};
+    use crate::checker::objects::WrongAnswer;
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     let mut missed = state.findings[0].first().clone();
     missed.identity = Identity::WrongAnswer { class: WrongAnswer::Missed };
@@ -360,15 +210,12 @@ fn two_symptoms_of_a_finding_have_two_names() {
 
 #[test]
 fn an_entry_for_stale_answers_does_not_accept_one_that_may_be_lost() {
-    use harness::{checker::objects::WrongAnswer, search::Identity};
+    use crate::checker::objects::WrongAnswer;
     let mut state = Stored::of("", &[with(&[LOST])]).state();
     state.findings[0].cases[0].observed.identity = Identity::WrongAnswer { class: WrongAnswer::Stale };
     let stale = state.findings[0].first().clone();
-    let missed =
-        harness::search::Observed { identity: Identity::WrongAnswer { class: WrongAnswer::Missed }, ..stale.clone() };
-    let accepts = |state: &State| {
-        [&stale, &missed].map(|it| Accepted::parse(&Accepted::text(&state.findings)).unwrap().covers(it))
-    };
+    let missed = Observed { identity: Identity::WrongAnswer { class: WrongAnswer::Missed }, ..stale.clone() };
+    let accepts = |state: &State| [&stale, &missed].map(|it| accepted(&entries(&state.findings)).unwrap().covers(it));
     assert_eq!(accepts(&state), [true, false]);
     state.note(missed.clone(), 0.0);
     assert_eq!(accepts(&state), [true, true]);
@@ -379,7 +226,7 @@ fn each_report_of_a_crash_that_is_no_violation_is_a_warning_with_a_run() {
     let printed = |text: &str| Made { warnings: vec![text.to_owned()], ..Made::default() };
     let said = ["n1 printed `panic: 7` (a)", "n2 printed `panic: 8` (b)", "n1 printed `KeyError` (a)", "it was slow"];
     let merged = Stored::merged(&[&Stored::of("", &said.map(printed))]);
-    assert_eq!((merged.ends().0, summary::warnings(&merged.state()).len()), (0, 2));
+    assert_eq!((merged.ends().0, merged.state().printed.len()), (0, 2));
     assert!(fs::read_to_string(merged.path().join("warnings/2/run/results.json")).unwrap().contains("KeyError"));
 }
 
@@ -397,7 +244,7 @@ fn an_entry_whose_fields_do_not_fit_is_refused() {
         ("kind = 'crash'\nline = 'x'", "no `line`"),
         ("kind = 'crashes'\nmessage = 'x'", "`crashes`"),
     ] {
-        let error = Accepted::parse(&format!("[[accepted]]\nnemeses = []\n{fields}")).unwrap_err();
+        let error = accepted(&format!("[[accepted]]\nnemeses = []\n{fields}")).unwrap_err();
         assert!(error.starts_with("entry 1") && error.contains(expected), "{error}");
     }
 }
@@ -406,15 +253,15 @@ fn an_entry_whose_fields_do_not_fit_is_refused() {
 fn a_search_of_an_earlier_version_gets_its_cases_and_its_account() {
     let stored =
         Stored::of("", &[Made::default(), with(&[LOST]), Made { error: Some(Exit::Unknown), ..Made::default() }]);
-    let mut file: serde_json::Value = harness::store::read_json(&stored.path().join(state::FILE)).unwrap();
+    let mut file: serde_json::Value = read_json(&stored.path().join(state::FILE)).unwrap();
     file.as_object_mut().unwrap().retain(|name, _| !["account", "doubts", "variants"].contains(&name.as_str()));
     file["findings"][0].as_object_mut().unwrap().remove("cases");
     file["findings"][0]["signature"]["kind"] = "wrong answers".into();
     file["findings"][0]["symptoms"] = serde_json::json!(["set-full: Lost Element", "queue: Lost Element"]);
     fs::write(stored.path().join(state::FILE), file.to_string()).unwrap();
     let entry = "[[accepted]]\nkind = 'wrong answers'\nnemeses = []\nsymptoms = ['set-full: *']";
-    stored.resume(entry, |search| with(&[LOST]).end(search, Task::Explore));
+    stored.resume(entry, |search| with(&[LOST]).explore(search));
     assert_eq!((stored.ends(), stored.state().findings.len()), ((1, [1, 2, 1]), 1));
-    stored.resume(&Accepted::text(&stored.state().findings), |_| {});
+    stored.resume(&entries(&stored.state().findings), |_| {});
     assert_eq!(stored.ends().0, 0);
 }

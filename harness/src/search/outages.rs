@@ -2,18 +2,14 @@
 //! and then alone. Until then it is a doubt, and its run is kept.
 
 use super::{
-    Search,
+    Observed, Search,
     account::{Shown, Undecided},
+    episode_at,
     saved::{self, trial},
-    space::Trial,
     state::Doubt,
 };
-use crate::Failure;
-use harness::{
-    nemesis::Round,
-    search::{Observed, episode_at},
-    shrink::RECOVERY,
-    statistics::Rate,
+use crate::{
+    exit::Failure, nemesis::Round, series::Proposal, shrink::RECOVERY, span::TIME_LIMIT_MAX, statistics::Rate,
     test::Test,
 };
 use std::{fs, path::Path, time::Duration};
@@ -38,7 +34,7 @@ pub(super) struct Replays {
 /// The next replay of a doubt.
 pub(super) struct Replay {
     pub number: u32,
-    pub trial: Trial,
+    pub trial: Proposal,
     pub is_alone: bool,
 }
 
@@ -66,12 +62,11 @@ impl Search<'_> {
         self.state.last_doubt += 1;
         let (number, head) = (self.state.last_doubt, format!("{}\n{}", first.signature, first.summary));
         let is_after_load = has_served && limits.iter().any(|limit| limit.symptom.checker == RECOVERY);
-        let mut doubt = Doubt { number, limits, is_after_load, trials: 0, reproduce: String::new() };
+        let doubt = Doubt { number, limits, is_after_load, trials: 0, reproduce: String::new() };
         let folder = doubt.folder(&self.folder);
         saved::keep_run(run, &folder)?;
-        let (test, round) = saved::recorded(&folder)?;
-        saved::write_test(&folder, &head, &test, (&round, 1))?;
-        doubt.reproduce = saved::name_command(&folder)?;
+        let (test, round) = self.recorded(&folder)?;
+        self.write_test(&folder, &head, &test, (&round, 1))?;
         self.say(&format!("a limit was missed, and replays have to confirm that: {}", doubt.reason()));
         self.begin_replays(&doubt)?;
         self.state.doubts.push(doubt);
@@ -80,10 +75,10 @@ impl Search<'_> {
     }
 
     pub(super) fn begin_replays(&mut self, doubt: &Doubt) -> Result<(), Failure> {
-        let (mut test, whole) = saved::recorded(&doubt.folder(&self.folder))?;
+        let (mut test, whole) = self.recorded(&doubt.folder(&self.folder))?;
         let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
         let usual_ms = usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms);
-        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(plan::TIME_LIMIT_MAX.as_millis() as u64);
+        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
         let rounds = [whole].into_iter().chain(episode).collect();
@@ -165,7 +160,8 @@ impl Search<'_> {
         let kind = if doubt.is_after_load { Undecided::NotRecovered } else { Undecided::NotRepeated };
         let group = self.state.account.add(kind, doubt.trials, &doubt.reason());
         if group.reproduce.is_none() {
-            group.reproduce = Some(saved::relocate(&doubt.folder(&self.folder), &kind.folder(&self.folder))?);
+            saved::relocate(&doubt.folder(&self.folder), &kind.folder(&self.folder))?;
+            group.reproduce = Some(String::new());
             group.reason = doubt.reason();
         }
         self.forget(&[doubt])

@@ -1,0 +1,130 @@
+//! The end of a trial: everything that it has shown is counted, and its run is kept or deleted.
+
+use super::{
+    Observed, Search, Seen,
+    account::{End, Shown, Undecided},
+    learning::rate_of,
+    saved,
+    trials::Task,
+};
+use crate::{
+    exit::Failure,
+    nemesis::{Round, Sighting},
+    series::{Outcome, Proposal},
+    shrink::Symptom,
+    store::{RunDir, read_json},
+};
+use std::{fs, path::Path, time::Duration};
+
+/// The time after which the statistics are saved again.
+const SAVING: Duration = Duration::from_secs(2);
+
+impl Search<'_> {
+    /// Counts a trial, keeps its run where that is needed, and deletes the rest.
+    pub(super) fn end_trial(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome) -> Result<End, Failure> {
+        let (is_drawn, out) = (matches!(task, Task::Explore { .. }), &proposal.test.out);
+        let run = saved::run_in(out);
+        let end = self.judge(task, proposal, outcome, run.as_deref().unwrap_or(out))?;
+        self.state.count(&end, is_drawn);
+        if let End::Undecided(kind, reason) = &end {
+            self.keep_first(*kind, reason, proposal, run.as_deref())?;
+        }
+        let _absent = fs::remove_dir_all(out);
+        // The table of moments can be large, so clean trials are saved less often.
+        if end != End::Clean || self.now_s() - self.state.spent_s >= SAVING.as_secs_f64() {
+            self.save()?;
+        }
+        Ok(end)
+    }
+
+    /// Looks at everything that a trial has shown, and returns how it has ended.
+    fn judge(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome, run: &Path) -> Result<End, Failure> {
+        let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
+        let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
+        let all = outcome.results.iter().flat_map(|results| Observed::all(results, proposal.test.variant.as_deref()));
+        let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
+        limits.retain(|_| !is_cut_short);
+        let has_crash = violations.iter().any(Observed::is_crash);
+        self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty(), has_crash);
+        self.add_findings(&violations, &mut shown);
+        let has_missed = outcome.results.iter().any(|results| {
+            results.obstacles.not_recovered.is_some() || Symptom::all(results).iter().any(|(it, _)| !it.is_safety())
+        });
+        // The results do not say whether the crash has caused the outage.
+        self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
+        for warning in outcome.results.iter().flat_map(|results| &results.warnings) {
+            self.state.note_printed(warning, run, &self.folder)?;
+        }
+        self.thin_out(&mut violations);
+        let is_bearable = task.is_bearable();
+        match task {
+            Task::Control(control) => {
+                self.state.controls.extend(shown.obstacle.is_none().then_some(*control));
+                self.note(violations, run)?;
+                self.save()?;
+            }
+            Task::Attempt(number, attempt) if !self.is_ended() => {
+                self.end_attempt((number, attempt), violations, run)?
+            }
+            Task::Replay { number, .. } => {
+                self.note(violations, run)?;
+                limits = self.end_replay(number, limits, run, &mut shown)?;
+            }
+            _ => self.note(violations, run)?,
+        }
+        let has_served = outcome.results.as_ref().is_some_and(|results| results.aftermath.is_some());
+        self.doubt(limits, (is_bearable, has_served), run, &mut shown)?;
+        Ok(shown.end())
+    }
+
+    /// Notes that a trial has shown these findings.
+    pub(super) fn add_findings(&self, findings: &[Observed], shown: &mut Shown) {
+        shown.has_open |= findings.iter().any(|observed| !self.accepted.covers(observed));
+        shown.has_accepted |= findings.iter().any(|observed| self.accepted.covers(observed));
+    }
+
+    /// Keeps an undecided trial if it is the first of its kind. `run` is `None` if it has left no folder.
+    fn keep_first(
+        &mut self,
+        kind: Undecided,
+        reason: &str,
+        proposal: &Proposal,
+        run: Option<&Path>,
+    ) -> Result<(), Failure> {
+        let folder = kind.folder(&self.folder);
+        let group = self.state.account.add(kind, 0, reason);
+        if group.reproduce.is_some() || kind == Undecided::Interrupted {
+            return Ok(());
+        }
+        let variant = proposal.test.variant.as_ref().map(|name| format!("in the variant {name}: "));
+        (group.reason, group.reproduce) = (variant.unwrap_or_default() + reason, Some(String::new()));
+        let Proposal { test, faults, .. } = proposal;
+        let round = Round { faults: faults.clone(), length: Duration::from_millis(test.time_limit_ms) };
+        run.map_or(Ok(()), |run| saved::keep_run(run, &folder))?;
+        self.write_test(&folder, reason, test, (&round, 1))
+    }
+
+    /// Adds a trial to the statistics, and its events to the table of moments.
+    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool, has_crash: bool) {
+        let (now_s, state) = (self.now_s(), &mut self.state);
+        state.workloads_s += outcome.duration as f64 / 1e9;
+        if let Some(variant) = &proposal.test.variant {
+            let tally = state.variants.entry(variant.clone()).or_default();
+            (tally.tried, tally.worked) = (tally.tried + 1, tally.worked + u64::from(is_judged));
+        }
+        let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
+        if let Some(profile) = &mut state.profile {
+            profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
+        }
+        state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
+        // The last lines of a node that has crashed would lead later trials to the same crash.
+        if has_crash {
+            return;
+        }
+        // A cluster that never served has noted no events.
+        let sightings: Vec<Sighting> = read_json(&RunDir::new(run).events()).unwrap_or_default();
+        let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
+        let trial = Seen { plan: &proposal.faults, faults: &results.faults, nodes: proposal.test.nodes, recovery };
+        state.coverage.moments.add(&sightings, &trial, now_s);
+    }
+}

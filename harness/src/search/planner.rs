@@ -1,0 +1,40 @@
+//! The interface through which a search gets its tests. It hides the user's options and the formats of their files.
+
+use crate::{
+    nemesis::{PlannedFault, Round},
+    test::Test,
+};
+use std::{path::Path, time::Duration};
+
+/// Makes the tests of one variant of a system. Its errors are sentences for the user.
+pub trait Planner {
+    /// Returns whether a search may vary the setting with this name. The user or the variant has chosen the others.
+    fn is_free(&self, setting: &str) -> bool;
+    /// Returns the test with these settings, as far as they are free, and the faults that its nemeses inject.
+    fn plan(&self, settings: Settings) -> Result<(Test, Vec<PlannedFault>), String>;
+    /// Returns the test of the run in this folder, and its faults.
+    fn recorded(&self, run: &Path) -> Result<(Test, Round), String>;
+    /// Returns the text of a file that repeats a test with so many rounds. It begins with this comment.
+    fn test_file(&self, comment: &str, test: &Test, rounds: (&Round, u32)) -> Result<String, String>;
+    /// Returns the words with which the user starts the program.
+    fn start_command(&self) -> &str;
+}
+
+/// The settings that a search has drawn for a trial. `None` leaves a setting as it is.
+#[derive(Debug, Default)]
+pub struct Settings {
+    /// These four hold even if they are not free.
+    pub seed: u64,
+    pub workload: Option<String>,
+    pub nemeses: Vec<String>,
+    pub time_limit: Option<Duration>,
+    pub nemesis_interval: Option<Duration>,
+    pub nodes: Option<usize>,
+    pub clients: Option<usize>,
+    /// Operations per second; 0 for no limit.
+    pub rate: Option<f64>,
+    pub reads: Option<String>,
+    /// The least and the greatest timeout.
+    pub election_timeout_ms: Option<(u64, u64)>,
+    pub snapshot_bytes: Option<u64>,
+}

@@ -1,0 +1,258 @@
+//! A search from its beginning to its end.
+
+use super::{
+    Accepted, State, Variants,
+    controls::Control,
+    findings::Shrinking,
+    learning::Measured,
+    outages::Replays,
+    saved,
+    trials::{self, Task},
+    variants::whole_seconds,
+};
+use crate::{
+    exit::{Exit, Failure},
+    series::{Headroom, Keep, Proposal, Series},
+    test::Test,
+};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    path::{Path, PathBuf},
+    time::{Duration, Instant},
+};
+
+/// How long the processes of a search that was just killed may take to release its folder.
+const LOCK_WAIT: Duration = Duration::from_secs(5);
+/// A busy machine cannot cause a violation, and a missed limit is replayed alone. So trials may use all processors. Most
+/// need less of them than the first one, by whose cost this share counts.
+const PROCESSOR_SHARE: f64 = 4.0;
+const JOBS_MAX: usize = 32;
+
+/// The program in which a search runs.
+pub trait Listener {
+    /// Shows a line of progress at this time of the search, in seconds.
+    fn say(&self, now_s: f64, line: &str);
+    /// Receives the exit code of each finding whenever the search is saved.
+    fn found(&self, exit: Exit);
+    fn is_interrupted(&self) -> bool;
+}
+
+/// A search while it runs.
+pub struct Search<'a> {
+    listener: &'a dyn Listener,
+    /// The number of trials at a time, if the user has chosen it.
+    pub(super) jobs: Option<usize>,
+    pub(super) variants: &'a Variants,
+    pub(super) accepted: Accepted,
+    pub state: State,
+    pub folder: PathBuf,
+    _lock: File,
+    start: Instant,
+    pub(super) budget: Duration,
+    /// The time of the searches that this one continues, in seconds.
+    earlier_s: f64,
+    /// The time that replays and shrinking have taken of the whole machine.
+    pub(super) refining: Duration,
+    /// The share of the jobs that run trials at present. It falls while the machine is too busy.
+    pub(super) width: f64,
+    pub(super) headroom: Headroom,
+    /// The trials that run, by their seed, each with the time of its start.
+    pub(super) running: BTreeMap<u64, (Instant, Task)>,
+    /// The next trial that measures the system, and the result of the last one.
+    pub(super) planned: Option<(Proposal, Task)>,
+    pub(super) measured: Option<Measured>,
+    pub(super) last_line: Instant,
+    /// The findings by their numbers.
+    pub(super) shrinking: BTreeMap<u32, Shrinking>,
+    /// The doubts by their numbers.
+    pub(super) replays: BTreeMap<u32, Replays>,
+    /// The controls that have begun, or did not fit into the budget.
+    pub(super) tried_controls: Vec<Control>,
+    /// The number of trials that were drawn, and that number at the next measurement of the rate.
+    pub(super) drawn: u64,
+    pub(super) measuring: u64,
+    /// The least time of the drawn trials that did not fit into the budget.
+    pub(super) cheapest: Option<Duration>,
+    /// Whether an operation has succeeded in a trial that measures the system, and the error if none has in the first.
+    pub(super) has_served: bool,
+    pub(super) failure: Option<Failure>,
+}
+
+impl<'a> Search<'a> {
+    /// Begins or continues the search in this folder.
+    ///
+    /// # Errors
+    /// If another search works there.
+    pub fn new(
+        variants: &'a Variants,
+        accepted: Accepted,
+        (state, folder): (State, PathBuf),
+        (budget, jobs): (Duration, Option<usize>),
+        listener: &'a dyn Listener,
+    ) -> Result<Search<'a>, Failure> {
+        Ok(Search {
+            _lock: lock(&folder)?,
+            listener,
+            jobs,
+            variants,
+            accepted,
+            earlier_s: state.spent_s,
+            state,
+            folder,
+            start: Instant::now(),
+            budget,
+            refining: Duration::ZERO,
+            width: if jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST },
+            headroom: Headroom::default(),
+            running: BTreeMap::new(),
+            planned: None,
+            measured: None,
+            last_line: Instant::now(),
+            shrinking: BTreeMap::new(),
+            replays: BTreeMap::new(),
+            tried_controls: Vec::new(),
+            drawn: 0,
+            measuring: trials::MEASURING,
+            cheapest: None,
+            has_served: false,
+            failure: None,
+        })
+    }
+
+    /// Runs trials in this series until the search ends, and saves its state.
+    ///
+    /// # Errors
+    /// If a trial cannot be planned, or a file cannot be written.
+    pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
+        (series.keep, series.jobs, series.is_verbose) = (Keep::All, self.jobs, false);
+        (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
+        self.state.is_finished = false;
+        self.list_choices();
+        let _absent = fs::remove_dir_all(self.trials_folder());
+        let searched = self.go(series);
+        let _absent = fs::remove_dir_all(self.trials_folder());
+        searched
+    }
+
+    /// Returns the result of a search that has run.
+    ///
+    /// # Errors
+    /// If its first trial has failed, and it has no finding.
+    pub fn result(self) -> Result<State, Failure> {
+        let has_finding = self.has_finding();
+        self.failure.filter(|_| !has_finding).map_or(Ok(self.state), Err)
+    }
+
+    /// Lists the faults, the workloads and the variants, so that the report can name those that were never tested.
+    fn list_choices(&mut self) {
+        let state = &mut self.state;
+        for space in &self.variants.spaces {
+            space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
+            space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
+            space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
+        }
+        self.variants.left_out.iter().for_each(|(name, _)| _ = state.variants.entry(name.clone()).or_default());
+    }
+
+    fn go(&mut self, series: &mut Series) -> Result<(), Failure> {
+        self.take_up()?;
+        if self.state.profile.is_none() {
+            self.state.profile = self.learn(series)?;
+        }
+        let learning = self.start.elapsed();
+        if let Some(profile) = &self.state.profile {
+            self.say(&profile.to_string());
+            self.headroom = Headroom::default();
+            self.save()?;
+            series.jobs = Some(self.jobs_max());
+            series.run(self)?;
+        }
+        let has_run_out = self.drawn == 0 && !self.is_ended();
+        let needed = learning + self.cheapest.unwrap_or(self.variants.shortest_trial() + learning / 2);
+        self.state.needed = has_run_out.then(|| whole_seconds(needed.max(self.budget + Duration::from_secs(1))));
+        self.state.is_finished = !self.listener.is_interrupted();
+        self.save()
+    }
+
+    /// Goes on with the findings and the doubts that an earlier search has left unfinished.
+    pub(super) fn take_up(&mut self) -> Result<(), Failure> {
+        // An earlier version may have written other commands.
+        self.state.kept(&self.folder).into_iter().for_each(|(_, command)| command.clear());
+        // A trial that was killed has not used its turn. Earlier versions did not count the turns.
+        for (name, tally) in &self.state.variants {
+            let turns = self.state.turns.entry(name.clone()).or_insert(tally.tried);
+            *turns = tally.tried.min(*turns);
+        }
+        let unfinished = self.state.findings.iter().filter(|finding| finding.replays.is_none());
+        for number in Vec::from_iter(unfinished.map(|finding| finding.number)) {
+            self.save_first_test(number, 0)?;
+        }
+        self.settle(None)?;
+        self.state.doubts.clone().iter().try_for_each(|doubt| self.begin_replays(doubt))
+    }
+
+    pub(super) fn has_finding(&self) -> bool {
+        self.state.findings.iter().any(|finding| !finding.is_accepted)
+    }
+
+    /// Returns whether the search ends before its budget does.
+    pub(super) fn is_ended(&self) -> bool {
+        self.listener.is_interrupted()
+            || self.failure.is_some()
+            || self.variants.first().usual.fail_fast && self.has_finding()
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        self.is_ended() || self.left().is_zero()
+    }
+
+    pub(super) fn left(&self) -> Duration {
+        self.budget.saturating_sub(self.start.elapsed())
+    }
+
+    pub(super) fn now_s(&self) -> f64 {
+        self.earlier_s + self.start.elapsed().as_secs_f64()
+    }
+
+    /// Returns the time that a run of this test takes.
+    pub(super) fn cost(&self, test: &Test) -> Duration {
+        let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
+        Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
+    }
+
+    pub(super) fn trials_folder(&self) -> PathBuf {
+        self.folder.join("trials")
+    }
+
+    pub(super) fn say(&self, line: &str) {
+        self.listener.say(self.now_s(), line);
+    }
+
+    pub(super) fn save(&mut self) -> Result<(), Failure> {
+        self.state.spent_s = self.now_s();
+        for finding in &mut self.state.findings {
+            self.accepted.mark(finding);
+            self.listener.found(finding.exit());
+        }
+        let left_out =
+            self.variants.left_out.iter().map(|(name, why)| format!("the variant {name} is left out: {why}"));
+        let wide = self.accepted.too_wide(&self.state.findings, self.variants.first().usual.variant.is_some());
+        (self.state.warnings, self.state.unused) =
+            (left_out.chain(wide).collect(), self.accepted.unused(&self.state.findings));
+        saved::name_commands(&mut self.state, &self.folder, self.variants.first().planner.start_command())?;
+        self.state.save(&self.folder).map_err(|error| Failure::trouble(format!("{}: {error}", self.folder.display())))
+    }
+}
+
+fn lock(folder: &Path) -> Result<File, Failure> {
+    let lock = File::open(folder).map_err(Failure::trouble)?;
+    let asked = Instant::now();
+    while matches!(lock.try_lock(), Err(fs::TryLockError::WouldBlock)) {
+        if asked.elapsed() > LOCK_WAIT {
+            return Err(Failure::bad_input(format!("another search works in {}", folder.display())));
+        }
+        std::thread::sleep(LOCK_WAIT / 100);
+    }
+    Ok(lock)
+}

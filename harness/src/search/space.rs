@@ -1,0 +1,308 @@
+//! What a search may vary in one variant of a system, and the trials that it draws from that. An option that the user has
+//! given, or that the variant sets, is never varied.
+
+use super::{
+    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, cause, multiple,
+    reduction::beginning_before,
+};
+use crate::{
+    disk,
+    exit::Failure,
+    nemesis::{self, Family, FaultKind, Need, PlannedFault, Schedule, Targets, suitable},
+    seed,
+    series::Proposal,
+    span::Span,
+    system::System,
+    test::{ANY_READS, Test},
+};
+use rand::{RngExt, seq::IndexedRandom};
+use serde_json::json;
+use std::{fs::OpenOptions, sync::Arc, time::Duration};
+
+/// The share of the trials whose nemeses inject their faults independently, as in `test`. The others have episodes.
+const INDEPENDENT: f64 = 0.12;
+/// The share of the trials whose file operations are seen even if no fault needs that. It makes writes slower.
+const WATCHED: f64 = 0.2;
+/// The share of the trials of the own store in which followers answer reads. Other systems decide that themselves.
+const READING_ANYWHERE: f64 = 0.7;
+/// A trial lasts this many times as long as the start and the end of its cluster. A busy machine prolongs these, so the
+/// time that a fail-over may take limits the length.
+const LENGTH_PER_OVERHEAD: u32 = 6;
+const LENGTH_PER_FAIL_OVER: u32 = 4;
+const LENGTH_MIN: Duration = Duration::from_secs(7);
+/// How long the two trials last that learn the system, besides the time that a fail-over may take.
+const LEARNING: Duration = Duration::from_secs(1);
+/// A trial of this length is checked while it runs, so that it ends soon after a violation.
+const LONG: Duration = Duration::from_secs(12);
+/// The share of a time limit that the user has chosen in which episodes begin. The rest is for the last faults.
+const EPISODES_SHARE: f64 = 0.7;
+/// The greatest `--max-elections`. A trial has two episodes for each election.
+const ELECTIONS_MAX: u64 = 1000;
+/// The settings that episodes cannot follow.
+const OWN_RULES: [&str; 7] =
+    ["role", "process", "nemesis_interval", "nemesis_duration", "nemesis_intensity", "upgrade_to", "leave_broken"];
+/// The nemeses that need not cause an election, if they hit one follower.
+const QUIET: [&str; 4] = ["partition", "flap", "pause", "kill"];
+
+pub struct Space {
+    pub(super) planner: Box<dyn Planner>,
+    /// The test with default settings.
+    pub usual: Test,
+    pub system: Arc<dyn System>,
+    pub workloads: Vec<String>,
+    pub(super) kinds: Vec<&'static FaultKind>,
+    /// Whether the system promises something about reads at any node.
+    reads_anywhere: bool,
+}
+
+impl Space {
+    /// # Errors
+    /// If the test leaves nothing to search.
+    pub fn new(
+        planner: Box<dyn Planner>,
+        usual: Test,
+        system: Arc<dyn System>,
+        workloads: Vec<String>,
+        (reads_anywhere, has_disk_faults): (bool, bool),
+    ) -> Result<Space, String> {
+        if let Some(most) = usual.elections_max.filter(|most| *most > ELECTIONS_MAX) {
+            return Err(format!("--max-elections {most} is more than the {ELECTIONS_MAX} that a search can test"));
+        }
+        if workloads.is_empty() {
+            return Err(format!("{} lacks operations for each workload", usual.system));
+        }
+        let kinds = kinds(&usual, &*system, !planner.is_free("nemesis"), has_disk_faults)?;
+        Ok(Space { planner, usual, system, workloads, kinds, reads_anywhere })
+    }
+
+    fn is_free(&self, setting: &str) -> bool {
+        self.planner.is_free(setting)
+    }
+
+    /// Returns a trial of three nodes without faults.
+    fn small(&self, seed: u64, length: Duration, rate: Option<f64>) -> Result<Proposal, Failure> {
+        let workload = self.workloads.first().cloned();
+        let time_limit = Some(self.at_least(length));
+        let settings = Settings { seed, workload, time_limit, nodes: Some(3), rate, ..Settings::default() };
+        let (test, _) = self.planner.plan(settings).map_err(Failure::bad_input)?;
+        Ok(Proposal::new("trial", (Test { nemesis: Vec::new(), pacing: None, ..test }, Vec::new())))
+    }
+
+    /// Returns this length, or the shortest one that the election timeout allows.
+    fn at_least(&self, length: Duration) -> Duration {
+        length.max(Duration::from_millis(self.usual.election_timeout_ms_min + 1))
+    }
+
+    /// Returns the time for which clients work in the shortest trial that can be drawn.
+    pub(super) fn shortest_trial(&self) -> Duration {
+        if !self.is_free("time_limit") {
+            return Duration::from_millis(self.usual.time_limit_ms);
+        }
+        // An episode outlasts the measured fail-over, which counts as a tenth of the allowed one or more.
+        let episodes = self.usual.elections_max.filter(|_| !self.kinds.is_empty()).map_or(0, |most| 2 * most + 2);
+        self.at_least(LENGTH_MIN).max(self.usual.fail_over() / 10 * episodes as u32)
+    }
+
+    /// Returns whether the first trial kills the leader.
+    pub(super) fn measures_fail_over(&self) -> bool {
+        let is_aimed = self.usual.role.is_some() || self.usual.process.is_some();
+        self.kinds.iter().any(|kind| kind.name == "kill") && self.usual.first_nodes().len() > 1 && !is_aimed
+    }
+
+    /// Returns whether the rates of trials follow from the measured one.
+    pub(super) fn varies_rate(&self) -> bool {
+        self.is_free("rate")
+    }
+
+    /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
+    pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
+        if !self.measures_fail_over() {
+            return self.small(seed, LEARNING * 2, None);
+        }
+        let limit = self.usual.fail_over();
+        let test = self.small(seed, LEARNING / 2 + limit, None)?.test;
+        let kill = json!({"nemesis": "kill", "target": "leader", "start": Span(LEARNING / 2), "duration": Span(limit)});
+        let faults = vec![serde_json::from_value(kill).map_err(Failure::trouble)?];
+        let faults =
+            Schedule { version: 1, epoch: None, faults }.plan(&test, Targets::Written).map_err(Failure::bad_input)?;
+        // The election after this kill is no mistake of the system.
+        let test = Test { nemesis: PlannedFault::families(&faults), elections_max: None, ..test };
+        Ok(Proposal::new("trial", (test, faults)))
+    }
+
+    /// Returns the trial that measures the greatest rate.
+    pub fn rate_trial(&self, seed: u64) -> Result<Proposal, Failure> {
+        self.small(seed, LEARNING, Some(0.0))
+    }
+
+    /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left. Its episodes
+    /// begin within `longest`, unless that is less than the least length. Also returns whether the system has to stay
+    /// available under its load and its settings.
+    pub fn draw(
+        &self,
+        (seed, slice, age): (u64, usize, Duration),
+        longest: Duration,
+        profile: &Measurements,
+        avoided: &[String],
+        moments: &mut Moments,
+    ) -> Result<(Proposal, bool), String> {
+        let rng = &mut seed::rng(seed, "search");
+        let mut kinds = self.kinds.clone();
+        kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
+        let kinds = if kinds.is_empty() { &self.kinds } else { &kinds };
+
+        let mut drawn = self.draw_settings(rng, seed);
+        let usual_timeouts = (self.usual.election_timeout_ms_min, self.usual.election_timeout_ms_max);
+        let drawn_timeouts = drawn.election_timeout_ms.filter(|_| self.is_free("election_timeout"));
+        let timeouts = drawn_timeouts.unwrap_or(usual_timeouts);
+        // With longer timeouts, an episode takes longer. It needs no more operations.
+        let slower = first_timeout(timeouts) / first_timeout(usual_timeouts);
+        let fail_over = profile.fail_over.0.mul_f64(slower);
+        let rate = self.usual.rate.unwrap_or(f64::MAX) / slower.max(1.0);
+        let usual = Load { clients: self.usual.concurrency, rate, patience: None };
+        let has_programs = self.usual.system_file.is_some() && self.usual.maelstrom.is_none();
+        let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
+        (drawn.clients, drawn.rate) = (Some(load.clients), Some(load.rate));
+        let length = (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER);
+        let mut length = length.min(longest).max(LENGTH_MIN).max(Duration::from_millis(timeouts.0 + 1));
+
+        let is_drawn_so = rng.random_bool(INDEPENDENT) && self.usual.elections_max.is_none();
+        let is_independent = !kinds.is_empty() && (is_drawn_so || !OWN_RULES.iter().all(|it| self.is_free(it)));
+        if is_independent {
+            drawn.nemeses = (0..rng.random_range(1..=3))
+                .filter_map(|_| {
+                    Some(kinds.choose_weighted(rng, |kind| Purpose::Any.weight(kind)).ok()?.family().name.to_owned())
+                })
+                .collect();
+            drawn.nemeses.extend(self.usual.process.as_ref().map(|_| "kill".to_owned()));
+            let interval = multiple(rng, fail_over, 2.0, 8.0);
+            drawn.nemesis_interval = Some(interval);
+            length = length.max(3 * interval);
+        }
+        drawn.time_limit = self.is_free("time_limit").then_some(length);
+        let (mut test, mut faults) = self.planner.plan(drawn)?;
+
+        // The system has to bear what the user has chosen, as in `test`.
+        let in_force = Load {
+            rate: if self.is_free("rate") { load.rate } else { usual.rate },
+            patience: load.patience.filter(|_| self.is_free("operation_timeout")),
+            ..load
+        };
+        let is_bearable = in_force.is_bearable(Duration::from_millis(test.operation_timeout_ms))
+            && !(self.is_free("election_timeout") && are_close(timeouts));
+        test.operation_timeout_ms = in_force.patience.map_or(test.operation_timeout_ms, |it| it.as_millis() as u64);
+        if !is_independent {
+            let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
+            test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
+            let (names_leader, has_trace) = (self.system.names_leader(), self.system.has_trace());
+            // With longer election timeouts, such faults would take too much of the budget.
+            let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
+            // Beside other trials, a node starts more slowly.
+            let start = profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0);
+            let episodes = Episodes {
+                test: &test,
+                kinds,
+                fail_over,
+                start,
+                tests_availability,
+                slice,
+                age,
+                names_leader,
+                has_trace,
+            };
+            let (all, end) = episodes.draw(rng, moments);
+            let end = chosen.unwrap_or(end);
+            faults = beginning_before(all, end);
+            test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
+        }
+        test.awaits_files = can_serve_disks() && rng.random_bool(WATCHED);
+        test.fail_fast |= Duration::from_millis(test.time_limit_ms) > LONG;
+        Ok((Proposal::new("trial", (test, faults)), is_bearable))
+    }
+
+    /// Draws the workload, and the settings of the cluster.
+    fn draw_settings(&self, rng: &mut Rng, seed: u64) -> Settings {
+        // Registers have the shortest proofs. In sets and counters, no later write hides a lost or a wrong one.
+        let workload = self.workloads.choose_weighted(rng, |name| match name.as_str() {
+            "register" | "set" | "counter" => 6,
+            "append" | "session" | "stale-read" => 3,
+            _ => 1,
+        });
+        let mut drawn = Settings {
+            seed,
+            workload: workload.ok().cloned(),
+            nodes: [3, 3, 3, 3, 3, 3, 4, 4, 5, 5].choose(rng).copied(),
+            reads: (self.reads_anywhere && rng.random_bool(READING_ANYWHERE)).then(|| ANY_READS.to_owned()),
+            ..Settings::default()
+        };
+        let usual = &self.usual;
+        let slower =
+            Test { election_timeout_ms_max: 2 * usual.election_timeout_ms_max, fail_over_ms: None, ..usual.clone() };
+        // Only a system whose fail-over follows the election timeout reads these settings.
+        if self.system.fail_over(&slower) > usual.fail_over() {
+            let (least, most) = (usual.election_timeout_ms_min as f64, usual.election_timeout_ms_max as f64);
+            let ranges = [
+                (least, most),
+                (least, most),
+                (least, most),
+                (least, most),
+                (least, most),
+                (least, least * 1.05),
+                (least, 3.0 * most),
+                (least, 3.0 * most),
+                (3.0 * least, 2.5 * most),
+            ];
+            drawn.election_timeout_ms = ranges.choose(rng).map(|(least, most)| (*least as u64, *most as u64));
+            let bytes = usual.snapshot_bytes.unwrap_or_default();
+            drawn.snapshot_bytes =
+                [bytes / 16, bytes / 16, bytes, bytes, bytes.saturating_mul(128)].choose(rng).copied();
+        }
+        drawn
+    }
+}
+
+/// Returns the mean time until the first of two followers notices that its leader is gone, in ms.
+fn first_timeout((least, most): (u64, u64)) -> f64 {
+    (2 * least + most) as f64 / 3.0
+}
+
+/// Returns whether the election timeouts are so close together that votes may be split for long.
+fn are_close((least, most): (u64, u64)) -> bool {
+    2 * most < 3 * least
+}
+
+fn can_serve_disks() -> bool {
+    OpenOptions::new().read(true).write(true).open(disk::DEVICE).is_ok()
+}
+
+/// Returns the kinds of faults that the system can have on this machine, within its promises.
+fn kinds(
+    usual: &Test,
+    system: &dyn System,
+    are_named: bool,
+    has_disk_faults: bool,
+) -> Result<Vec<&'static FaultKind>, String> {
+    let are_named = are_named && !usual.swarm;
+    if let Some(refusal) = nemesis::refusal(&nemesis::plan_for(system, usual), system, usual).filter(|_| are_named) {
+        return Err(refusal);
+    }
+    let mut families =
+        if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
+    let has_disk_faults = has_disk_faults || can_serve_disks();
+    let has_peers = usual.nodes > 1;
+    families.retain(|family| {
+        let is_excluded = !has_disk_faults && disk::NEMESES.contains(&family.name)
+            // A lease is safe only while clocks keep their speed.
+            || family.name == "clock" && usual.reads.as_deref() == Some("lease")
+            || usual.elections_max.is_some() && !QUIET.contains(&family.name);
+        are_named || !is_excluded
+    });
+    let is_possible = |kind: &&FaultKind| {
+        let needs_peers = matches!(kind.needs, Need::Links | Need::Members | Need::Transfer);
+        nemesis::is_suitable(kind, system, usual)
+            && !usual.skips(kind.name)
+            && kind.needs != Need::NewProgram
+            && (has_peers || !needs_peers)
+    };
+    Ok(families.iter().flat_map(|family| family.kinds).copied().filter(is_possible).collect())
+}

@@ -1,0 +1,231 @@
+//! The strategy of a search: which trial comes next, and how many run at a time.
+
+use super::{Attempt, Search, controls::Control, learning::Measured, outages::Replay};
+use crate::{
+    exit::Failure,
+    seed,
+    series::{Outcome, Proposal, Strategy},
+    words::{count, duration_of, plural},
+};
+use rand::RngExt;
+use std::time::{Duration, Instant};
+
+/// The time between two lines of progress.
+const PROGRESS: Duration = Duration::from_secs(10);
+/// How many trials are drawn to find one that fits into the rest of the budget.
+const DRAWS_MAX: u64 = 10;
+/// The factor by which other trials may prolong the start and the end of one.
+pub(super) const SLOWER_MAX: u32 = 2;
+/// The first and the least share of the jobs that run trials, and the number of jobs by which a slow trial lowers it.
+pub(super) const WIDTH_FIRST: f64 = 0.5;
+const WIDTH_MIN: f64 = 0.18;
+const JOBS_STEP: f64 = 0.4;
+/// The greatest share of the running trials that shrink and replay.
+const REFINING_MAX: f64 = 0.6;
+/// The greatest share of the trials that leave out a nemesis of a finding.
+const AVOIDED_MAX: f64 = 0.85;
+/// A busy moment can spoil a measurement of the rate. So it is repeated after this many trials, and again each time that
+/// their number has grown by this factor.
+pub(super) const MEASURING: u64 = 6;
+const MEASURING_GROWTH: u64 = 4;
+/// A trial's episodes begin within this part of the rest of the budget, so that a short search has several trials.
+const PARTS_MIN: u32 = 4;
+
+/// The purpose of a trial.
+pub(super) enum Task {
+    /// To measure the system. It has to bear the load of a trial that measures its fail-over.
+    Measure {
+        is_bearable: bool,
+    },
+    Explore {
+        is_bearable: bool,
+    },
+    /// To shrink or to replay the finding with this number.
+    Attempt(u32, Attempt),
+    /// To replay an accepted symptom without the nemeses of its entries.
+    Control(Box<Control>),
+    /// To replay the doubt with this number.
+    Replay {
+        number: u32,
+        is_alone: bool,
+    },
+}
+
+impl Task {
+    /// Returns whether the system has to stay available under the load and the settings of the trial.
+    pub fn is_bearable(&self) -> bool {
+        match self {
+            Task::Measure { is_bearable } | Task::Explore { is_bearable } => *is_bearable,
+            Task::Control(control) => control.is_bearable(),
+            Task::Attempt(..) | Task::Replay { .. } => false,
+        }
+    }
+}
+
+impl Search<'_> {
+    /// Returns the number of trials that the user or the machine allows at a time.
+    pub(super) fn jobs_max(&self) -> usize {
+        self.jobs.or(self.state.profile.as_ref().map(|profile| profile.jobs)).unwrap_or(1)
+    }
+
+    fn jobs(&self) -> f64 {
+        self.jobs_max() as f64 * self.width
+    }
+
+    /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
+    /// On an idle machine, the cause is a slow recovery.
+    fn adapt_width(&mut self, outcome: &Outcome, took: Duration) {
+        let Some(profile) = self.state.profile.as_ref().filter(|_| self.jobs.is_none()) else { return };
+        let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
+        let steps = match (self.headroom.has_room(), is_slow) {
+            (true, _) => 1.0,
+            (false, false) => 0.25,
+            (false, true) => -1.0,
+        };
+        let step = steps * JOBS_STEP / profile.jobs as f64;
+        self.width = (self.width + step).clamp(WIDTH_MIN, 1.0);
+    }
+
+    pub(super) fn next_seed(&self) -> u64 {
+        let slice = self.state.slice.map_or(0, |slice| slice.number as u64 - 1);
+        self.state.seed.wrapping_add(self.state.trials).wrapping_add(slice << 40)
+    }
+
+    /// Returns nemeses to leave out, so that known findings do not hide others. The more often a finding was seen, the
+    /// more trials lack one of its nemeses.
+    fn avoided(&self, seed: u64) -> Vec<String> {
+        let mut rng = seed::rng(seed, "avoided");
+        let findings = self.state.findings.iter().filter(|finding| !finding.first().signature.nemeses.is_empty());
+        let avoided = findings.filter_map(|finding| {
+            let nemeses = &finding.first().signature.nemeses;
+            let nemesis = nemeses.iter().nth(rng.random_range(0..nemeses.len()))?;
+            rng.random_bool((1.0 - 1.0 / (finding.trials + 1) as f64).min(AVOIDED_MAX)).then(|| nemesis.clone())
+        });
+        avoided.collect()
+    }
+
+    /// Draws a trial that fits into the rest of the budget. Returns `None` if there is none.
+    fn draw(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
+        let Some(profile) = &self.state.profile else { return Ok(None) };
+        let slice = self.state.slice.map_or(0, |slice| slice.number - 1);
+        for attempt in 0..DRAWS_MAX {
+            let seed = self.next_seed().wrapping_add(attempt << 32);
+            let mut moments = self.state.coverage.moments.clone();
+            // If no trial of a variant fits, the next variant may still have one.
+            let due = self.variants.due(&self.state);
+            let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
+            let (age, longest) = (Duration::from_secs_f64(self.now_s()), self.left() / PARTS_MIN);
+            let trial = space.draw((seed, slice, age), longest, profile, &self.avoided(seed), &mut moments);
+            let (trial, is_bearable) = trial.map_err(Failure::bad_input)?;
+            let cost = self.cost(&trial.test);
+            if cost <= self.left() {
+                self.state.coverage.moments = moments;
+                self.drawn += 1;
+                space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
+                return Ok(Some((trial, Task::Explore { is_bearable })));
+            }
+            self.cheapest = Some(self.cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
+        }
+        Ok(None)
+    }
+
+    /// Returns a trial that measures the rate again, if one is due.
+    fn next_measurement(&mut self) -> Result<Option<Proposal>, Failure> {
+        let space = self.variants.first();
+        if self.drawn < self.measuring || !space.varies_rate() {
+            return Ok(None);
+        }
+        self.measuring *= MEASURING_GROWTH;
+        let trial = space.rate_trial(self.next_seed())?;
+        Ok(Some(trial).filter(|trial| self.cost(&trial.test) <= self.left()))
+    }
+
+    fn next(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
+        if self.is_over() {
+            return Ok(None);
+        }
+        if self.state.profile.is_none() {
+            return Ok(self.planned.take());
+        }
+        let (jobs, tasks) = (self.jobs(), || self.running.values().map(|(_, task)| task));
+        let replay = self.next_replay();
+        let is_due_alone = replay.as_ref().is_some_and(|replay| replay.is_alone);
+        let is_one_alone = tasks().any(|task| matches!(task, Task::Replay { is_alone: true, .. }));
+        if self.running.len() as f64 >= jobs || is_one_alone || is_due_alone && !self.running.is_empty() {
+            return Ok(None);
+        }
+        let refining = tasks().filter(|task| !matches!(task, Task::Measure { .. } | Task::Explore { .. })).count();
+        if (refining as f64) < jobs * REFINING_MAX {
+            if !is_due_alone && let Some((mut trial, control)) = self.next_control()? {
+                trial.test.seed = self.next_seed();
+                return Ok(Some((trial, Task::Control(Box::new(control)))));
+            }
+            let attempt = if is_due_alone { None } else { self.next_attempt() };
+            let next = attempt.map(|(number, attempt, trial)| (trial, Task::Attempt(number, attempt))).or_else(|| {
+                let Replay { number, trial, is_alone } = replay?;
+                self.begin_replay(number);
+                Some((trial, Task::Replay { number, is_alone }))
+            });
+            if let Some((mut trial, task)) = next {
+                trial.test.seed = self.next_seed();
+                return Ok(Some((trial, task)));
+            }
+        }
+        if let Some(trial) = self.next_measurement()? {
+            return Ok(Some((trial, Task::Measure { is_bearable: false })));
+        }
+        self.draw()
+    }
+
+    fn show_progress(&mut self) {
+        self.last_line = Instant::now();
+        let (state, left) = (&self.state, duration_of(Duration::from_secs(self.left().as_secs())));
+        let faults = count(state.coverage.faults.values().map(|tally| tally.worked).sum());
+        let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
+        let situations = state.coverage.discoveries().len();
+        self.say(&format!("{trials} trials · {faults} faults · {situations} situations · {findings} · {left} left"));
+    }
+}
+
+impl Strategy for Search<'_> {
+    type Error = Failure;
+
+    fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        let Some((mut trial, task)) = self.next()? else { return Ok(None) };
+        self.state.trials += 1;
+        trial.test.out = self.trials_folder().join(self.state.trials.to_string());
+        trial.test.notes_events = true;
+        self.running.insert(trial.test.seed, (Instant::now(), task));
+        Ok(Some(trial))
+    }
+
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        let (start, task) = self.running.remove(&outcome.seed).expect("it was proposed");
+        let took = start.elapsed();
+        self.state.trials_s += took.as_secs_f64();
+        self.adapt_width(outcome, took);
+        self.refining += match task {
+            Task::Measure { .. } | Task::Explore { .. } => Duration::ZERO,
+            Task::Replay { is_alone: true, .. } => took,
+            Task::Attempt(..) | Task::Control(_) | Task::Replay { .. } => took.div_f64(self.jobs().max(1.0)),
+        };
+        // The end of a trial deletes its history.
+        self.measured = self.state.profile.is_none().then(|| Measured::of(outcome, took));
+        let end = self.end_trial(task, proposal, outcome)?;
+        if self.measured.is_some() && !self.is_ended() {
+            // Most likely, the system's file has a mistake, and each further trial would end like this one.
+            if outcome.operations == 0 && !self.has_served {
+                self.failure = Some(self.first_failure(outcome, &end));
+            }
+            self.has_served |= outcome.operations > 0;
+        }
+        if self.last_line.elapsed() >= PROGRESS {
+            self.show_progress();
+        }
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_ended()
+    }
+}

@@ -1,0 +1,135 @@
+//! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
+
+use super::carry_out::{enter_network, folder, render, series, writable};
+use crate::{
+    Failure,
+    cli::{Format, MergeOptions},
+    exit::Exit,
+    interrupt::{exit_of, is_interrupted, remember_violation},
+};
+use harness::{
+    search::{self, Listener, Search, State},
+    series::{Keep, Slice},
+    system::missing,
+};
+use plan::{TestOptions, config::Span, registry};
+use serde::Serialize;
+use std::path::{Path, PathBuf};
+
+/// Options of `search`: those of `test`, which narrow the search, and its own.
+#[derive(Clone, Debug, clap::Args)]
+#[command(allow_negative_numbers = true)]
+pub struct SearchOptions {
+    /// How long to search
+    #[arg(long, value_name = "DURATION", default_value = "10m")]
+    pub budget: Span,
+    /// A file with known findings, which do not fail the search. Each search writes `findings.toml` in this format
+    #[arg(long, value_name = "FILE")]
+    pub accept: Option<PathBuf>,
+    /// Go on with the search in this folder. Give the same options as before
+    #[arg(long, value_name = "DIR")]
+    pub resume: Option<PathBuf>,
+    /// Treat Whitewater's own store like any other system, without its trace and its own faults
+    #[arg(long, conflicts_with = "system")]
+    pub black_box: bool,
+    /// The number of trials that run at the same time [default: as many as fit on this machine]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub jobs: Option<u16>,
+    /// The part of a search on several machines: `2/5` is for the second of five. Each part draws other trials
+    #[arg(long, value_name = "K/N")]
+    pub slice: Option<Slice>,
+    #[command(flatten)]
+    pub test: TestOptions,
+    /// How to print the verdict
+    #[arg(long, value_name = "FORMAT", default_value = "human")]
+    pub format: Format,
+}
+
+pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
+    let (state, folder) = search(options)?;
+    print(&state, &folder, options.format)
+}
+
+/// Checks the options of a search that `plan` divides, and returns its seed.
+pub fn check(budget: Span, test: &TestOptions) -> Result<u64, Failure> {
+    let variants = plan::search::variants(test).map_err(Failure::bad_input)?;
+    variants.check_budget("search", budget, false)?;
+    Ok(variants.first().usual.seed)
+}
+
+/// Searches, and returns the result with its folder.
+pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
+    let system = options.black_box.then(|| registry::BLACK_BOX.to_owned()).or(options.test.system.clone());
+    let variants =
+        plan::search::variants(&TestOptions { system, ..options.test.clone() }).map_err(Failure::bad_input)?;
+    let usual = &variants.first().usual;
+    let accepted =
+        options.accept.as_deref().map(plan::search::read_accepted).transpose().map_err(Failure::bad_input)?;
+    if let Some(missing) = variants.spaces.iter().find_map(|space| missing(space.system.programs(), &space.usual)) {
+        return Err(Failure::bad_input(missing));
+    }
+    let mut state = match &options.resume {
+        Some(folder) => State::read(folder, Some(&usual.system))
+            .map_err(|error| Failure::bad_input(format!("--resume {}: {error}", folder.display())))?,
+        None => State::new(usual.system.clone(), usual.seed),
+    };
+    state.slice = options.slice.or(state.slice);
+    variants.check_budget("budget", options.budget, state.profile.is_some())?;
+    if options.resume.is_none() {
+        writable(usual)?;
+    }
+    enter_network(usual.network)?;
+    let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
+    let limits = (options.budget.0, options.jobs.map(usize::from));
+    let mut search = Search::new(&variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
+    eprintln!("seed {} · {} · {} · {}", search.state.seed, usual.system, options.budget, folder.display());
+    search.run(&mut series(Keep::All, 1)?)?;
+    write_reports(&mut search.state, &folder)?;
+    Ok((search.result()?, folder))
+}
+
+/// Writes a folder with the findings of several searches, and prints its summary.
+pub fn merge(options: &MergeOptions) -> Result<Exit, Failure> {
+    let warn = |warning| eprintln!("warning: {warning}");
+    let parts = search::read_parts(&options.folders, warn)?;
+    let merged = folder(&options.out, "merged")?;
+    let mut whole = search::merge(parts, &merged, plan::start_command(), warn)?;
+    write_reports(&mut whole, &merged)?;
+    reports::search::write_junit(&whole, &options.junit).map_err(Failure::trouble)?;
+    print(&whole, &merged, options.format)
+}
+
+fn write_reports(state: &mut State, folder: &Path) -> Result<(), Failure> {
+    state.runs_to_render(folder).iter().for_each(render);
+    plan::search::write_accepted(&state.findings, folder).map_err(Failure::trouble)?;
+    reports::search::write(state, folder).map_err(Failure::trouble)
+}
+
+fn print(state: &State, folder: &Path, format: Format) -> Result<Exit, Failure> {
+    #[derive(Serialize)]
+    struct Json<'a> {
+        exit_code: u8,
+        reason: String,
+        #[serde(flatten)]
+        state: &'a State,
+    }
+    let (exit, reason) = state.verdict();
+    format.print(&Json { exit_code: exit_of(exit).code(), reason, state }, || reports::search::text(state, folder))?;
+    Ok(exit_of(exit))
+}
+
+struct Terminal;
+
+impl Listener for Terminal {
+    fn say(&self, now_s: f64, line: &str) {
+        eprint!("{}", reports::wrap::beside(&format!("{now_s:>7.1} s  "), line));
+    }
+
+    fn found(&self, exit: Exit) {
+        remember_violation(exit);
+    }
+
+    fn is_interrupted(&self) -> bool {
+        is_interrupted()
+    }
+}
