@@ -5,11 +5,11 @@
 //! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]:
 //! `planning.rs` fills it in, and `reproduce.rs` writes it into the command that repeats a run.
 
+pub use crate::options::SpanRange;
 use crate::{TestOptions, promise, registry, toml_text};
 pub use harness::span::Span;
 use harness::{nearest, store::read_text};
-use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, fmt, path::Path, sync::LazyLock, time::Duration};
+use std::{collections::BTreeMap, path::Path, sync::LazyLock};
 use toml::{Table, Value};
 
 /// The built-in defaults, with a comment on each setting.
@@ -77,58 +77,6 @@ pub(crate) fn check(name: &str, value: &Value) -> Result<(), String> {
 
 fn typed(settings: Table) -> Result<TestOptions, String> {
     settings.try_into().map_err(|error| error.to_string().trim_end().replace('\n', ", "))
-}
-
-/// Deserializes a list of names, or a string with names separated by commas, as on the command line.
-pub(crate) fn name_list<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a name or a list of names")]
-    enum Names {
-        One(String),
-        Several(Vec<String>),
-    }
-    Ok(Some(match Names::deserialize(deserializer)? {
-        Names::One(names) => names.split(',').map(|name| name.trim().to_owned()).collect(),
-        Names::Several(names) => names,
-    }))
-}
-
-/// A range of two durations, such as `150ms..300ms`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SpanRange(pub Duration, pub Duration);
-
-impl std::str::FromStr for SpanRange {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<SpanRange, String> {
-        let (min, max) =
-            text.split_once("..").ok_or_else(|| format!("`{text}` is not a range; write it as 150ms..300ms"))?;
-        let (Span(min), Span(max)) = (min.trim().parse()?, max.trim().parse()?);
-        if min.is_zero() || min > max {
-            return Err(format!(
-                "`{text}` is no range: the first time must be above zero, and shorter than the second"
-            ));
-        }
-        Ok(SpanRange(min, max))
-    }
-}
-
-impl fmt::Display for SpanRange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", Span(self.0), Span(self.1))
-    }
-}
-
-impl Serialize for SpanRange {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for SpanRange {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<SpanRange, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! The settings of a test, as options of a command and as entries of a file.
 
-use crate::config::{self, Span, SpanRange};
 use clap::{Args, FromArgMatches};
 use harness::{
     disk::FileSystem,
     shell,
+    span::Span,
     test::{KeepData, NetworkKind},
 };
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
-use std::{ops::Not, path::PathBuf};
+use std::{fmt, ops::Not, path::PathBuf, time::Duration};
 
 /// Options of `test`. Those that are not given come from --config, or else from the defaults that `whitewater config` prints.
 // A configuration file has the same names, except for the fields that serde skips.
@@ -24,12 +24,12 @@ pub struct TestOptions {
     pub system: Option<String>,
     /// Files to start in place of the installed programs of the system, separated by commas, such as etcd=./etcd
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
-    #[serde(deserialize_with = "config::name_list")]
+    #[serde(deserialize_with = "name_list")]
     pub binary: Option<Vec<String>>,
     /// The path of another version of a program, such as etcd=./etcd-3.5. During the test, the nemesis `upgrade` restarts one node after
     /// the other with this version
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
-    #[serde(deserialize_with = "config::name_list")]
+    #[serde(deserialize_with = "name_list")]
     pub upgrade_to: Option<Vec<String>>,
     /// What clients do
     #[arg(long, value_name = "NAME")]
@@ -44,11 +44,11 @@ pub struct TestOptions {
     pub may_lose_commits: bool,
     /// The faults to inject together, separated by commas; also `none`, `all`, or `swarm` for a random selection
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
-    #[serde(deserialize_with = "config::name_list")]
+    #[serde(deserialize_with = "name_list")]
     pub nemesis: Option<Vec<String>>,
     /// Kinds of faults that the nemeses leave out, separated by commas, such as fail-sync,freeze. `whitewater list nemeses` shows the kinds
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
-    #[serde(deserialize_with = "config::name_list")]
+    #[serde(deserialize_with = "name_list")]
     pub skip_faults: Option<Vec<String>>,
     /// Aim the faults only at the nodes of this role in the system's file
     #[arg(long, value_name = "NAME")]
@@ -134,7 +134,7 @@ pub struct TestOptions {
     pub seed: Option<u64>,
     /// Built-in bugs to switch on in the nodes, separated by commas, to see whether the test finds them
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
-    #[serde(deserialize_with = "config::name_list")]
+    #[serde(deserialize_with = "name_list")]
     pub bug: Option<Vec<String>>,
     /// A file with settings, as `whitewater config` prints it
     #[arg(long, value_name = "FILE")]
@@ -188,4 +188,56 @@ for_all_settings! {
 
 fn is_set<T: Default + PartialEq>(value: &T) -> bool {
     *value != T::default()
+}
+
+/// Deserializes a list of names, or a string with names separated by commas, as on the command line.
+fn name_list<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a name or a list of names")]
+    enum Names {
+        One(String),
+        Several(Vec<String>),
+    }
+    Ok(Some(match Names::deserialize(deserializer)? {
+        Names::One(names) => names.split(',').map(|name| name.trim().to_owned()).collect(),
+        Names::Several(names) => names,
+    }))
+}
+
+/// A range of two durations, such as `150ms..300ms`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SpanRange(pub Duration, pub Duration);
+
+impl std::str::FromStr for SpanRange {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<SpanRange, String> {
+        let (min, max) =
+            text.split_once("..").ok_or_else(|| format!("`{text}` is not a range; write it as 150ms..300ms"))?;
+        let (Span(min), Span(max)) = (min.trim().parse()?, max.trim().parse()?);
+        if min.is_zero() || min > max {
+            return Err(format!(
+                "`{text}` is no range: the first time must be above zero, and shorter than the second"
+            ));
+        }
+        Ok(SpanRange(min, max))
+    }
+}
+
+impl fmt::Display for SpanRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}..{}", Span(self.0), Span(self.1))
+    }
+}
+
+impl Serialize for SpanRange {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for SpanRange {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<SpanRange, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
 }

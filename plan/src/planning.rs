@@ -3,7 +3,8 @@
 use crate::{
     TestOptions,
     config::{Span, SpanRange},
-    promise, registry, system_file,
+    promise, registry,
+    system_file::{self, absolute},
     times::{self, Times},
 };
 use harness::{
@@ -280,9 +281,4 @@ pub fn host() -> String {
     let kernel = read("/proc/sys/kernel/osrelease").map_or(String::new(), |release| format!(" {release}"));
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     format!("{}{kernel}, {processors} processors", std::env::consts::OS)
-}
-
-/// Returns the absolute form of a path that the user named, or the path itself if this fails.
-pub fn absolute(path: &Path) -> PathBuf {
-    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }

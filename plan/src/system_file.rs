@@ -1,6 +1,6 @@
 //! Systems that users describe in files.
 
-use crate::{planning::absolute, registry, system_defaults::SystemDefaults, toml_text};
+use crate::{registry, system_defaults::SystemDefaults, toml_text};
 use harness::{
     store::read_text,
     system::{
@@ -11,7 +11,10 @@ use harness::{
     test::{Maelstrom, SystemFile, Test},
 };
 use serde::{Deserialize, de::IgnoredAny};
-use std::{path::Path, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 /// Returns the system that the user has chosen, and its file unless it is built in. A value that ends in `.toml` or
 /// contains a `/` names a file.
@@ -39,6 +42,11 @@ pub fn system(test: &Test) -> Result<Arc<dyn System>, String> {
         Some(file) => of_file(file),
         None => built_in(&test.system),
     }
+}
+
+/// Returns the absolute form of a path that the user named, or the path itself if this fails.
+pub fn absolute(path: &Path) -> PathBuf {
+    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
 fn built_in(name: &str) -> Result<Arc<dyn System>, String> {

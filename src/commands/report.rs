@@ -3,7 +3,7 @@
 use super::{carry_out::draw, print};
 use crate::{Failure, cli::ReportOptions, exit::Exit, interrupt};
 use harness::store::{RunDir, folder_of, missing};
-use plan::absolute;
+use plan::system_file::absolute;
 use std::{path::Path, process::Command};
 
 pub fn run(options: &ReportOptions) -> Result<Exit, Failure> {

@@ -83,7 +83,10 @@ fn power_fails_and_takes_all_the_end_or_a_part() {
     );
     for (outcome, failures) in outcomes.iter().zip([1, 2, 5]) {
         assert_eq!(number(outcome, "power_failures"), failures, "{outcome:#}");
-        assert!(number(outcome, "bytes_not_synced") > 0, "it struck where there was something to lose: {outcome:#}");
+        // The sync at which the power fails may be that of a folder, which makes only names durable.
+        let numbers = outcome["evidence"]["numbers"].as_object().unwrap();
+        let is_lost = |(name, count): (&String, &Value)| name.ends_with(" not synced") && *count != 0;
+        assert!(numbers.iter().any(is_lost), "it struck where there was something to lose: {outcome:#}");
         assert_eq!(number(outcome, "answering_again"), failures);
     }
 }

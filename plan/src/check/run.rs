@@ -5,7 +5,7 @@ use crate::promise;
 use harness::{
     checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
     runner::{record_of, untested_operations},
-    store::{RunDir, read_history},
+    store::{RunDir, read_history, read_json},
     test::Test,
 };
 use std::{collections::BTreeMap, fs, path::Path};
@@ -50,8 +50,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
 
 /// Returns the time at which the workload ended. In a run without results, no read is known to be a final one.
 fn workload_end(run: &RunDir) -> u64 {
-    let results = fs::read(run.results()).ok().and_then(|text| serde_json::from_slice::<Results>(&text).ok());
-    results.map_or(u64::MAX, |results| results.stats.duration)
+    read_json::<Results>(&run.results()).map_or(u64::MAX, |results| results.stats.duration)
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.
