@@ -17,7 +17,7 @@ use crate::{
     machine,
     net::{Pipes, Post, ProxyThread},
     store::RunDir,
-    system::{InnerRequest, Joining, NodeStatus, System},
+    system::{InnerRequest, Joining, NodeStatus, Profile, System},
     test::{NetworkKind, NodeSpec, Test},
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
@@ -53,6 +53,7 @@ const POLL: Duration = Duration::from_millis(10);
 pub struct Cluster {
     world: Box<dyn World>,
     system: Arc<dyn System>,
+    profile: Profile,
     test: Test,
     /// The nodes that run the programs of [`Test::upgrade_to`].
     upgraded: Mutex<BTreeSet<String>>,
@@ -86,8 +87,7 @@ impl Cluster {
                 sandbox::open(false, served, test, run)?
             }
             NetworkKind::Pipes => {
-                let settings = test.maelstrom.clone().unwrap_or_default();
-                let pipes = Pipes::start(&test.node_names(), &settings, test.seed).map_err(WorldError::Pipes)?;
+                let pipes = Pipes::of(test).map_err(WorldError::Pipes)?;
                 let post = pipes.post().clone();
                 system.use_pipes(post.clone());
                 return Cluster::start_with(piped::open(pipes, test, run)?, Some(post), system, test).await;
@@ -144,6 +144,7 @@ impl Cluster {
     ) -> Result<Cluster, WorldError> {
         let mut cluster = Cluster {
             world: Box::new(world),
+            profile: Profile::of(&*system, test),
             system,
             test: test.clone(),
             upgraded: Mutex::default(),
@@ -156,7 +157,7 @@ impl Cluster {
         };
         for node in cluster.nodes() {
             cluster.restart(node)?;
-            cluster.sleep(cluster.system.first_start_interval()).await;
+            cluster.sleep(cluster.profile.first_start_interval).await;
         }
         let (start, limit) = (cluster.now(), cluster.start_limit());
         let answered = async {
@@ -199,7 +200,7 @@ impl Cluster {
 
     /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
     pub fn start_limit(&self) -> Duration {
-        self.system.start_limit(&self.test)
+        self.profile.start_limit
     }
 
     /// Returns how long the nodes took to answer for the first time.
@@ -210,13 +211,12 @@ impl Cluster {
     /// Returns how long a node may take to answer after a restart. It has to read its data first.
     pub fn restart_limit(&self) -> Duration {
         let usual = RESTART_LIMIT_MIN.max(3 * self.start_time).max(Duration::from_millis(self.test.recovery_ms));
-        usual.max(self.system.stated_start_limit().unwrap_or_default())
+        usual.max(self.profile.stated_start_limit.unwrap_or_default())
     }
 
-    /// Returns how long a node may take to report its status. Nodes with traces are Raft nodes that answer at once.
+    /// Returns how long a node may take to report its status.
     pub fn status_timeout(&self) -> Duration {
-        let share = if self.system.has_trace() { Duration::ZERO } else { self.system.fail_over(&self.test) / 5 };
-        share.max(STATUS_TIMEOUT_MIN)
+        self.profile.status_time.max(STATUS_TIMEOUT_MIN)
     }
 
     /// Waits until the command of a node has ended just after the start, while the node still answers. Its program has gone
@@ -238,6 +238,10 @@ impl Cluster {
 
     pub fn test(&self) -> &Test {
         &self.test
+    }
+
+    pub fn profile(&self) -> &Profile {
+        &self.profile
     }
 
     pub fn system(&self) -> &dyn System {
@@ -360,7 +364,7 @@ impl Cluster {
             };
             if self.now() - start >= limit {
                 let (node, stderr) = (node.to_owned(), self.last_output(node));
-                return Err(match self.system.is_described() {
+                return Err(match self.profile.has_user_probes {
                     true => WorldError::NotReady { node, limit, error, stderr },
                     false => WorldError::NotAnswering { node, address, limit, error, stderr },
                 });

@@ -1,8 +1,10 @@
 //! The plan of a run, and of each node in it.
 
+mod conventions;
 mod maelstrom;
 mod role;
 
+pub use conventions::Conventions;
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use role::{Needs, Role};
 
@@ -29,6 +31,10 @@ pub struct Test {
     /// The settings of nodes that speak Maelstrom's protocol; `None` for all other systems.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub maelstrom: Option<Box<Maelstrom>>,
+    /// The conventions of the system's profile; `None` if the fields above imply them. Read them with
+    /// [`Test::conventions`].
+    #[serde(default, rename = "conventions", skip_serializing_if = "Option::is_none")]
+    pub stated_conventions: Option<Conventions>,
     /// The name of the variant of the system's settings, if its file has variants.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
@@ -163,6 +169,12 @@ pub struct Test {
     /// Whether the run writes the events of its nodes to [`RunDir::events`](crate::store::RunDir::events).
     #[serde(skip)]
     pub notes_events: bool,
+    /// Whether other runs use the machine at the same time, so that the cost of the proxies cannot be measured.
+    #[serde(skip)]
+    pub shares_machine: bool,
+    /// Whether the caller confirms an outage by replays, so that the load of the machine need not excuse it.
+    #[serde(skip)]
+    pub confirms_outages: bool,
 }
 
 /// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.
@@ -282,13 +294,24 @@ impl Test {
     /// Returns the time after which a client gives up an operation, or 0 if it is not known. In older runs, an operation
     /// includes the start of a client program.
     pub fn give_up_after(&self) -> Duration {
-        let is_known = self.system_file.is_none() || self.clients.is_some();
+        let is_known = !self.conventions().has_client_programs || self.clients.is_some();
         if is_known { Duration::from_millis(self.operation_timeout_ms) } else { Duration::ZERO }
     }
 
-    /// Returns whether the system has to serve after its start and after faults. Maelstrom does not demand that.
+    /// Returns the conventions that follow from the system's settings in this test.
+    pub(crate) fn implied_conventions(&self) -> Conventions {
+        let usual = || Conventions { has_client_programs: self.system_file.is_some(), ..Conventions::default() };
+        self.maelstrom.as_deref().map_or_else(usual, Maelstrom::conventions)
+    }
+
+    /// See [`Conventions::demands_service`].
     pub fn demands_service(&self) -> bool {
-        self.maelstrom.as_ref().is_none_or(|nodes| nodes.fail_over.is_some())
+        self.conventions().demands_service
+    }
+
+    /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
+    pub(crate) fn has_probes(&self) -> bool {
+        !self.is_idle() && self.conventions().allows_probes
     }
 
     /// Returns whether clients do nothing until the final reads.
@@ -298,7 +321,7 @@ impl Test {
 
     /// Returns the time without operations before the final reads.
     pub fn wait(&self) -> Duration {
-        self.maelstrom.as_ref().map_or(Duration::ZERO, |nodes| nodes.wait.0)
+        self.conventions().wait.0
     }
 
     /// Returns the longest time that a client needed to start.
@@ -335,6 +358,7 @@ impl Test {
             system: "raft".to_string(),
             system_file: None,
             maelstrom: None,
+            stated_conventions: None,
             variant: None,
             roles: vec![],
             role: None,
@@ -384,15 +408,16 @@ impl Test {
             stops: vec![],
             awaits_files: false,
             notes_events: false,
+            shares_machine: false,
+            confirms_outages: false,
         }
     }
 
-    /// Returns the names of the initial nodes: `n1`, `n2`, …, unless [`Test::maelstrom`] has others.
+    /// Returns the names of the initial nodes: `n1`, `n2`, …, unless the conventions have others.
     pub fn node_names(&self) -> Vec<String> {
-        let name = |position: usize| {
-            self.maelstrom.as_ref().map_or_else(|| format!("n{}", position + 1), |it| it.name(position))
-        };
-        (0..self.nodes).map(name).collect()
+        let Conventions { node_names, first_node_number, .. } = self.conventions();
+        let numbered = (first_node_number + node_names.len()..).map(|number| format!("n{number}"));
+        node_names.into_iter().chain(numbered).take(self.nodes).collect()
     }
 
     /// Returns the names of nodes that do not exist at the start, but may be added.

@@ -101,12 +101,13 @@ fn workspace() -> PathBuf {
 fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut sources = Vec::new();
     for entry in fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()) {
-        if entry.is_dir() {
+        if entry.is_dir() && !entry.ends_with("tests") {
             sources.extend(self::sources(&entry));
         } else if entry.extension().is_some_and(|extension| extension == "rs") && !entry.ends_with("tests.rs") {
             let text = fs::read_to_string(&entry).expect("a source file");
-            let code = text.split("#[cfg(test)]").next().unwrap_or_default();
-            let lines = code.lines().map(|line| line.split("//").next().unwrap_or_default());
+            let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+            let lines = code.lines().filter(|line| !line.trim_start().starts_with("//"));
+            let lines = lines.map(|line| line.split(" // ").next().unwrap_or_default());
             sources.push((entry, lines.collect::<Vec<_>>().join("\n")));
         }
     }
@@ -193,4 +194,135 @@ fn imports_are_read_from_paths_and_groups() {
     let code =
         "use crate::{\n    history::{Link, trace::Event},\n    net,\n};\nlet x = crate::seed::rng(1); use super::a;";
     assert!(imports(code).into_iter().eq(["history", "net", "seed"]));
+}
+
+/// Places that may name any system, because they choose one.
+const CHOOSE_SYSTEMS: &[&str] = &[
+    "plan/src/registry.rs",
+    "plan/src/system_file.rs",
+    // `Test::example` names a system, and `test.json` has a field for Maelstrom's settings.
+    "harness/src/test.rs",
+    // The benchmarks compare the own node with etcd.
+    "bench/src",
+    "src/commands/bench",
+];
+
+/// The places of Maelstrom besides its system: its settings, its protocol, its requests and its command.
+const OF_MAELSTROM: &[&str] = &[
+    "harness/src/test/maelstrom.rs",
+    "harness/src/net/pipes",
+    "harness/src/client/program/piped.rs",
+    "workloads/src/maelstrom",
+    "plan/src/maelstrom",
+    "src/commands/maelstrom.rs",
+    // The table `maelstrom` of a system file implies some settings.
+    "plan/src/system_defaults.rs",
+    // These declare and dispatch the command `maelstrom`.
+    "src/program.rs",
+    "src/program",
+];
+
+/// The file that has the methods of `System` that are older than the profile.
+const OLD_METHODS_IN: &str = "harness/src/system/mod.rs";
+const OLD_METHODS: &str = "allows_tracing fail_over first_start_interval has_links has_trace is_described names_leader \
+    needs_sandbox reads_at_every_node redirects_clients short_timeout start_limit stated_start_limit states_fail_over \
+    waits_relatively";
+
+/// Returns the words of some code, each with the code after it. A text is one word with its quotes. Texts with a space are
+/// messages, and may name anything. Declarations of modules and re-exports are left out, too.
+fn words(code: &str) -> Vec<(String, String)> {
+    let is_declaration = |line: &&str| ["mod ", "pub mod ", "pub use "].iter().any(|start| line.starts_with(start));
+    let code = Vec::from_iter(code.lines().filter(|line| !is_declaration(line))).join("\n");
+    let code = code.replace("\\\\", "").replace("'\"'", "").replace("\\\"", "");
+    let mut words = Vec::new();
+    for (position, part) in code.split('"').enumerate() {
+        if position % 2 == 1 {
+            words.extend((!part.contains(' ')).then(|| (format!("\"{part}\""), String::new())));
+            continue;
+        }
+        let mut rest = part;
+        while let Some(start) = rest.find(|c: char| c.is_alphabetic()) {
+            let end =
+                rest[start..].find(|c: char| !c.is_alphanumeric() && c != '_').map_or(rest.len(), |at| start + at);
+            words.push((rest[start..end].to_owned(), rest[end..].chars().take(8).collect()));
+            rest = &rest[end..];
+        }
+    }
+    words
+}
+
+/// Returns the words that identify the systems of the harness: their types, and their names as texts and as constants.
+/// Each comes with the folder or the file of its system.
+fn identities() -> Vec<(String, PathBuf)> {
+    let systems = workspace().join("harness/src/system");
+    let mut identities = Vec::new();
+    for (path, code) in sources(&systems) {
+        let Some((_, rest)) = code.split_once("impl System for ") else { continue };
+        let home = systems.join(path.strip_prefix(&systems).expect("a path inside").iter().next().expect("a name"));
+        identities.push((words(rest)[0].0.clone(), home.clone()));
+        let name = rest.split_once("fn name(").and_then(|(_, rest)| rest.split('}').next()?.split('"').nth(1));
+        if let Some(name) = name {
+            identities.push((format!("\"{name}\""), home.clone()));
+            identities.push((name.to_uppercase().replace('-', "_"), home.clone()));
+        }
+    }
+    identities
+}
+
+/// Returns the words with which a file asks which system it has. `path` is relative to the workspace.
+fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) -> BTreeSet<String> {
+    let is_in = |places: &[&str]| places.iter().any(|place| path.starts_with(place));
+    let is_foreign = |word: &str| {
+        let home = identities.iter().find(|(identity, _)| identity == word).map(|(_, home)| home);
+        home.is_some_and(|home| !workspace().join(path).starts_with(home))
+    };
+    let knows_maelstrom = is_in(OF_MAELSTROM) || is_in(&["harness/src/system/maelstrom.rs", OLD_METHODS_IN]);
+    let offends = |(word, after): &(String, String)| {
+        // A test and a cluster have methods of these two names, without parameters.
+        let is_namesake = ["fail_over", "start_limit"].contains(&word.as_str())
+            && (after.starts_with("()") || after.starts_with("(&self)"));
+        let is_old = OLD_METHODS.split(' ').any(|name| name == word) && after.starts_with('(') && !is_namesake;
+        let names_system = match word.to_lowercase().contains("maelstrom") {
+            true => !knows_maelstrom,
+            false => is_foreign(word),
+        };
+        is_old && !is_in(&[OLD_METHODS_IN]) || names_system && !is_in(CHOOSE_SYSTEMS)
+    };
+    words(code).into_iter().filter(offends).map(|(word, _)| word).collect()
+}
+
+#[test]
+fn only_its_own_folder_and_the_registry_know_which_system_a_test_has() {
+    let (workspace, identities) = (workspace(), identities());
+    let folders = ["bench/src", "checker/src", "harness/src", "plan/src", "reports/src", "src", "workloads/src"];
+    let mut offences = Vec::new();
+    for (path, code) in folders.iter().flat_map(|folder| sources(&workspace.join(folder))) {
+        let path = path.strip_prefix(&workspace).expect("a path inside");
+        let found = asks_for_identity(path, &code, &identities);
+        offences.extend(found.iter().map(|word| format!("{}: {word}", path.display())));
+    }
+    assert!(offences.is_empty(), "these files have to read the system's profile instead:\n{}", offences.join("\n"));
+}
+
+#[test]
+fn each_way_to_ask_for_a_system_is_noticed() {
+    let identities = identities();
+    let asks = |path: &str, code: &str| !asks_for_identity(Path::new(path), code, &identities).is_empty();
+    for code in [
+        "if test.system == \"raft-black-box\" {",
+        "match name { \"nats\" => 1 }",
+        "system.name() == registry::RAFT",
+        "Arc::new(ZooKeeperSystem)",
+        "let quote = '\"'; test.maelstrom.is_some()",
+        "test.is_as_maelstrom()",
+        "system.has_trace()",
+        "system.fail_over(&test)",
+        "fn needs_sandbox(&self) -> bool {",
+    ] {
+        assert!(asks("harness/src/runner/mod.rs", code) && asks("harness/src/system/etcd/mod.rs", code), "{code}");
+    }
+    for code in ["profile.has_trace", "test.fail_over()", "\"nodes of Maelstrom\"", "node::raft::Bug"] {
+        assert!(!asks("harness/src/runner/mod.rs", code), "{code}");
+    }
+    assert!(!asks("harness/src/system/nats/client.rs", "NatsSystem.name() == \"nats\""));
 }

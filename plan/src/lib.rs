@@ -27,8 +27,5 @@ pub mod toml_text;
 pub use matrix::matrix;
 pub use options::TestOptions;
 pub use planner::{Planner, plan, test};
-pub use planning::{
-    CONCURRENCY_MAX, PIPED_NODES_MAX, PROGRAM_VERSION, TIME_LIMIT_MAX, families, host, is_own, program, with_baseline,
-    within,
-};
+pub use planning::{CONCURRENCY_MAX, PROGRAM_VERSION, host, program, with_baseline, within};
 pub use reproduce::{option, reproduce, start_command};

@@ -6,8 +6,8 @@ use harness::{
     runner::offered,
     series::Proposal,
     system::System,
+    test::Test,
 };
-use std::time::Duration;
 
 /// Returns all tests, at least one. All workloads and nemeses are tested with one seed before the
 /// next seed begins. So an interrupted command has tested some of everything, and the slices are similar.
@@ -55,7 +55,7 @@ fn any_workload(options: &TestOptions) -> Option<String> {
 /// Returns the names of all workloads for which the system has the operations.
 fn workloads_of(system: &dyn System) -> Vec<String> {
     let is_offered = |name: &&str| {
-        registry::workload(name, Duration::ZERO).is_some_and(|workload| offered(workload, system).is_ok())
+        registry::workload(name, &Test::example()).is_some_and(|workload| offered(workload, system).is_ok())
     };
     registry::WORKLOADS.iter().map(|(name, _)| name).filter(is_offered).map(str::to_owned).collect()
 }

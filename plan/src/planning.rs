@@ -12,8 +12,8 @@ use harness::{
     nemesis::{self, Family, UPGRADE, suitable, swarm},
     runner::offered,
     span::TIME_LIMIT_MAX,
-    system::System,
-    test::{ANY_READS, NetworkKind, STALE_READS, SystemFile, Test},
+    system::{Profile, System},
+    test::{ANY_READS, STALE_READS, SystemFile, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
@@ -24,8 +24,6 @@ use std::{
 
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
 const NODES_MAX: usize = 15;
-/// The same for nodes on pipes, whose links cost little.
-pub const PIPED_NODES_MAX: usize = 100;
 pub const CONCURRENCY_MAX: usize = 1000;
 
 /// Returns the test with these settings, which are complete. It lacks only the command that repeats it.
@@ -57,17 +55,17 @@ pub(crate) fn validated(
     if ![ANY_READS, STALE_READS].contains(&reads.as_str()) {
         read_mode(&reads).map_err(|error| format!("--reads {error}, {ANY_READS}, {STALE_READS}"))?;
     }
-    let is_own = system.name() == registry::RAFT && system_file.is_none();
     // The time of a system may depend on the election timeout.
-    let election_timeout_ms_max = election_max.as_millis() as u64;
-    let fail_over = (!is_own).then(|| system.fail_over(&Test { election_timeout_ms_max, ..Test::example() }));
+    let draft =
+        Test { election_timeout_ms_max: election_max.as_millis() as u64, ..system_file::draft(system, system_file) };
+    let profile = Profile::of(system, &draft);
+    let fail_over = (!profile.has_fixed_times).then_some(profile.fail_over);
     let times = Times::of(&settings, fail_over);
     let bugs = registry::bugs().find_all("bug", &settings.bug.expect(BUILT_IN))?;
-    let is_own_server = is_own || system.name() == registry::BLACK_BOX && system_file.is_none();
-    if let Some(bug) = bugs.first().filter(|_| !is_own_server) {
-        return Err(format!("--bug {bug}: only the system {} has bugs that can be switched on", registry::RAFT));
+    if let Some(bug) = bugs.first().filter(|_| !profile.has_seeded_bugs) {
+        return Err(format!("--bug {bug}: only the system raft has bugs that can be switched on"));
     }
-    if reads == STALE_READS && system_file.is_some() || reads == ANY_READS && !is_own_server {
+    if reads == STALE_READS && !profile.offers_stale_reads || reads == ANY_READS && !profile.offers_any_reads {
         return Err(format!("--reads {reads}: the client of {} decides how it reads", system.name()));
     }
     let rate = settings.rate.expect(BUILT_IN);
@@ -88,21 +86,13 @@ pub(crate) fn validated(
     let names = registry::nemeses().find_all("nemesis", &names)?;
     let duration = settings.nemesis_duration.map(|duration| ms("--nemesis-duration", Some(duration))).transpose()?;
     let upgrade_to = binaries("--upgrade-to", system, &settings.upgrade_to.expect(BUILT_IN))?;
-    let maelstrom = system.maelstrom().cloned().map(Box::new);
-    let (network, nodes_max) = match (&maelstrom, settings.network) {
-        (Some(_), Some(network)) => {
-            return Err(format!(
-                "--network {}: nodes of Maelstrom use only their standard input and output",
-                network.name()
-            ));
-        }
-        (Some(nodes), None) if nodes.names.is_empty() => (NetworkKind::Pipes, PIPED_NODES_MAX),
-        (Some(nodes), None) => (NetworkKind::Pipes, nodes.names.len().min(PIPED_NODES_MAX)),
-        (None, None) if system.needs_sandbox() => (NetworkKind::Sandbox, NODES_MAX),
-        (None, network) => (network.unwrap_or_default(), NODES_MAX),
-    };
+    if let Some(network) = settings.network.filter(|_| !profile.has_addresses) {
+        let nodes = profile.nodes_noun;
+        return Err(format!("--network {}: {nodes} use only their standard input and output", network.name()));
+    }
+    let nodes_max = profile.nodes_max.unwrap_or(NODES_MAX);
     // The rule of availability tries all majorities.
-    let nodes_max = if system.states_fail_over() { nodes_max.min(NODES_MAX) } else { nodes_max };
+    let nodes_max = if profile.conventions.demands_service { nodes_max.min(NODES_MAX) } else { nodes_max };
     let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
     let roles = system.roles();
     let other_nodes = roles.iter().filter_map(|role| role.count).fold(0, usize::saturating_add);
@@ -110,23 +100,18 @@ pub(crate) fn validated(
         return Err(format!("the roles of {} have more than {NODES_MAX} nodes together", system.name()));
     }
     let mut test = Test {
-        version: 1,
-        system: system.name().to_owned(),
-        system_file,
-        maelstrom,
         variant: settings.variant,
         roles,
         role: settings.role,
         process: settings.process,
         keep_data: settings.keep_data.expect(BUILT_IN),
         workload: workload.to_owned(),
-        functions: Vec::new(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         may_lose_commits: settings.may_lose_commits,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
-        network,
+        network: settings.network.or(profile.network).unwrap_or_default(),
         file_system: settings.file_system.expect(BUILT_IN),
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, nodes_max - other_nodes)? + other_nodes,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
@@ -143,7 +128,6 @@ pub(crate) fn validated(
         fail_fast: settings.fail_fast,
         recovery_ms: ms("--recovery", Some(times.recovery))?,
         election_timeout_ms_min: election_min.as_millis() as u64,
-        election_timeout_ms_max,
         fail_over_ms: fail_over.map(|time| time.as_millis() as u64),
         heartbeat_ms: ms("--heartbeat", Some(Span(heartbeat)))?,
         snapshot_bytes: Some(snapshot_bytes),
@@ -157,13 +141,10 @@ pub(crate) fn validated(
         upgrade_to,
         program_version: PROGRAM_VERSION.to_owned(),
         reproduce: String::new(),
-        replay_of: None,
         host: host(),
-        clients: None,
-        stops: Vec::new(),
-        awaits_files: false,
-        notes_events: false,
+        ..draft
     };
+    test.adopt(Profile::of(system, &test).conventions);
     // The runner refuses a workload that the system lacks.
     if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, system)) {
         test.functions = workload.functions().iter().map(ToString::to_string).collect();
@@ -268,11 +249,6 @@ fn ms(option: &str, span: Option<Span>) -> Result<u64, String> {
         return Err(format!("{option} {duration} is not between 1ms and 24h"));
     }
     Ok(duration.as_millis() as u64)
-}
-
-/// Returns whether a test is one of the own store.
-pub fn is_own(test: &Test) -> bool {
-    test.system == registry::RAFT && test.system_file.is_none()
 }
 
 /// Returns a description of the machine, such as `Linux 6.1.0, 2 processors`.

@@ -14,7 +14,7 @@ use harness::{
 };
 use serde_json::Value;
 use std::{sync::Arc, time::Duration};
-use workloads::{AlsoChecked, AsMaelstrom, Promised, WeakRwRegister};
+use workloads::{AlsoChecked, Promised, WeakRwRegister};
 
 /// The kinds of data that have a choice of promises.
 #[derive(Clone, Copy)]
@@ -148,23 +148,20 @@ pub fn workload(test: &Test) -> Option<Box<dyn Workload>> {
             Some(durability) => Box::new(AlsoChecked { workload, checker: Arc::new(durability) }),
             None => workload,
         };
-    Some(AsMaelstrom::if_asked(workload, test))
+    Some(registry::adapted(workload, test))
 }
 
 /// The same, without the checker of durability.
 fn isolated(test: &Test) -> Option<Box<dyn Workload>> {
     let recovery = Duration::from_millis(test.recovery_ms);
-    // Maelstrom reads once after its wait, but it polls logs for as long again.
-    let left = if test.workload == "kafka" { recovery } else { recovery.saturating_sub(test.wait()) };
-    let workload = registry::workload(&test.workload, left)?;
+    let workload = registry::workload(&test.workload, test)?;
     let Some(name) = &test.consistency else { return Some(workload) };
     let promise = named(name).ok()?;
     let data = Data::of_workload(&test.workload).filter(|data| data.fits(promise))?;
     let setting = Setting { recovery, reconnects: true, ..Setting::default() };
-    // Only nodes on pipes are known to answer for themselves, so only their last values can be compared.
     let is_weak = matches!(promise, Promise::Isolation(Model::ReadUncommitted | Model::ReadCommitted));
     let needs_last_values =
-        is_weak && test.maelstrom.is_some() && matches!(data, Data::Transactions(KeyType::RwRegister));
+        is_weak && test.conventions().answers_locally && matches!(data, Data::Transactions(KeyType::RwRegister));
     Some(match data.checker(promise, setting) {
         Some(checker) if needs_last_values => {
             Box::new(WeakRwRegister { isolation: Arc::from(checker), cycles: WriteCycles { recovery } })

@@ -1,6 +1,7 @@
 //! The names of workloads, systems and other choices. A new workload or system needs a file of its own and an entry
 //! here. A new nemesis needs an entry in the harness's table of fault families.
 
+use crate::TestOptions;
 use harness::{
     checker::{
         Bank, Checker, FifoQueue, Linearizability, LongFork, SessionGuarantees, Sessions, SetFull, TotalQueue,
@@ -18,6 +19,7 @@ use harness::{
         redis_sentinel::RedisSentinelSystem,
         zookeeper::ZooKeeperSystem,
     },
+    test::Test,
     workload::Workload,
 };
 use node::{crash_point::CrashPoint, raft::Bug};
@@ -31,18 +33,14 @@ pub const ALL: &str = "all";
 /// The nemesis that stands for a random selection, which depends on the seed.
 pub const SWARM: &str = "swarm";
 
-/// Whitewater's own system.
-pub const RAFT: &str = "raft";
-pub const BLACK_BOX: &str = "raft-black-box";
-
 /// Names that can be chosen, each with a summary.
 #[derive(Clone, Debug)]
 pub struct Names(Cow<'static, [(&'static str, &'static str)]>);
 
 /// The systems under test.
 pub const SYSTEMS: Names = names(&[
-    (RAFT, "Whitewater's own Raft key-value store"),
-    (BLACK_BOX, "the same, tested like any other program: in a sandbox, without its trace and its own faults"),
+    ("raft", "Whitewater's own Raft key-value store"),
+    ("raft-black-box", "the same, tested like any other program: in a sandbox, without its trace and its own faults"),
     ("etcd", "etcd (Debian's package etcd-server)"),
     ("redis-sentinel", "Redis with Sentinel, or Valkey (Debian's package redis-server)"),
     ("nats", "NATS JetStream (Debian's package nats-server)"),
@@ -264,8 +262,8 @@ impl Names {
 
 pub fn system(name: &str) -> Option<Arc<dyn System>> {
     match name {
-        RAFT => Some(Arc::new(RaftSystem)),
-        BLACK_BOX => Some(Arc::new(BlackBoxSystem)),
+        "raft" => Some(Arc::new(RaftSystem)),
+        "raft-black-box" => Some(Arc::new(BlackBoxSystem)),
         "etcd" => Some(Arc::new(EtcdSystem)),
         "redis-sentinel" => Some(Arc::new(RedisSentinelSystem)),
         "nats" => Some(Arc::new(NatsSystem)),
@@ -274,8 +272,16 @@ pub fn system(name: &str) -> Option<Arc<dyn System>> {
     }
 }
 
-/// Returns the workload with this name. `recovery` is how long the nodes may differ, from the first final read on.
-pub fn workload(name: &str, recovery: Duration) -> Option<Box<dyn Workload>> {
+/// Returns the options with the system that `--black-box` chooses, if that is given.
+pub fn with_black_box(options: &TestOptions, is_given: bool) -> TestOptions {
+    TestOptions { system: is_given.then(|| "raft-black-box".to_owned()).or(options.system.clone()), ..options.clone() }
+}
+
+/// Returns the workload with this name, with the times of a test.
+pub fn workload(name: &str, test: &Test) -> Option<Box<dyn Workload>> {
+    let whole_recovery = Duration::from_millis(test.recovery_ms);
+    // The nodes may differ for this long, from the first final read on.
+    let recovery = whole_recovery.saturating_sub(test.wait());
     match name {
         "register" => Some(Box::new(workloads::Register)),
         "follower-reads" => Some(Box::new(workloads::FollowerReads)),
@@ -294,10 +300,16 @@ pub fn workload(name: &str, recovery: Duration) -> Option<Box<dyn Workload>> {
         "g-set" => Some(Box::new(workloads::Broadcast { data: DataType::GrowingSet, recovery })),
         "g-counter" => Some(Box::new(workloads::Sum { may_fall: false, recovery })),
         "pn-counter" => Some(Box::new(workloads::Sum { may_fall: true, recovery })),
-        "kafka" => Some(Box::new(workloads::Kafka { recovery })),
+        // As in Maelstrom, logs are polled for the whole time once more after the wait.
+        "kafka" => Some(Box::new(workloads::Kafka { recovery: whole_recovery })),
         "echo" => Some(Box::new(workloads::Echo)),
         _ => None,
     }
+}
+
+/// Returns a workload with the requests that the settings of the test's system ask for.
+pub(crate) fn adapted(workload: Box<dyn Workload>, test: &Test) -> Box<dyn Workload> {
+    workloads::AsMaelstrom::if_asked(workload, test)
 }
 
 #[cfg(test)]
@@ -310,7 +322,7 @@ mod tests {
         assert!(
             WORKLOADS
                 .iter()
-                .all(|(name, _)| workload(name, Duration::ZERO).is_some_and(|workload| workload.name() == name))
+                .all(|(name, _)| workload(name, &Test::example()).is_some_and(|workload| workload.name() == name))
         );
     }
 

@@ -2,9 +2,9 @@
 
 use crate::{
     config::{self, Span, SpanRange},
-    is_own, registry,
+    registry,
     system_defaults::SystemDefaults,
-    times,
+    system_file, times,
 };
 use harness::{
     nemesis,
@@ -36,7 +36,8 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
     let system = test.system_file.as_ref().map_or(test.system.clone(), |file| file.path.display().to_string());
     // Faults that are given a time do not follow the system.
     let unless = |is_default: bool, ms| if is_default { String::new() } else { time(ms) };
-    let fail_over = (!is_own(test)).then(|| test.fail_over());
+    let has_fixed_times = system_file::profile(test).is_ok_and(|profile| profile.has_fixed_times);
+    let fail_over = (!has_fixed_times).then(|| test.fail_over());
     let unless_usual =
         |name, usual: Duration, ms: u64| (name, unless(usual.as_millis() == ms.into() && !is_in_file(name), ms));
     // The faults of a schedule have their own targets.

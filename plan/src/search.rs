@@ -13,6 +13,7 @@ use harness::{
     runner::offered,
     search::{self, Accepted, Finding, Settings, Space, Variants},
     store::read_text,
+    system::Profile,
     test::Test,
 };
 use node::server::ByteSize;
@@ -69,9 +70,7 @@ impl VariantPlanner {
             let workload = promise::workload(&with(Some(name))?).ok_or("the workload has no constructor")?;
             offered(workload, &*system).map(|workload| workload.reads())
         };
-        // Only the own store promises something about reads at any node.
-        let reads_anywhere =
-            usual.system_file.is_none() && [registry::RAFT, registry::BLACK_BOX].contains(&&*usual.system);
+        let reads_anywhere = Profile::of(&*system, &usual).offers_any_reads;
         let is_promised = |reads| reads == ReadConsistency::Leader || reads_anywhere;
         let workloads = match named.or((!search::Planner::is_free(&self, "workload")).then_some(&usual.workload)) {
             Some(names) => {
@@ -79,8 +78,7 @@ impl VariantPlanner {
             }
             None => all().filter(|name| reads(name).is_ok_and(is_promised)).map(str::to_owned).collect(),
         };
-        let has_disk_faults = crate::is_own(&usual);
-        Space::new(Box::new(self), usual, system, workloads, (reads_anywhere, has_disk_faults))
+        Space::new(Box::new(self), usual, system, workloads)
     }
 }
 

@@ -4,7 +4,7 @@ use crate::{registry, system_defaults::SystemDefaults, toml_text};
 use harness::{
     store::read_text,
     system::{
-        System,
+        Profile, System,
         described::{DescribedSystem, Description},
         maelstrom::MaelstromSystem,
     },
@@ -47,6 +47,20 @@ pub fn system(test: &Test) -> Result<Arc<dyn System>, String> {
 /// Returns the absolute form of a path that the user named, or the path itself if this fails.
 pub fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
+}
+
+/// Returns the profile of the system of a test.
+///
+/// # Errors
+/// As for [`chosen`].
+pub fn profile(test: &Test) -> Result<Profile, String> {
+    Ok(Profile::of(&*system(test)?, test))
+}
+
+/// Returns an example of a test, with the fields that describe this system.
+pub(crate) fn draft(system: &dyn System, system_file: Option<SystemFile>) -> Test {
+    let maelstrom = system.maelstrom().cloned().map(Box::new);
+    Test { system: system.name().to_owned(), system_file, maelstrom, ..Test::example() }
 }
 
 fn built_in(name: &str) -> Result<Arc<dyn System>, String> {

@@ -59,9 +59,8 @@ pub fn check(budget: Span, test: &TestOptions) -> Result<u64, Failure> {
 
 /// Searches, and returns the result with its folder.
 pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
-    let system = options.black_box.then(|| registry::BLACK_BOX.to_owned()).or(options.test.system.clone());
-    let variants =
-        plan::search::variants(&TestOptions { system, ..options.test.clone() }).map_err(Failure::bad_input)?;
+    let given = registry::with_black_box(&options.test, options.black_box);
+    let variants = plan::search::variants(&given).map_err(Failure::bad_input)?;
     let usual = &variants.first().usual;
     let accepted =
         options.accept.as_deref().map(plan::search::read_accepted).transpose().map_err(Failure::bad_input)?;

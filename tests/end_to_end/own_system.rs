@@ -8,8 +8,9 @@ use harness::{
     nemesis::{self, FAMILIES},
     outcome::{CallError, Completion},
     runner::{self, RunError},
-    system::{BoxFuture, NodeSpec, NodeStatus, System},
-    test::Test,
+    store::RunDir,
+    system::{BoxFuture, NodeSpec, NodeStatus, Profile, System},
+    test::{Conventions, Test},
 };
 use serde_json::{Value, json};
 use std::{
@@ -17,6 +18,7 @@ use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader as LineReader, Write},
     net::{SocketAddr, TcpListener},
+    path::Path,
     process::Command,
     sync::{Arc, Mutex},
     thread,
@@ -41,6 +43,8 @@ const IS_MORTAL: &str = "NOTEBOOK_IS_MORTAL";
 struct Notebook {
     is_forgetful: bool,
     is_mortal: bool,
+    /// With these, the system states a profile.
+    conventions: Option<Conventions>,
 }
 
 impl System for Notebook {
@@ -49,6 +53,10 @@ impl System for Notebook {
     }
     fn summary(&self) -> &'static str {
         "registers on one server"
+    }
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let usual = Profile::new(test, test.fail_over());
+        Some(Profile { has_links: false, names_leader: false, conventions: self.conventions.clone()?, ..usual })
     }
     fn command(&self, _: &Test, node: &NodeSpec) -> Command {
         let mut command = Command::new(std::env::current_exe().expect("the name of this program"));
@@ -137,7 +145,10 @@ fn server() {
 }
 
 fn run(nemesis: &[&str], notebook: Notebook) -> Result<Results, RunError> {
-    let out = crate::folder();
+    run_in(crate::folder().path(), nemesis, notebook).map(|(results, _)| results)
+}
+
+fn run_in(out: &Path, nemesis: &[&str], notebook: Notebook) -> Result<(Results, RunDir), RunError> {
     let nemesis = nemesis.iter().map(|name| (*name).to_owned()).collect();
     let test = Test {
         nodes: 1,
@@ -145,13 +156,13 @@ fn run(nemesis: &[&str], notebook: Notebook) -> Result<Results, RunError> {
         time_limit_ms: 3000,
         recovery_ms: 3000,
         fail_fast: true,
-        out: out.path().to_owned(),
+        out: out.to_owned(),
         ..Test::example()
     };
     let (plan, (_interrupt, interrupted)) = (nemesis::plan(&test), watch::channel(false));
     let run = runner::run(test, Arc::new(notebook), Box::new(Register), plan, &[], interrupted);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
-    runtime.block_on(run).map(|(results, _)| results)
+    runtime.block_on(run)
 }
 
 #[test]
@@ -170,6 +181,24 @@ fn a_test_that_is_to_fail_fast_ends_when_a_node_has_ended_by_itself() {
     assert_eq!(results.checkers["processes"].verdict, Verdict::Invalid, "{}", results.reason);
     let reason = "because of a violation: processes: node n1 ended by itself: exit status: 3";
     assert!(results.warnings.iter().any(|warning| warning.ends_with(reason)), "{:?}", results.warnings);
+}
+
+#[test]
+fn a_profile_names_the_nodes_and_the_keys_and_says_what_is_demanded() {
+    let conventions = Conventions {
+        node_names: vec!["desk".to_owned()],
+        key_prefix: "page".to_owned(),
+        demands_service: false,
+        ..Conventions::default()
+    };
+    let notebook = Notebook { is_mortal: true, conventions: Some(conventions), ..Notebook::default() };
+    let out = crate::folder();
+    let (results, run) = run_in(out.path(), &[], notebook).expect("results");
+    assert!(results.reason.contains("node desk ended by itself"), "{}", results.reason);
+    assert!(!results.checkers.contains_key("availability"));
+    assert!(fs::read_to_string(run.history()).expect("a history").contains("\"page1\""));
+    let saved: Test = serde_json::from_slice(&fs::read(run.test()).expect("a file")).expect("a test");
+    assert_eq!(saved.node_names(), ["desk"]);
 }
 
 #[test]

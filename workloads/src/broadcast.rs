@@ -15,10 +15,6 @@ use serde_json::json;
 use std::time::Duration;
 
 const KEY: &str = "set";
-/// Up to this number of elements, half of the operations are reads. Then reads become rare, because each returns them all.
-const ELEMENTS_FEW: f64 = 2000.0;
-/// The same for a run as Maelstrom, whose messages per operation depend on the share of reads.
-const ELEMENTS_FEW_AS_MAELSTROM: f64 = 4000.0;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Broadcast {
@@ -39,7 +35,7 @@ impl Workload for Broadcast {
 
     fn generator(&self, test: &Test) -> Box<dyn Generator> {
         let add = if self.data == DataType::Broadcast { "broadcast" } else { "add" };
-        let few = if test.is_as_maelstrom() { ELEMENTS_FEW_AS_MAELSTROM } else { ELEMENTS_FEW };
+        let few = test.conventions().small_set_size.into();
         Box::new(Elements { rng: rng(test.seed, "broadcast"), add, added: 0, few })
     }
 

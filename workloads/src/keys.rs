@@ -1,6 +1,6 @@
-//! The keys in use: a window that slides over `k1`, `k2`, … Nodes of Maelstrom get numbers, so their keys have no `k`.
+//! The keys in use: a window that slides over `k1`, `k2`, …, unless the conventions of the test have other names.
 
-use harness::test::Test;
+use harness::test::{Conventions, Test};
 use serde_json::Value;
 use std::collections::VecDeque;
 
@@ -15,8 +15,6 @@ const SEEN_MAX: usize = 4;
 pub(crate) const RECENT_MAX: usize = 1_000;
 /// The greatest number of older keys that get a final read. They show whether an early fault has lost data.
 pub(crate) const OLDER_MAX: usize = 500;
-/// The default of Maelstrom's `--key-count`.
-const KEYS_OF_MAELSTROM: usize = 10;
 
 /// The keys in use, and the retired ones that get a final read.
 pub(crate) struct Keys {
@@ -24,7 +22,7 @@ pub(crate) struct Keys {
     /// The latest retired keys, oldest first.
     recent: VecDeque<String>,
     older: Sample,
-    prefix: &'static str,
+    prefix: String,
     /// The number of the newest key.
     newest: u64,
     /// The number of operations after which a key is retired.
@@ -68,20 +66,18 @@ impl Sample {
 impl Keys {
     /// Creates a window of `active` keys.
     pub(crate) fn new(active: usize) -> Keys {
-        Keys::named("k", 1, active)
+        Keys::named(Conventions::default(), active)
     }
 
     /// Creates a window of `active` keys, named as the nodes of this test see them.
     pub(crate) fn of(test: &Test, active: usize) -> Keys {
-        // The probes of the harness use the key 0.
-        test.maelstrom
-            .as_ref()
-            .map_or_else(|| Keys::new(active), |nodes| Keys::named("", u64::from(!nodes.as_maelstrom), active))
+        Keys::named(test.conventions(), active)
     }
 
-    fn named(prefix: &'static str, first: u64, active: usize) -> Keys {
+    fn named(conventions: Conventions, active: usize) -> Keys {
+        let Conventions { key_prefix: prefix, first_key_number: first, .. } = conventions;
         let newest = (first + active as u64).saturating_sub(1);
-        let active: Vec<_> = (first..).take(active).map(|number| Key::new(prefix, number)).collect();
+        let active: Vec<_> = (first..).take(active).map(|number| Key::new(&prefix, number)).collect();
         let older = Sample { keys: Vec::new(), offered: 0, stride: 1 };
         Keys { prefix, newest, active, recent: VecDeque::new(), older, operations_max: OPERATIONS_MAX }
     }
@@ -90,13 +86,11 @@ impl Keys {
         Keys { operations_max, ..self }
     }
 
-    /// Creates the window of a workload with transactions or logs, as the settings of Maelstrom nodes shape it.
+    /// Creates the window of a workload with transactions or logs, as the conventions of the test shape it.
     pub(crate) fn shaped(test: &Test) -> Keys {
-        let usual = (test.concurrency / 3).max(2);
-        let Some(shape) = &test.maelstrom else { return Keys::new(usual) };
-        let usual = if shape.as_maelstrom { KEYS_OF_MAELSTROM } else { usual };
-        Keys::of(test, shape.key_count.map_or(usual, |keys| keys.get().into()))
-            .retiring_after(shape.max_writes_per_key.get())
+        let Conventions { key_count, writes_per_key, .. } = test.conventions();
+        let active = key_count.unwrap_or((test.concurrency / 3).max(2));
+        Keys::of(test, active).retiring_after(writes_per_key.unwrap_or(OPERATIONS_MAX))
     }
 
     /// Returns the name of the key at position `slot`.
@@ -107,7 +101,7 @@ impl Keys {
     /// Returns a new key that is retired at once.
     pub(crate) fn spare(&mut self) -> String {
         self.newest += 1;
-        let name = Key::new(self.prefix, self.newest).name;
+        let name = Key::new(&self.prefix, self.newest).name;
         self.remember(name.clone());
         name
     }
@@ -180,7 +174,7 @@ impl Keys {
 
     fn retire(&mut self, slot: usize) {
         self.newest += 1;
-        let key = std::mem::replace(&mut self.active[slot], Key::new(self.prefix, self.newest));
+        let key = std::mem::replace(&mut self.active[slot], Key::new(&self.prefix, self.newest));
         self.remember(key.name);
     }
 

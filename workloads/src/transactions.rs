@@ -15,8 +15,6 @@ use serde_json::{Value, json};
 const TXN: &str = "txn";
 /// The micro-operation of a read.
 const READ: &str = "r";
-/// The greatest number of micro-operations in a transaction, unless the test has another.
-const OPERATIONS_MAX: usize = 4;
 /// The share of the transactions that begin a pair, if there are pairs.
 const PAIRS: f64 = 0.05;
 
@@ -46,8 +44,8 @@ impl Transactions {
             keys: Keys::shaped(test),
             write,
             written: 0,
-            steps_max: test.maelstrom.as_ref().map_or(OPERATIONS_MAX, |shape| shape.max_txn_length.get().into()),
-            counts_only_writes: test.maelstrom.is_some(),
+            steps_max: test.conventions().transaction_steps_max,
+            counts_only_writes: test.conventions().writes_per_key.is_some(),
             has_pairs: false,
             second: None,
         }

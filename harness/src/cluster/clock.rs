@@ -21,7 +21,7 @@ pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
 impl Cluster {
     /// Makes the programs of a node wait by its clock, without which their monotonic clock could not be wrong.
     pub(super) fn follow_clock(&self, node: &str, commands: &mut NodeCommands) {
-        if let Some(clock) = self.clock(node).filter(|_| self.system.allows_tracing()) {
+        if let Some(clock) = self.clock(node).filter(|_| self.profile.allows_tracing) {
             clock.follow(&mut commands.main);
             commands.others.iter_mut().for_each(|(_, command)| clock.follow(command));
         }
@@ -34,7 +34,7 @@ impl Cluster {
         clock: &Arc<NodeClock>,
         request: &InnerRequest,
     ) -> io::Result<BTreeMap<String, i64>> {
-        let (clock, carried_out, is_traced) = (Arc::clone(clock), request.clone(), self.system.allows_tracing());
+        let (clock, carried_out, is_traced) = (Arc::clone(clock), request.clone(), self.profile.allows_tracing);
         // Measuring a clock takes a few milliseconds.
         let done = spawn_blocking(move || carry_out(&clock, &carried_out, is_traced)).await;
         let mut numbers = done.map_err(io::Error::other)??;

@@ -60,7 +60,7 @@ impl Cluster {
 
     /// Prints the lines that the nodes write to standard error, if the test asks for that.
     pub(crate) async fn print_logs(&self) -> Infallible {
-        let is_asked = self.test.maelstrom.as_ref().is_some_and(|nodes| nodes.printed.logs);
+        let is_asked = self.post().is_some_and(|post| post.settings().printed.logs);
         let mut logs = Vec::from_iter(self.nodes().iter().map(|node| (node, Tail::from_start(self.outputs(node)))));
         if !is_asked {
             return pending().await;

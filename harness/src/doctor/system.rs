@@ -90,7 +90,7 @@ pub async fn examine(
         for (name, data, tries) in kinds.iter().chain(&parts) {
             lines.say(name, subject.try_operations(*data, tries).await);
         }
-        if system.names_leader() {
+        if cluster.profile().names_leader {
             lines.say("leader", subject.leader(None).await.map(|leader| format!("{leader} leads")));
         }
         for action in system.actions() {
@@ -147,7 +147,7 @@ impl Subject<'_> {
 
     /// Waits until a node leads that is not `old`.
     async fn leader(&self, old: Option<&str>) -> Result<String, String> {
-        let (start, limit) = (Instant::now(), OVERTIME * self.cluster.system().fail_over(self.cluster.test()));
+        let (start, limit) = (Instant::now(), OVERTIME * self.cluster.profile().fail_over);
         while start.elapsed() < limit {
             match self.cluster.leader().await {
                 Some((leader, _)) if Some(leader.as_str()) != old => return Ok(leader),
@@ -166,14 +166,14 @@ impl Subject<'_> {
 
     /// An operation that changed nothing is repeated at the next node, because a follower may refuse it or be behind.
     async fn try_operations(&self, data: DataType, tries: &[operations::Try]) -> Result<String, String> {
-        let (system, homes, client) = (self.cluster.system(), self.nodes.len(), |process| self.client(data, process));
+        let (homes, client) = (self.nodes.len(), |process| self.client(data, process));
         let (mut process, mut current, mut times, mut offset) = (0, client(0), Vec::new(), 0);
         for one in tries {
             let (first, begun) = (process, Instant::now());
             loop {
                 current.prepare().await;
                 // The first operation on a key may have to create a table or a queue.
-                let (start, limit) = (Instant::now(), self.timeout().max(system.fail_over(self.cluster.test())));
+                let (start, limit) = (Instant::now(), self.timeout().max(self.cluster.profile().fail_over));
                 let Err(miss) = one.with(&mut *current, limit, &mut offset).await else {
                     break times.push(format!("{} {}", one.operation.f, since(start)));
                 };
@@ -189,8 +189,8 @@ impl Subject<'_> {
     }
 
     /// Measures the time until the others serve, from now on. `node` was just killed.
-    async fn fail_over(&self, node: &str, has_led: bool, keys: Option<&mut Keys<'_>>) -> Result<String, String> {
-        let (start, limit) = (Instant::now(), self.cluster.system().fail_over(self.cluster.test()));
+    async fn try_fail_over(&self, node: &str, has_led: bool, keys: Option<&mut Keys<'_>>) -> Result<String, String> {
+        let (start, limit) = (Instant::now(), self.cluster.profile().fail_over);
         let successor = match has_led {
             true => format!("{} leads, and", self.leader(Some(node)).await?),
             false => "the file names no leader;".to_owned(),
@@ -218,8 +218,8 @@ impl Subject<'_> {
     /// Kills the leader, or the first node, waits for the others to serve if they should, and starts it again.
     async fn kill_and_restart(&self, lines: &Lines<'_>) {
         let (cluster, test) = (self.cluster, self.cluster.test());
-        let limit = cluster.system().fail_over(test);
-        let leader = if cluster.system().names_leader() { self.leader(None).await.ok() } else { None };
+        let limit = cluster.profile().fail_over;
+        let leader = if cluster.profile().names_leader { self.leader(None).await.ok() } else { None };
         let node = leader.as_ref().unwrap_or(&cluster.nodes()[0]);
         let first = test.first_nodes().len();
         let can_fail_over =
@@ -240,7 +240,7 @@ impl Subject<'_> {
         if !test.demands_service() {
             (lines.print)("note     fail-over: not tried, because the file has no `fail_over`");
         } else if can_fail_over {
-            lines.say("fail-over", self.fail_over(node, leader.is_some(), keys.as_mut()).await);
+            lines.say("fail-over", self.try_fail_over(node, leader.is_some(), keys.as_mut()).await);
         } else {
             (lines.print)("note     fail-over: not tried, because the system needs each of these nodes");
         }

@@ -5,7 +5,7 @@ use super::{Aim, Event, Family, FaultKind, PlannedFault, Target, Wait, are_all, 
 use crate::{
     clock,
     net::grudge::Shape,
-    system::{InnerFaults, NodePart, System},
+    system::{InnerFaults, NodePart, Profile, System},
     test::{NetworkKind, Test},
 };
 
@@ -62,7 +62,7 @@ impl Need {
         match self {
             Need::Processes | Need::ClientLinks => true,
             Need::NewProgram => has_new_program,
-            Need::Links => system.has_links(),
+            Need::Links => Profile::flags_of(system).has_links,
             Need::Members => system.membership().is_some(),
             Need::Transfer => system.membership().is_some_and(|members| members.can_transfer()),
             Need::Actions => !system.actions().is_empty(),
@@ -78,7 +78,8 @@ impl Need {
 
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
-    let is_met = |kind: &&FaultKind| kind.needs.is_met(system, system.needs_sandbox(), false);
+    let is_in_sandbox = Profile::flags_of(system).network == Some(NetworkKind::Sandbox);
+    let is_met = |kind: &&FaultKind| kind.needs.is_met(system, is_in_sandbox, false);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
 }
 
@@ -100,6 +101,7 @@ fn can_await_files(system: &dyn System, test: &Test) -> bool {
 /// Returns why this system cannot have all faults of a plan in this test, if there is a reason.
 pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Option<String> {
     let name = system.name();
+    let profile = Profile::of(system, test);
     let mut kinds = faults.iter().map(|fault| fault.kind);
     if let Some(kind) = kinds.find(|kind| !is_suitable(kind, system, test)) {
         return Some(format!("{name} cannot have the fault `{}`: it needs {}", kind.full_name(), kind.needs.summary()));
@@ -114,11 +116,11 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
         ));
     }
     let mut events = faults.iter().flat_map(|fault| &fault.when).filter_map(Wait::event);
-    if !system.names_leader() && events.any(|event| matches!(event, Event::Role(_))) {
+    if !profile.names_leader && events.any(|event| matches!(event, Event::Role(_))) {
         return Some(format!("{name} cannot have faults that wait for a role: its nodes do not say who leads"));
     }
     let waits = |fault: &PlannedFault| fault.when.iter().any(|wait| matches!(wait, Wait::Snapshot(_)));
-    let is_refused = !system.has_trace() && faults.iter().any(waits);
+    let is_refused = !profile.has_trace && faults.iter().any(waits);
     is_refused.then(|| format!("{name} cannot have faults that wait for a snapshot: its nodes write no trace"))
 }
 
@@ -126,7 +128,7 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
 /// that are drawn hit a random node if no leader is known.
 pub fn refusal_of_schedule(faults: &[PlannedFault], system: &dyn System) -> Option<String> {
     let at_leader = |fault: &PlannedFault| matches!(fault.aim, Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader));
-    let is_refused = !system.names_leader() && faults.iter().any(at_leader);
+    let is_refused = !Profile::flags_of(system).names_leader && faults.iter().any(at_leader);
     is_refused
         .then(|| format!("{} cannot have faults that hit the leader: its nodes do not say who leads", system.name()))
 }

@@ -9,7 +9,7 @@ use crate::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
     store::HistoryWriter,
-    system::System,
+    system::{Profile, System},
     test::ObservedClients,
     workload::Workload,
 };
@@ -154,7 +154,8 @@ impl Clients {
         mut client: Box<dyn Client>,
     ) -> io::Result<ProcessId> {
         let homes = self.homes as u64;
-        let stays = !self.system.redirects_clients() && homes <= self.concurrency && process % self.concurrency < homes;
+        let redirects = Profile::flags_of(&*self.system).redirects_clients;
+        let stays = !redirects && homes <= self.concurrency && process % self.concurrency < homes;
         let stays = stays || client.keeps_home();
         // The home moves on by one node with each successor, so it is the same again after as many as there are homes.
         let step = self.concurrency * if stays { homes } else { 1 };

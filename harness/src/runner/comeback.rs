@@ -51,8 +51,7 @@ pub(super) async fn await_nodes(cluster: &Cluster, nodes: &[String], healing: In
             WorldError::NotAnswering { error, .. } | WorldError::NotReady { error, .. } => error.to_string(),
             _ => format!("it is {}", cluster.state(node)),
         };
-        // The command `maelstrom` has no such option.
-        let option = if cluster.test().is_as_maelstrom() { "" } else { " (--recovery)" };
+        let option = if cluster.test().conventions().has_recovery_option { " (--recovery)" } else { "" };
         Some(format!("node {node} did not come back within {} after the faults{option}: {why}", Span(limit)))
     });
     join_all(missing).await.into_iter().flatten().collect()
@@ -150,12 +149,12 @@ impl Shortfalls {
 }
 
 fn must_all_answer(cluster: &Cluster, rounds: Rounds) -> bool {
-    cluster.system().reads_at_every_node() || cluster.test().reads_at_any_node() || rounds == Rounds::UntilNodesAgree
+    cluster.profile().reads_at_every_node || cluster.test().reads_at_any_node() || rounds == Rounds::UntilNodesAgree
 }
 
 fn readers(cluster: &Cluster, clients: &Clients, leaders: &Leaders, limit: Duration, rounds: Rounds) -> Vec<Reader> {
-    let (system, fail_over) = (cluster.system(), cluster.test().fail_over());
-    if system.redirects_clients() && clients.reads == ReadConsistency::Leader {
+    let fail_over = cluster.test().fail_over();
+    if cluster.profile().redirects_clients && clients.reads == ReadConsistency::Leader {
         return vec![Reader { home: None, patience: limit }];
     }
     let served = clients.counts.first_successes().clone();

@@ -30,7 +30,7 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
 /// operations.
 fn proof_time(cluster: &Cluster) -> Duration {
     let test = cluster.test();
-    Duration::from_millis(test.operation_timeout_ms).max(cluster.system().short_timeout(test))
+    Duration::from_millis(test.operation_timeout_ms).max(cluster.profile().short_timeout)
 }
 
 /// Returns whether a node has worked normally between its last error and its stop.

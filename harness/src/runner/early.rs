@@ -11,7 +11,7 @@ use crate::{
     history::{Fault, Operation},
     nemesis::Schedule,
     store::RunDir,
-    system::System,
+    system::Profile,
     test::Test,
     workload::Workload,
 };
@@ -29,11 +29,11 @@ pub(super) struct Early {
 
 impl Early {
     /// Creates a check for a run of this test.
-    pub(super) fn new(test: &Test, run: &RunDir, workload: &dyn Workload, system: &dyn System) -> Early {
+    pub(super) fn new(test: &Test, run: &RunDir, workload: &dyn Workload, profile: &Profile) -> Early {
         let mut checkers = workload.checkers();
         let names = [Linearizability::default().name(), Sequential::NAME, Eventual::NAME, AtLeastOnce::NAME];
         checkers.retain(|checker| names.contains(&checker.name()));
-        Early { traces: system.has_trace().then(|| Traces::of(test, run)), checkers, schedule: run.schedule() }
+        Early { traces: profile.has_trace.then(|| Traces::of(test, run)), checkers, schedule: run.schedule() }
     }
 
     fn faults(&self) -> Vec<Fault> {

@@ -23,7 +23,7 @@ use crate::{
     nemesis::{self, UNEXPLAINED},
     net::{ProxyCost, Traffic},
     store::{Recorded, RunDir},
-    system::LogRules,
+    system::{LogRules, Profile},
     test::{NetworkKind, Test},
     workload::Workload,
     world::UnexpectedExit,
@@ -50,9 +50,7 @@ pub(super) struct Facts {
     pub(super) sources: Sources,
     pub(super) recorded: Recorded,
     pub(super) checkers: Vec<Box<dyn Checker>>,
-    pub(super) has_trace: bool,
-    /// Whether the nodes are connected to each other.
-    pub(super) has_links: bool,
+    pub(super) profile: Profile,
     pub(super) faults: Vec<Fault>,
     /// Whether the faults come from a schedule, and not from the test's nemeses.
     pub(super) are_scheduled: bool,
@@ -98,7 +96,7 @@ pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&R
 
 /// Judges a run. This can take long, so it must not be called on an async thread.
 pub(super) fn judge(mut facts: Facts) -> Results {
-    let (traces, safety) = traces(&facts.sources, facts.has_trace, &mut facts.warnings);
+    let (traces, safety) = traces(&facts.sources, facts.profile.has_trace, &mut facts.warnings);
     let mut record = gather(&mut facts, traces);
     // A node that is only assumed can make a write seem to be seen at another node, but cannot hide that it was.
     let unseen = checker::unseen_writes(&record);
@@ -107,8 +105,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
     let mut results = checker::judge(&record, &facts.checkers, Budget::default()).1;
-    // A search confirms the outages of its trials by replays.
-    if let Some(outages) = results.get_mut(AvailabilityRule.name()).filter(|_| !facts.sources.test.notes_events) {
+    if let Some(outages) = results.get_mut(AvailabilityRule.name()).filter(|_| !facts.sources.test.confirms_outages) {
         facts.load.excuse(outages, &record);
     }
     let (processes, network) = (
@@ -118,7 +115,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     // If the record is not valid, no checker may report a violation based on it. Unexpected ends of nodes are reported
     // nevertheless.
     let is_fit = results.get(RECORD).is_none_or(|record| record.verdict == Verdict::Valid);
-    if facts.has_trace && is_fit {
+    if facts.profile.has_trace && is_fit {
         results.insert(raft_safety::NAME.to_owned(), safety);
     }
     let nodes = [&record.nodes[..], &record.spares].concat();
@@ -126,9 +123,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     results.extend(logs.map(|result| (LOGS.to_owned(), result)));
     results.extend(facts.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
     results.insert(NETWORK.to_string(), network);
-    if let Some((traffic, nodes)) = facts.traffic.as_ref().zip(facts.sources.test.maelstrom.as_ref()) {
+    if let Some(traffic) = &facts.traffic {
         let is_whole = !facts.interrupted && facts.trouble.is_none() && facts.exits.is_empty();
-        traffic::judge((traffic, is_whole), nodes, (&record, facts.clock), &mut results);
+        traffic::judge((traffic, is_whole), &facts.profile.conventions, (&record, facts.clock), &mut results);
     }
     let verdict = if is_fit { checker::judge::safety(&results) } else { Verdict::Unknown };
     let half = if facts.trouble.is_some() { Verdict::Unknown } else { Verdict::Valid };
@@ -137,7 +134,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let (are_named, demands_service) = (facts.are_named, facts.sources.test.demands_service());
     let needed = match (facts.are_scheduled, are_named) {
         // No other node can serve in place of one that is down.
-        _ if !facts.has_links || !demands_service => Service::Ever,
+        _ if !facts.profile.has_links || !demands_service => Service::Ever,
         (true, _) => Service::Ever,
         (false, true) => Service::DuringEach,
         (false, false) => Service::DuringAny,
@@ -170,7 +167,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     }
     let obstacles = obstacles(&findings, gap.map(|(sentence, _)| sentence));
     let mut coverage = checker::coverage(&record);
-    if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.has_trace && record.nodes.len() > 1) {
+    if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.profile.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
     let (exit, reason) = qualify((exit_code.into(), reason), &record, &coverage, remarks, &mut facts);
@@ -237,7 +234,7 @@ fn qualify(
     }
     let missing =
         fail_over::missing(&facts.sources.test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
-    let has_fail_overs = facts.has_links && facts.sources.test.demands_service();
+    let has_fail_overs = facts.profile.has_links && facts.sources.test.demands_service();
     gaps.extend(missing.filter(|_| has_fail_overs).map(|missing| (missing.sentence, missing.is_decisive)));
     gaps.sort_by_key(|(_, is_decisive)| !is_decisive);
     let Some(&(_, is_decisive)) = gaps.first() else { return (code, reason) };

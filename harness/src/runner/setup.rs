@@ -26,7 +26,7 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
     if !cluster.test().has_probes() {
         return Ok(());
     }
-    if !system.names_leader() {
+    if !cluster.profile().names_leader {
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
         let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
@@ -49,7 +49,7 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         return Ok(());
     }
     let sentence = format!("the cluster, unharmed, elected no leader within {}", Span(limit));
-    if !system.is_described() {
+    if !cluster.profile().has_user_probes {
         return Err(NotUp::System(sentence));
     }
     let printed = cluster.statuses().await.into_iter().filter_map(|(_, status)| status.ok()?.leader);

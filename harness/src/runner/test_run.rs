@@ -30,7 +30,7 @@ use crate::{
     net::{ProxyCost, Traffic, measure_cost},
     span::Span,
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
-    system::{self, System},
+    system::{self, Profile, System},
     test::{KeepData, NetworkKind, Pacing, Test},
     workload::Workload,
     world::{UnexpectedExit, WorldError},
@@ -113,22 +113,24 @@ pub async fn run(
     observers: &[Arc<dyn Observer>],
     interrupt: flag::Receiver<bool>,
 ) -> Result<(Results, RunDir), RunError> {
+    let profile = Profile::of(&*system, &test);
+    test.adopt(profile.conventions);
     let workload = offered(workload, &*system).map_err(RunError::Refused)?;
     if let Some(refusal) = nemesis::refusal(&plan, &*system, &test) {
         return Err(RunError::Refused(refusal));
     }
-    if system.needs_sandbox() && test.network != NetworkKind::Sandbox {
-        return Err(RunError::Refused(format!("{} runs only in a sandbox: use --network sandbox", system.name())));
-    }
-    if system.maelstrom().is_some() != (test.network == NetworkKind::Pipes) {
-        return Err(RunError::Refused("the nodes of Maelstrom, and only they, use the network `pipes`".to_owned()));
+    if !profile.network.map_or(NetworkKind::ALL.contains(&test.network), |only| only == test.network) {
+        return Err(RunError::Refused(match profile.network {
+            Some(NetworkKind::Sandbox) => format!("{} runs only in a sandbox: use --network sandbox", system.name()),
+            _ => format!("{} cannot run in the network `{}`", system.name(), test.network.name()),
+        }));
     }
     if let Some(missing) = system::missing(system.programs(), &test) {
         return Err(RunError::Refused(missing));
     }
     // A replay keeps what its run has observed, if the system's own time is only assumed.
-    let observed = test.fail_over_ms.filter(|_| !system.states_fail_over());
-    test.fail_over_ms = observed.max(Some(system.fail_over(&test).as_millis() as u64));
+    let observed = test.fail_over_ms.filter(|_| !profile.states_fail_over);
+    test.fail_over_ms = observed.max(Some(profile.fail_over.as_millis() as u64));
     test.awaits_files |= plan.iter().any(PlannedFault::awaits_file);
     machine::raise_open_files();
     let watchers = Watchers::new(observers);
@@ -181,9 +183,9 @@ async fn begin(
 ) -> Result<Results, RunError> {
     let refusals = machine::refusals();
     watchers.phase(Phase::Setup);
-    // Measure the proxies before the nodes compete for the processors. In a search, other trials always do.
+    // Measure the proxies before the nodes compete for the processors.
     let proxies = match test.network {
-        NetworkKind::Proxies if !test.notes_events => measure_cost().await.map(Some),
+        NetworkKind::Proxies if !test.shares_machine => measure_cost().await.map(Some),
         _ => Ok(None),
     };
     let proxies = proxies.unwrap_or_else(|error| {
@@ -213,7 +215,7 @@ async fn begin(
         results = Box::pin(life.live(plan)) => results,
         never = cluster.restart_stopped() => match never {},
         never = cluster.print_logs() => match never {},
-        error = cluster.detached(), if system.is_described() => Err(error.into()),
+        error = cluster.detached(), if cluster.profile().may_detach => Err(error.into()),
     };
     watchers.phase(Phase::Teardown);
     cluster.stop().await;
@@ -325,6 +327,7 @@ impl TestRun<'_> {
         let history = HistoryWriter::create(&self.run.history(), move || clock.now());
         let history = Arc::new(history.map_err(|error| self.history_error(error))?);
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
+        let profile = self.cluster.profile();
         let clients = Arc::new(Clients {
             system: Arc::clone(self.system),
             nodes: Arc::clone(&self.nodes),
@@ -335,7 +338,7 @@ impl TestRun<'_> {
             counts: Arc::new(Counts::default()),
             clock,
             concurrency: self.test.concurrency as u64,
-            timeouts: [timeout, timeout.min(self.system.short_timeout(self.test))],
+            timeouts: [timeout, timeout.min(profile.short_timeout)],
         });
         let timed = if self.test.pacing.is_some() { &[] } else { plan.as_slice() };
         let log = FaultLog::new(self.watchers, &history, self.run, clock.epoch(), timed);
@@ -365,13 +368,12 @@ impl TestRun<'_> {
         let mut facts = Facts {
             sources,
             recorded: history.recorded(),
-            checkers: judging::checkers(&*self.workload, self.test, (!self.system.has_trace()).then_some(self.run)),
-            has_trace: self.system.has_trace(),
-            has_links: self.system.has_links(),
+            checkers: judging::checkers(&*self.workload, self.test, (!profile.has_trace).then_some(self.run)),
+            profile: profile.clone(),
             faults: progress.faults,
             are_scheduled: plan != nemesis::plan_for(&**self.system, self.test),
             are_named: nemesis::are_named(self.test, &**self.system),
-            leaders: self.system.names_leader().then_some(leaders),
+            leaders: profile.names_leader.then_some(leaders),
             exits,
             log_rules: self.system.log_rules(),
             own_check: progress.own_check,
@@ -510,7 +512,7 @@ impl TestRun<'_> {
             return test;
         }
         test.time_limit_ms = test.time_limit_ms.max(progress.workload_end.unwrap_or(0) / 1_000_000);
-        if self.system.states_fail_over() {
+        if self.cluster.profile().states_fail_over {
             return test;
         }
         let successes = clients.history.so_far().into_iter().filter(|operation| operation.outcome == Outcome::Ok);

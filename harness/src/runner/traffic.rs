@@ -9,7 +9,7 @@ use crate::{
     history::{MISMATCH, Operation, Outcome},
     net::{Mistake, Traffic},
     span::Span,
-    test::Maelstrom,
+    test::Conventions,
 };
 use stalls::Stalls;
 use std::{collections::BTreeMap, time::Duration};
@@ -41,7 +41,7 @@ fn verdict(is_kept: bool, may_be_kept: bool) -> Verdict {
 /// an interruption, nor a failure of the harness, nor a crash of a node.
 pub(super) fn judge(
     (traffic, is_whole): (&Traffic, bool),
-    settings: &Maelstrom,
+    conventions: &Conventions,
     (record, clock): (&Record, Clock),
     results: &mut Results,
 ) {
@@ -75,9 +75,9 @@ pub(super) fn judge(
         .insert(NETWORK.to_owned(), CheckResult { verdict: Verdict::Valid, summary, counts, violations: Vec::new() });
 
     let stalls = Stalls(stalls.iter().map(|(from, to)| (clock.time(*from), clock.time(*to))).collect());
-    let figures = figures(settings, servers, (record, &stalls), results);
+    let figures = figures(conventions, servers, (record, &stalls), results);
     results.extend(limits(&figures).map(|result| (LIMITS.to_owned(), result)));
-    if settings.as_maelstrom && is_whole && mistakes.is_empty() {
+    if conventions.demands_answers && is_whole && mistakes.is_empty() {
         results.extend(answers::judge(record, &stalls).map(|result| (answers::NAME.to_owned(), result)));
     }
 }
@@ -106,21 +106,20 @@ fn limits(figures: &[Figure]) -> Option<CheckResult> {
 }
 
 fn figures(
-    settings: &Maelstrom,
+    conventions: &Conventions,
     messages: f64,
     (record, stalls): (&Record, &Stalls),
     results: &Results,
 ) -> Vec<Figure> {
-    let (limits, mut figures) = (&settings.limits, Vec::new());
-    let counts = |operation: &&Operation| match settings.as_maelstrom {
-        // Maelstrom counts its final reads, too.
+    let (limits, mut figures) = (&conventions.limits, Vec::new());
+    let counts = |operation: &&Operation| match conventions.counts_final_reads {
         true => is_counted(operation) && (operation.call_time <= record.workload_end || operation.f == "read"),
         false => operation.call_time <= record.workload_end,
     };
     let tried = Vec::from_iter(record.operations.iter().filter(counts));
     if let Some(least) = limits.availability.filter(|_| !tried.is_empty()) {
         let is_served =
-            |it: &Operation| if is_refusal(it) { !settings.as_maelstrom } else { it.outcome == Outcome::Ok };
+            |it: &Operation| if is_refusal(it) { !conventions.counts_refusals } else { it.outcome == Outcome::Ok };
         let share = |counts: &dyn Fn(&Operation) -> bool| {
             tried.iter().filter(|it| counts(it)).count() as f64 / tried.len() as f64
         };
@@ -189,10 +188,10 @@ mod tests {
     }
 
     /// Judges a run with a longest latency of 350 ms, a median of 200 ms and 12 messages per operation.
-    fn judged(settings: &Maelstrom, record: &Record, stalls_ms: &[(u64, u64)]) -> Verdict {
+    fn judged(conventions: &Conventions, record: &Record, stalls_ms: &[(u64, u64)]) -> Verdict {
         let latencies = CheckResult::of(Vec::new(), [(Broadcast::MAX, 350), (Broadcast::MEDIAN, 200)], String::new);
         let stalls = Stalls(stalls_ms.iter().map(|(from, to)| (from * MS, to * MS)).collect());
-        let figures = figures(settings, 12.0, (record, &stalls), &[(Broadcast::NAME.to_owned(), latencies)].into());
+        let figures = figures(conventions, 12.0, (record, &stalls), &[(Broadcast::NAME.to_owned(), latencies)].into());
         limits(&figures).expect("a limit").verdict
     }
 
@@ -207,21 +206,21 @@ mod tests {
             (Limits { availability: Some(1.0), ..none() }, 4000),
         ];
         for (limits, enough) in table {
-            let settings = Maelstrom { limits, ..Maelstrom::default() };
+            let conventions = Conventions { limits, ..Conventions::default() };
             let verdicts =
-                [0, enough / 4, enough].map(|ms| judged(&settings, &record, &[(100, 100 + ms), (9000, 9005)]));
-            assert_eq!(verdicts, [Verdict::Invalid, Verdict::Invalid, Verdict::Unknown], "{:?}", settings.limits);
+                [0, enough / 4, enough].map(|ms| judged(&conventions, &record, &[(100, 100 + ms), (9000, 9005)]));
+            assert_eq!(verdicts, [Verdict::Invalid, Verdict::Invalid, Verdict::Unknown], "{:?}", conventions.limits);
         }
-        let kept = Maelstrom { limits: Limits { max_latency: ms(400), ..none() }, ..Maelstrom::default() };
+        let kept = Conventions { limits: Limits { max_latency: ms(400), ..none() }, ..Conventions::default() };
         assert_eq!(judged(&kept, &record, &[(0, 5000)]), Verdict::Valid);
     }
 
     #[test]
-    fn a_refused_cas_lowers_the_availability_only_in_maelstrom() {
+    fn a_refused_cas_lowers_the_availability_only_if_refusals_count() {
         let limits = Limits { availability: Some(1.0), ..Limits::default() };
-        let verdicts = [false, true].map(|as_maelstrom| {
-            let settings = Maelstrom { as_maelstrom, limits: limits.clone(), ..Maelstrom::default() };
-            judged(&settings, &record(&[("cas", None), ("cas", Some(MISMATCH))]), &[])
+        let verdicts = [false, true].map(|counts_refusals| {
+            let conventions = Conventions { counts_refusals, limits: limits.clone(), ..Conventions::default() };
+            judged(&conventions, &record(&[("cas", None), ("cas", Some(MISMATCH))]), &[])
         });
         assert_eq!(verdicts, [Verdict::Valid, Verdict::Invalid]);
     }

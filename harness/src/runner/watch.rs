@@ -247,7 +247,7 @@ async fn ask(
     log: &FaultLog<'_>,
 ) -> Infallible {
     let watchers = log.watchers;
-    let mut roles = (!cluster.system().has_trace()).then(|| RoleRecord::new(log.run));
+    let mut roles = (!cluster.profile().has_trace).then(|| RoleRecord::new(log.run));
     let pause = if roles.is_some() { ROLE_INTERVAL } else { STATUS_INTERVAL };
     let mut next_scan = Instant::now();
     loop {

@@ -26,21 +26,33 @@ const LONG_SHARE: f64 = 0.3;
 /// kind of faults: more kinds make more stories.
 const TIME_PER_KIND: Duration = Duration::from_secs(7);
 
-/// The greatest share of the episodes that strike at an event, and those of the trials that end with a restart of all nodes, and
-/// with a turn for each.
+/// The greatest share of the episodes that strike at an event, and the same for nodes with crash points of their own.
+const AT_EVENTS: f64 = 0.5;
+const AT_EVENTS_BESIDE_CRASH_POINTS: f64 = 0.3;
+
+/// The shares of the trials that end with a restart of all nodes, and with a turn for each.
 struct Shares {
-    at_events: f64,
     restart: f64,
     turns: f64,
 }
 
-const UNTRACED: Shares = Shares { at_events: 0.5, restart: 0.5, turns: 0.3 };
-/// Nodes with traces have crash points of their own, and their traces show most damage at once.
-const TRACED: Shares = Shares { at_events: 0.3, restart: 0.25, turns: 0.1 };
+const UNTRACED: Shares = Shares { restart: 0.5, turns: 0.3 };
+/// Traces show most damage at once.
+const TRACED: Shares = Shares { restart: 0.25, turns: 0.1 };
 
 impl Episodes<'_> {
     /// Returns the faults, and the time at which the cluster should have recovered from the last one.
     pub fn draw(&self, rng: &mut Rng, moments: &mut Moments) -> (Vec<PlannedFault>, Duration) {
+        self.draw_for(self.has_trace, rng, moments)
+    }
+
+    /// The same for a caller that knows whether the nodes have crash points. `draw` assumes that those with traces do.
+    pub(super) fn draw_for(
+        &self,
+        has_crash_points: bool,
+        rng: &mut Rng,
+        moments: &mut Moments,
+    ) -> (Vec<PlannedFault>, Duration) {
         let mut timeline = Timeline::new(self, rng);
         let mut now = timeline.time(0.3, 1.0);
         if timeline.rng.random_bool(WARMED) {
@@ -49,7 +61,8 @@ impl Episodes<'_> {
         // Each episode can cause an election, and the trial has to be able to exceed their limit.
         let least = self.test.elections_max.map_or(1, |most| 2 * most + 2);
         let is_quiet = self.test.elections_max.is_some();
-        let Shares { at_events, restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
+        let Shares { restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
+        let at_events = if has_crash_points { AT_EVENTS_BESIDE_CRASH_POINTS } else { AT_EVENTS };
         let at_events =
             at_events * self.age.div_duration_f64(TIME_PER_KIND * self.kinds.len().max(1) as u32).clamp(0.2, 1.0);
         for episode in 1.. {

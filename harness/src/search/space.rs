@@ -12,7 +12,7 @@ use crate::{
     seed,
     series::Proposal,
     span::Span,
-    system::System,
+    system::{NodePart, Profile, System},
     test::{ANY_READS, Test},
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -51,8 +51,7 @@ pub struct Space {
     pub system: Arc<dyn System>,
     pub workloads: Vec<String>,
     pub(super) kinds: Vec<&'static FaultKind>,
-    /// Whether the system promises something about reads at any node.
-    reads_anywhere: bool,
+    profile: Profile,
 }
 
 impl Space {
@@ -63,7 +62,6 @@ impl Space {
         usual: Test,
         system: Arc<dyn System>,
         workloads: Vec<String>,
-        (reads_anywhere, has_disk_faults): (bool, bool),
     ) -> Result<Space, String> {
         if let Some(most) = usual.elections_max.filter(|most| *most > ELECTIONS_MAX) {
             return Err(format!("--max-elections {most} is more than the {ELECTIONS_MAX} that a search can test"));
@@ -71,8 +69,8 @@ impl Space {
         if workloads.is_empty() {
             return Err(format!("{} lacks operations for each workload", usual.system));
         }
-        let kinds = kinds(&usual, &*system, !planner.is_free("nemesis"), has_disk_faults)?;
-        Ok(Space { planner, usual, system, workloads, kinds, reads_anywhere })
+        let kinds = kinds(&usual, &*system, !planner.is_free("nemesis"))?;
+        Ok(Space { profile: Profile::of(&*system, &usual), planner, usual, system, workloads, kinds })
     }
 
     fn is_free(&self, setting: &str) -> bool {
@@ -160,7 +158,7 @@ impl Space {
         let fail_over = profile.fail_over.0.mul_f64(slower);
         let rate = self.usual.rate.unwrap_or(f64::MAX) / slower.max(1.0);
         let usual = Load { clients: self.usual.concurrency, rate, patience: None };
-        let has_programs = self.usual.system_file.is_some() && self.usual.maelstrom.is_none();
+        let has_programs = self.profile.conventions.has_client_programs;
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
         (drawn.clients, drawn.rate) = (Some(load.clients), Some(load.rate));
         let length = (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER);
@@ -194,7 +192,8 @@ impl Space {
         if !is_independent {
             let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
             test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
-            let (names_leader, has_trace) = (self.system.names_leader(), self.system.has_trace());
+            let Profile { names_leader, has_trace, .. } = self.profile;
+            let has_crash_points = self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Steps));
             // With longer election timeouts, such faults would take too much of the budget.
             let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
             // Beside other trials, a node starts more slowly.
@@ -210,7 +209,7 @@ impl Space {
                 names_leader,
                 has_trace,
             };
-            let (all, end) = episodes.draw(rng, moments);
+            let (all, end) = episodes.draw_for(has_crash_points, rng, moments);
             let end = chosen.unwrap_or(end);
             faults = beginning_before(all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
@@ -232,14 +231,11 @@ impl Space {
             seed,
             workload: workload.ok().cloned(),
             nodes: [3, 3, 3, 3, 3, 3, 4, 4, 5, 5].choose(rng).copied(),
-            reads: (self.reads_anywhere && rng.random_bool(READING_ANYWHERE)).then(|| ANY_READS.to_owned()),
+            reads: (self.profile.offers_any_reads && rng.random_bool(READING_ANYWHERE)).then(|| ANY_READS.to_owned()),
             ..Settings::default()
         };
         let usual = &self.usual;
-        let slower =
-            Test { election_timeout_ms_max: 2 * usual.election_timeout_ms_max, fail_over_ms: None, ..usual.clone() };
-        // Only a system whose fail-over follows the election timeout reads these settings.
-        if self.system.fail_over(&slower) > usual.fail_over() {
+        if self.profile.takes_tuning {
             let (least, most) = (usual.election_timeout_ms_min as f64, usual.election_timeout_ms_max as f64);
             let ranges = [
                 (least, most),
@@ -276,19 +272,14 @@ fn can_serve_disks() -> bool {
 }
 
 /// Returns the kinds of faults that the system can have on this machine, within its promises.
-fn kinds(
-    usual: &Test,
-    system: &dyn System,
-    are_named: bool,
-    has_disk_faults: bool,
-) -> Result<Vec<&'static FaultKind>, String> {
+fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'static FaultKind>, String> {
     let are_named = are_named && !usual.swarm;
     if let Some(refusal) = nemesis::refusal(&nemesis::plan_for(system, usual), system, usual).filter(|_| are_named) {
         return Err(refusal);
     }
     let mut families =
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
-    let has_disk_faults = has_disk_faults || can_serve_disks();
+    let has_disk_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks();
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
         let is_excluded = !has_disk_faults && disk::NEMESES.contains(&family.name)

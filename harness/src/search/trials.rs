@@ -195,6 +195,8 @@ impl Strategy for Search<'_> {
         self.state.trials += 1;
         trial.test.out = self.trials_folder().join(self.state.trials.to_string());
         trial.test.notes_events = true;
+        trial.test.shares_machine = true;
+        trial.test.confirms_outages = true;
         self.running.insert(trial.test.seed, (Instant::now(), task));
         Ok(Some(trial))
     }

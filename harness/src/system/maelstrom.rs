@@ -1,12 +1,12 @@
 //! Programs that were written for Maelstrom: nodes that exchange lines of JSON on their standard input and output.
 
-use super::{BoxFuture, NodeSpec, NodeStatus, System};
+use super::{BoxFuture, NodeSpec, NodeStatus, Profile, System};
 use crate::{
     client::{Client, ClientSpec, DataType, program::PipedClient, resp::RespMapping},
-    net::Post,
+    net::{Pipes, Post},
     shell::quote,
     store::RunDir,
-    test::{Maelstrom, Test},
+    test::{Maelstrom, NetworkKind, Test},
 };
 use std::{
     collections::BTreeSet,
@@ -90,6 +90,23 @@ impl System for MaelstromSystem {
         "nodes that speak Maelstrom's protocol"
     }
 
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let Maelstrom { names, fail_over, start_limit, .. } = &self.settings;
+        let profile = Profile {
+            network: Some(NetworkKind::Pipes),
+            has_addresses: false,
+            nodes_noun: "nodes of Maelstrom",
+            nodes_max: Some(if names.is_empty() { Pipes::NODES_MAX } else { names.len().min(Pipes::NODES_MAX) }),
+            names_leader: false,
+            offers_stale_reads: false,
+            states_fail_over: fail_over.is_some(),
+            start_limit: START_LIMIT + START_LIMIT_PER_NODE * (test.nodes as u32).saturating_sub(1),
+            short_timeout: Duration::from_millis(test.operation_timeout_ms),
+            ..Profile::new(test, fail_over.map_or(FAIL_OVER, |limit| limit.0))
+        };
+        Some(profile.starting_within(start_limit.map(|limit| limit.0)))
+    }
+
     fn maelstrom(&self) -> Option<&Maelstrom> {
         Some(&self.settings)
     }
@@ -129,33 +146,5 @@ impl System for MaelstromSystem {
 
     fn offers(&self, data: DataType, _: &str) -> bool {
         data == self.data()
-    }
-
-    fn start_limit(&self, test: &Test) -> Duration {
-        self.stated_start_limit().unwrap_or(START_LIMIT + START_LIMIT_PER_NODE * (test.nodes as u32 - 1))
-    }
-
-    fn stated_start_limit(&self) -> Option<Duration> {
-        self.settings.start_limit.map(|limit| limit.0)
-    }
-
-    fn fail_over(&self, _: &Test) -> Duration {
-        self.settings.fail_over.map_or(FAIL_OVER, |limit| limit.0)
-    }
-
-    fn states_fail_over(&self) -> bool {
-        self.settings.fail_over.is_some()
-    }
-
-    fn short_timeout(&self, test: &Test) -> Duration {
-        Duration::from_millis(test.operation_timeout_ms)
-    }
-
-    fn names_leader(&self) -> bool {
-        false
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 }

@@ -9,6 +9,7 @@ mod log_rules;
 pub mod maelstrom;
 mod membership;
 pub mod nats;
+mod profile;
 mod program;
 pub mod raft;
 pub mod redis_sentinel;
@@ -23,6 +24,7 @@ pub use data_files::DataFiles;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};
 pub use log_rules::{Crashes, LogMatch, LogRules, Pattern};
 pub use membership::{Change, Joining, Membership};
+pub use profile::Profile;
 pub use program::{Program, missing};
 
 use crate::{
@@ -32,12 +34,9 @@ use crate::{
         resp::{OperationClient, RespMapping},
     },
     net::Post,
-    test::{Maelstrom, Role, Test},
+    test::{Maelstrom, NetworkKind, Role, Test},
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
-
-/// The least time that nodes get for their first start, unless the system states a limit.
-const START_LIMIT_MIN: Duration = Duration::from_secs(20);
 
 /// A system that can be tested.
 pub trait System: Send + Sync {
@@ -45,6 +44,10 @@ pub trait System: Send + Sync {
     fn name(&self) -> &str;
     /// Describes the system in one sentence.
     fn summary(&self) -> &'static str;
+    /// States the facts about the system. Callers use [`Profile::of`].
+    fn profile(&self, _test: &Test) -> Option<Profile> {
+        None
+    }
     /// Returns the command that starts a node. The cluster adds the redirections, and ends the process.
     fn command(&self, test: &Test, node: &NodeSpec) -> Command;
     /// Prepares the cluster for clients after all nodes have answered for the first time: for example, creates a
@@ -65,11 +68,7 @@ pub trait System: Send + Sync {
         let _ = function;
         data.is_standard()
     }
-    /// Returns the settings for [`Test::maelstrom`], if the nodes speak Maelstrom's protocol.
-    fn maelstrom(&self) -> Option<&Maelstrom> {
-        None
-    }
-    /// Takes the handle with which clients reach such nodes, before the first one starts.
+    /// Takes the handle with which clients reach nodes on pipes, before the first one starts.
     fn use_pipes(&self, _post: Post) {}
     /// Returns the commands of a node's other processes, if it consists of several, each with a name.
     fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
@@ -108,15 +107,6 @@ pub trait System: Send + Sync {
         let _ = (first, history);
         None
     }
-    /// Returns how long the nodes may take for a start, if the system states it.
-    fn stated_start_limit(&self) -> Option<Duration> {
-        None
-    }
-    /// Returns how long the nodes may take to answer for the first time, and then to elect a leader.
-    fn start_limit(&self, test: &Test) -> Duration {
-        let usual = START_LIMIT_MIN.max(3 * self.fail_over(test)).max(Duration::from_millis(test.recovery_ms));
-        self.stated_start_limit().unwrap_or(usual)
-    }
     /// Returns the programs that the nodes run, besides this one.
     fn programs(&self) -> &'static [Program] {
         &[]
@@ -124,53 +114,6 @@ pub trait System: Send + Sync {
     /// Returns the names of the programs for which a test may name other files.
     fn program_names(&self) -> BTreeSet<String> {
         self.programs().iter().map(|program| program.name.to_owned()).collect()
-    }
-    /// Returns how long a fail-over may take: the time from the loss of a leader until a connected majority serves
-    /// again. Availability is judged by it.
-    fn fail_over(&self, test: &Test) -> Duration {
-        test.fail_over()
-    }
-    /// Returns whether [`System::fail_over`] is known of this system, and not assumed.
-    fn states_fail_over(&self) -> bool {
-        true
-    }
-    /// Returns whether the user has said how to see that a node is ready, and which node leads. Errors then name these
-    /// settings.
-    fn is_described(&self) -> bool {
-        false
-    }
-    /// Returns how long to wait between the first starts of two nodes.
-    fn first_start_interval(&self) -> Duration {
-        Duration::ZERO
-    }
-    /// Returns how long half of the clients wait for a reply at most. Another leader may serve by then, while the old one
-    /// may still consider itself the leader.
-    fn short_timeout(&self, test: &Test) -> Duration {
-        Duration::from_millis(test.election_timeout_ms_max) * 2 / 3
-    }
-    /// Returns whether the nodes connect to each other at the addresses that they are given. If not, faults of the links
-    /// between them have no effect.
-    fn has_links(&self) -> bool {
-        true
-    }
-    /// Returns whether the nodes need an IP address of their own, because they use fixed ports or tell each other their
-    /// addresses. They then run only in a [sandbox](crate::world::sandbox), where they may listen on any port of
-    /// `node.client.ip()`.
-    fn needs_sandbox(&self) -> bool {
-        false
-    }
-    /// Returns whether a node's status says whether it leads. If not, faults cannot be aimed at the leader.
-    fn names_leader(&self) -> bool {
-        true
-    }
-    /// Returns whether every node has to answer the final reads. If not, a node may refuse them, as a follower.
-    fn reads_at_every_node(&self) -> bool {
-        false
-    }
-    /// Returns whether every node sends clients on to the leader, unless their reads allow any node. It then does not
-    /// matter at which node they begin.
-    fn redirects_clients(&self) -> bool {
-        false
     }
     /// Returns the interface for changes of the members and the leader, if the system allows them.
     fn membership(&self) -> Option<&dyn Membership> {
@@ -183,15 +126,6 @@ pub trait System: Send + Sync {
     /// Returns what is known of the files of a node, if they can be damaged.
     fn data_files(&self) -> Option<&dyn DataFiles> {
         None
-    }
-    /// Returns whether the harness may trace the nodes in a test with clock faults. If not, their monotonic clock stays
-    /// right, and their waits keep the true time (see [`crate::clock`]).
-    fn allows_tracing(&self) -> bool {
-        true
-    }
-    /// Has no effect: clock faults do not depend on how the programs of the nodes wait.
-    fn waits_relatively(&self) -> bool {
-        false
     }
     /// Returns a description of a message between nodes, given its first bytes, if its encoding is known.
     fn describe_message(&self, start: &[u8]) -> Option<String> {
@@ -209,10 +143,112 @@ pub trait System: Send + Sync {
         None
     }
 
-    /// Returns whether the nodes write a trace of their protocol (see [`crate::history::trace`]), which is then checked
-    /// as well.
+    // The methods below are older than the profile, and only `Profile::of` calls them. They are the source of the
+    // profile of a system that states none. For any other, they return what it states.
+
+    /// See [`Profile::has_links`].
+    fn has_links(&self) -> bool {
+        stated(self).has_links
+    }
+    /// See [`Profile::names_leader`].
+    fn names_leader(&self) -> bool {
+        stated(self).names_leader
+    }
+    /// See [`Profile::allows_tracing`].
+    fn allows_tracing(&self) -> bool {
+        stated(self).allows_tracing
+    }
+    /// See [`Profile::redirects_clients`].
+    fn redirects_clients(&self) -> bool {
+        stated(self).redirects_clients
+    }
+    /// See [`Profile::reads_at_every_node`].
+    fn reads_at_every_node(&self) -> bool {
+        stated(self).reads_at_every_node
+    }
+    /// See [`Profile::states_fail_over`].
+    fn states_fail_over(&self) -> bool {
+        stated(self).states_fail_over
+    }
+    /// See [`Profile::has_trace`]. The default is `true`.
     fn has_trace(&self) -> bool {
-        true
+        self.profile(&Test::example()).is_none_or(|profile| profile.has_trace)
+    }
+    /// See [`Profile::network`].
+    fn needs_sandbox(&self) -> bool {
+        stated(self).network == Some(NetworkKind::Sandbox)
+    }
+    /// See [`Profile::has_user_probes`].
+    fn is_described(&self) -> bool {
+        stated(self).has_user_probes
+    }
+    /// See [`Profile::stated_start_limit`].
+    fn stated_start_limit(&self) -> Option<Duration> {
+        stated(self).stated_start_limit
+    }
+    /// See [`Profile::first_start_interval`].
+    fn first_start_interval(&self) -> Duration {
+        stated(self).first_start_interval
+    }
+    /// See [`Profile::fail_over`].
+    fn fail_over(&self, test: &Test) -> Duration {
+        self.profile(test).map_or(test.fail_over(), |profile| profile.fail_over)
+    }
+    /// See [`Profile::start_limit`].
+    fn start_limit(&self, test: &Test) -> Duration {
+        let usual = || Profile::new(test, self.fail_over(test)).starting_within(self.stated_start_limit());
+        self.profile(test).unwrap_or_else(usual).start_limit
+    }
+    /// See [`Profile::short_timeout`].
+    fn short_timeout(&self, test: &Test) -> Duration {
+        self.profile(test).unwrap_or_else(|| Profile::new(test, test.fail_over())).short_timeout
+    }
+    /// Returns the settings for [`Test::maelstrom`], if the nodes speak Maelstrom's protocol.
+    fn maelstrom(&self) -> Option<&Maelstrom> {
+        None
+    }
+    /// Has no effect: clock faults do not depend on how the programs of the nodes wait.
+    fn waits_relatively(&self) -> bool {
+        false
+    }
+}
+
+/// Returns the profile that a system states, or else the usual one. Its times are those of an example.
+fn stated(system: &(impl System + ?Sized)) -> Profile {
+    let test = Test::example();
+    system.profile(&test).unwrap_or_else(|| Profile::new(&test, test.fail_over()))
+}
+
+impl Profile {
+    /// Returns the profile of a system in a test.
+    pub fn of(system: &dyn System, test: &Test) -> Profile {
+        system.profile(test).unwrap_or_else(|| {
+            let usual = Profile::new(test, system.fail_over(test));
+            let pipes = system.maelstrom().map(|_| NetworkKind::Pipes);
+            Profile {
+                network: pipes.or(system.needs_sandbox().then_some(NetworkKind::Sandbox)),
+                has_links: system.has_links(),
+                names_leader: system.names_leader(),
+                has_trace: system.has_trace(),
+                allows_tracing: system.allows_tracing(),
+                has_user_probes: system.is_described(),
+                may_detach: system.is_described(),
+                redirects_clients: system.redirects_clients(),
+                reads_at_every_node: system.reads_at_every_node(),
+                states_fail_over: system.states_fail_over(),
+                start_limit: system.start_limit(test),
+                stated_start_limit: system.stated_start_limit(),
+                first_start_interval: system.first_start_interval(),
+                status_time: if system.has_trace() { Duration::ZERO } else { usual.status_time },
+                short_timeout: system.short_timeout(test),
+                ..usual
+            }
+        })
+    }
+
+    /// The same for a caller that has no test. Only the flags are right, since times and conventions depend on the test.
+    pub(crate) fn flags_of(system: &dyn System) -> Profile {
+        Profile::of(system, &Test::example())
     }
 }
 

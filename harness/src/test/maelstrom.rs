@@ -1,7 +1,7 @@
 //! The settings of nodes that speak Maelstrom's protocol on their standard input and output: the table `maelstrom` of a
 //! system file.
 
-use super::Test;
+use super::{Conventions, Test};
 use crate::{nearest, span::Span};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -17,6 +17,8 @@ const RENAMED: [(&str, &str); 3] =
     [("lin-kv", "register"), ("txn-list-append", "append"), ("txn-rw-register", "rw-register")];
 const SAME: [&str; 7] = ["echo", "unique-ids", "broadcast", "g-set", "g-counter", "pn-counter", "kafka"];
 
+/// The default of Maelstrom's `--key-count`.
+const KEY_COUNT: usize = 10;
 const TIME_MAX: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -123,11 +125,6 @@ impl Test {
     pub fn is_as_maelstrom(&self) -> bool {
         self.maelstrom.as_ref().is_some_and(|nodes| nodes.as_maelstrom)
     }
-
-    /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
-    pub(crate) fn has_probes(&self) -> bool {
-        !self.is_idle() && !self.is_as_maelstrom()
-    }
 }
 
 impl Maelstrom {
@@ -148,9 +145,43 @@ impl Maelstrom {
         ["broadcast", "g-set"].contains(&self.workload.as_str())
     }
 
-    /// Returns the name of the node at this position.
-    pub(super) fn name(&self, position: usize) -> String {
-        self.names.get(position).cloned().unwrap_or_else(|| format!("n{position}"))
+    /// Returns the topology, if the workload suggests one to the nodes.
+    pub(crate) fn suggested_topology(&self) -> Option<Topology> {
+        (self.workload == "broadcast").then_some(self.topology)
+    }
+
+    pub(super) fn conventions(&self) -> Conventions {
+        let usual = Conventions {
+            node_names: self.names.clone(),
+            first_node_number: 0,
+            key_prefix: String::new(),
+            key_count: self.key_count.map(|count| count.get().into()),
+            writes_per_key: Some(self.max_writes_per_key.get()),
+            transaction_steps_max: self.max_txn_length.get().into(),
+            wait: self.wait,
+            answers_locally: true,
+            needs_majority: Some(self.workload == "lin-kv"),
+            has_text_messages: true,
+            demands_service: self.fail_over.is_some(),
+            limits: self.limits.clone(),
+            ..Conventions::default()
+        };
+        if !self.as_maelstrom {
+            return usual;
+        }
+        Conventions {
+            first_key_number: 0,
+            key_count: usual.key_count.or(Some(KEY_COUNT)),
+            // The messages per operation depend on the share of reads.
+            small_set_size: 4000,
+            allows_probes: false,
+            has_recovery_option: false,
+            needs_each_function: false,
+            demands_answers: true,
+            counts_final_reads: true,
+            counts_refusals: true,
+            ..usual
+        }
     }
 
     /// Checks the values.

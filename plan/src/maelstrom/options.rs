@@ -53,7 +53,7 @@ pub struct NodeTestOptions {
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
     pub workload: String,
     /// The number of nodes, which are then named n0, n1, … [default: the five nodes n1 to n5]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=crate::PIPED_NODES_MAX as i64))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=harness::net::Pipes::NODES_MAX as i64))]
     pub node_count: Option<u16>,
     /// The name of a node; repeat it for each
     #[arg(short, long, value_name = "NAME")]

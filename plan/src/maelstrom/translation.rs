@@ -104,7 +104,7 @@ impl NodeTestOptions {
             .chain(counted.as_ref().unwrap_or(&self.nodes).iter().chain(&self.node).map(String::as_str))
             .map(str::trim);
         let names: Vec<String> = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
-        crate::within("the number of node names", names.len(), 0, crate::PIPED_NODES_MAX)?;
+        crate::within("the number of node names", names.len(), 0, harness::net::Pipes::NODES_MAX)?;
         Ok(if names.is_empty() { (1..=5).map(|number| format!("n{number}")).collect() } else { names })
     }
 

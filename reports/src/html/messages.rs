@@ -22,7 +22,12 @@ fn column(name: &str) -> &str {
 
 /// Returns the section, which is empty if the run has no such messages.
 pub fn section(run: &Run) -> Markup {
-    let messages = run.test.as_ref().filter(|test| test.maelstrom.is_some()).map(|_| messages(run)).unwrap_or_default();
+    let messages = run
+        .test
+        .as_ref()
+        .filter(|test| test.conventions().has_text_messages)
+        .map(|_| messages(run))
+        .unwrap_or_default();
     let mut columns: Vec<&str> = messages.iter().flat_map(|it| [column(&it.from), column(&it.to)]).collect();
     columns.sort_by_key(|name| (*name != CLIENTS, name.len(), *name));
     columns.dedup();

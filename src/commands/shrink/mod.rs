@@ -78,8 +78,8 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     let folder = new_folder(&recorded.test.out, &name).map_err(Failure::trouble)?;
     let trials_folder = folder.join("trials");
     recorded.test.out.clone_from(&trials_folder);
-    // The own store needs no longer to recover, unless it is broken. Others may need long to start or to catch up.
-    if plan::is_own(&recorded.test) && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
+    let is_quick = plan::system_file::profile(&recorded.test).is_ok_and(|profile| profile.recovers_in_fail_over);
+    if is_quick && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
         recorded.test.recovery_ms = recorded.test.recovery_ms.min(recorded.test.fail_over().as_millis() as u64);
     }
 
@@ -155,10 +155,10 @@ fn starts(recorded: &Recorded, seen_ns: Option<u64>) -> Result<Vec<Scenario>, St
 }
 
 /// Returns the number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
-/// One of the own store is idle most of the time, unless its clients work at a high rate.
 fn jobs(options: &ShrinkOptions, test: &Test) -> Option<usize> {
     let each = if test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
-    let usual = plan::is_own(test).then(|| JOBS_MAX.min(each * parallel::threads()));
+    let is_light = plan::system_file::profile(test).is_ok_and(|profile| profile.is_light);
+    let usual = is_light.then(|| JOBS_MAX.min(each * parallel::threads()));
     options.jobs.map(usize::from).or(usual)
 }
 

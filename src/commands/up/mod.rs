@@ -15,7 +15,7 @@ use harness::{
     nemesis::{run_requested, suitable},
     shell::quote,
     store::RunDir,
-    system::{System, missing},
+    system::{Profile, System, missing},
     test::{NetworkKind, Test},
 };
 use plan::{TestOptions, system_file};
@@ -65,10 +65,9 @@ fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
     let UpOptions { system, variant, binary, nodes, network, bug, out } = options.clone();
     let test =
         plan::test(&TestOptions { system, variant, binary, nodes, network, bug, out, ..TestOptions::default() })?;
-    if test.maelstrom.is_some() {
-        return Err(
-            "`up` cannot start nodes of Maelstrom: they have no address at which a client could reach them".to_owned()
-        );
+    let Profile { has_addresses, nodes_noun, .. } = system_file::profile(&test)?;
+    if !has_addresses {
+        return Err(format!("`up` cannot start {nodes_noun}: they have no address at which a client could reach them"));
     }
     let system = system_file::system(&test)?;
     let can_serve_disks = File::options().read(true).write(true).open(disk::DEVICE).is_ok();
@@ -95,7 +94,7 @@ async fn keep_up(
         _ = &mut interrupted => return Ok(()),
     };
     let serving = async {
-        if cluster.system().names_leader() && timeout(cluster.start_limit(), first_leader(&cluster)).await.is_err() {
+        if cluster.profile().names_leader && timeout(cluster.start_limit(), first_leader(&cluster)).await.is_err() {
             eprintln!("warning: the nodes have not elected a leader yet");
         }
         let addresses = forward::open(&cluster, ports).map_err(Failure::machine)?;

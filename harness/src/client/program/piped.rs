@@ -66,7 +66,7 @@ impl PipedClient {
             && self.post.settings().as_maelstrom
         {
             let mut body = serde_json::from_slice::<Value>(line).map_err(|error| error.to_string())?["body"].take();
-            self.post.objection(&body).map_or(Ok(()), Err)?;
+            self.post.settings().objection(&body).map_or(Ok(()), Err)?;
             for name in ["value", "messages", "msgs", "txn"] {
                 let Some(field) = fields.get_mut(name) else { continue };
                 *field = body[name].take();

@@ -173,7 +173,7 @@ async fn inject(
     fault.evidence.numbers.insert("ms_strayed".to_owned(), farthest / 1000);
     fault.evidence.note += &format!(", and their clocks strayed by up to {:?}", Duration::from_millis(farthest / 1000));
     if let Some(us) = monotonic_us {
-        let is_traced = context.cluster.system().allows_tracing();
+        let is_traced = context.cluster.profile().allows_tracing;
         let numbers = [
             (MONOTONIC_MS, us / 1000),
             (SET_BACK_MS, ahead_us / 1000),

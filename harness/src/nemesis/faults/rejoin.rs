@@ -118,7 +118,7 @@ impl<'a> Rejoiner<'a> {
     /// Sends one request to the leader or, if the system names none, to one of `others` after the other.
     async fn ask(&mut self, change: &Change<'_>, others: &Members) -> Result<(), String> {
         let (cluster, system) = (self.context.cluster, self.context.cluster.system());
-        let asked = if system.names_leader() {
+        let asked = if cluster.profile().names_leader {
             cluster.leader().await.map(|(leader, _)| leader).ok_or("no node leads")?
         } else {
             let running: Vec<_> = others.iter().filter(|node| cluster.state(node) == ProcessState::Running).collect();

@@ -113,7 +113,7 @@ async fn serves(context: &NemesisContext<'_>, node: &str) -> bool {
     let cluster = context.cluster;
     loop {
         if cluster.wait_answering(node, ANSWER_STEP).await.is_ok()
-            && (!cluster.system().names_leader() || cluster.leader().await.is_some())
+            && (!cluster.profile().names_leader || cluster.leader().await.is_some())
         {
             return true;
         }

@@ -45,7 +45,7 @@ pub(crate) async fn run_paced(
 ) -> Vec<Fault> {
     let families = FAMILIES.iter().map(|family| {
         let faults: Vec<_> = plan.iter().filter(|fault| fault.kind.family().name == family.name).collect();
-        steps(&faults, cluster.test(), cluster.system().names_leader(), are_named(cluster.test(), cluster.system()))
+        steps(&faults, cluster.test(), cluster.profile().names_leader, are_named(cluster.test(), cluster.system()))
     });
     let families: Vec<Vec<Step>> = families.filter(|steps| !steps.is_empty()).collect();
     let pacer = &Pacer {
@@ -183,7 +183,7 @@ impl Pacer<'_> {
     /// Returns how long to wait for a fail-over. If the system file lacks `fail_over`, the default may be too short.
     fn patience_ns(&self) -> u64 {
         let cluster = self.context.cluster;
-        cluster.test().fail_over().as_nanos() as u64 * if cluster.system().states_fail_over() { 1 } else { 2 }
+        cluster.test().fail_over().as_nanos() as u64 * if cluster.profile().states_fail_over { 1 } else { 2 }
     }
 
     /// Returns the mean time between two faults.

@@ -18,7 +18,7 @@ mod wire;
 pub use traffic::{Mistake, Passed, Traffic};
 
 use super::{ClientProxyCounters, LinkTable, Links};
-use crate::test::Maelstrom;
+use crate::test::{Maelstrom, Test};
 use carrier::{Carrier, Order};
 use router::Router;
 use serde_json::Value;
@@ -58,6 +58,14 @@ pub struct Post {
 }
 
 impl Pipes {
+    /// The greatest number of nodes. Their links cost little.
+    pub const NODES_MAX: usize = 100;
+
+    /// Starts the pipes of a test.
+    pub(crate) fn of(test: &Test) -> io::Result<Pipes> {
+        Pipes::start(&test.node_names(), &test.maelstrom.clone().unwrap_or_default(), test.seed)
+    }
+
     /// Starts the thread. The random choices of rules, latencies and services are derived from `seed`.
     ///
     /// # Errors
@@ -98,11 +106,6 @@ impl Post {
 
     pub(crate) fn settings(&self) -> &Maelstrom {
         &self.settings
-    }
-
-    /// Returns why Maelstrom's clients reject the body of an answer, if they do.
-    pub(crate) fn objection(&self, body: &Value) -> Option<String> {
-        schema::objection(body, &self.settings.workload)
     }
 
     /// Returns the reason why the run cannot go on: the first mistake of a node, or the failure of the thread.

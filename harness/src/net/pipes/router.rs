@@ -3,7 +3,6 @@
 use super::{
     mailbox::{LINE_BYTES_MAX, Mailbox},
     message::{self, Message, quote},
-    schema::objection,
     services::Services,
     traffic::Journal,
     wire::Wire,
@@ -91,9 +90,8 @@ impl Router {
     pub fn start(&mut self, node: usize, pid: u32) {
         let names = &self.journal.names;
         let mut greetings = VecDeque::from([json!({"type": "init", "node_id": names[node], "node_ids": names})]);
-        if self.settings.workload == "broadcast" {
-            let neighbours =
-                |node| self.settings.topology.neighbours(node, names.len()).into_iter().map(|it| names[it].clone());
+        if let Some(shape) = self.settings.suggested_topology() {
+            let neighbours = |node| shape.neighbours(node, names.len()).into_iter().map(|it| names[it].clone());
             let topology: Map<_, _> =
                 (0..names.len()).map(|node| (names[node].clone(), neighbours(node).collect())).collect();
             greetings.push_back(json!({"type": "topology", "topology": topology}));
@@ -266,7 +264,7 @@ impl Router {
         match (greeted, request.answer.take()) {
             (Some(node), _) if is_awaited => {
                 let body = serde_json::from_str(body).ok().filter(|_| self.settings.as_maelstrom);
-                if let Some(reason) = body.and_then(|body| objection(&body, &self.settings.workload)) {
+                if let Some(reason) = body.and_then(|body| self.settings.objection(&body)) {
                     return Err(format!("but {reason}"));
                 }
                 self.nodes[node].greetings.pop_front();

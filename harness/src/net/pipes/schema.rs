@@ -1,10 +1,17 @@
 //! The fields that Maelstrom's clients accept in an answer.
 
+use crate::test::Maelstrom;
 use serde_json::Value;
+
+impl Maelstrom {
+    pub(crate) fn objection(&self, body: &Value) -> Option<String> {
+        objection(body, &self.workload)
+    }
+}
 
 /// Returns why Maelstrom rejects the body of an answer, if it does for a field too many or for one that is no integer.
 /// A missing field is left to the client.
-pub(crate) fn objection(body: &Value, workload: &str) -> Option<String> {
+fn objection(body: &Value, workload: &str) -> Option<String> {
     let kind = body["type"].as_str()?;
     let (own, is_integer) = match kind {
         "echo_ok" => ("echo", false),

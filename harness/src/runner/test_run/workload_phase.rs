@@ -158,7 +158,7 @@ impl TestRun<'_> {
         if !self.test.fail_fast {
             pending::<Infallible>().await;
         }
-        let new_search = || Early::new(self.test, self.run, &*self.workload, &**self.system);
+        let new_search = || Early::new(self.test, self.run, &*self.workload, self.cluster.profile());
         let (mut pause, mut early) = (EARLY_INTERVAL, new_search());
         loop {
             sleep(pause).await;

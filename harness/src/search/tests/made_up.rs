@@ -54,8 +54,7 @@ pub fn variants(nemeses: &[&str]) -> (Variants, Rc<Cell<u64>>) {
     let planned = Rc::default();
     let usual = Test { nemesis: nemeses.iter().map(ToString::to_string).collect(), ..Test::example() };
     let workloads = vec![usual.workload.clone()];
-    let space =
-        Space::new(Box::new(Plain(Rc::clone(&planned))), usual, Arc::new(RaftSystem), workloads, (false, false));
+    let space = Space::new(Box::new(Plain(Rc::clone(&planned))), usual, Arc::new(RaftSystem), workloads);
     (Variants { spaces: vec![space.unwrap()], left_out: Vec::new() }, planned)
 }
 

@@ -68,7 +68,7 @@ impl Description {
         self.nodes().enumerate().map(role).collect()
     }
 
-    pub(super) fn names_leader(&self) -> bool {
+    pub(super) fn has_leader_source(&self) -> bool {
         self.node.leader.is_some() || self.client.offers("leader")
     }
 }

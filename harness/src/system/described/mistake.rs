@@ -46,7 +46,8 @@ impl Description {
             if let Some(role) = &action.role {
                 self.check_role(&path, role)?;
             }
-            let has_leader = self.names_leader() && action.role.as_ref().is_none_or(|role| role == self.first_role());
+            let has_leader =
+                self.has_leader_source() && action.role.as_ref().is_none_or(|role| role == self.first_role());
             if action.target == ActionTarget::Leader && !has_leader {
                 return mistake(&path, "this action runs at the leader, but its nodes do not say who leads");
             }

@@ -16,7 +16,7 @@ pub use description::Description;
 pub use mistake::Mistake;
 pub(crate) use verdict::{MORE_MESSAGES, UNEXPLAINED_INVALID};
 
-use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, System};
+use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile, System};
 use crate::{
     checker::CheckResult,
     client::{
@@ -93,7 +93,7 @@ impl DescribedSystem {
     fn leader_source(&self, node: &Node) -> Option<LeaderSource> {
         let is_asked = node.is_of_first_role && !self.awaits_setup.load(Relaxed);
         match (&self.description.node.leader, &self.description.client.access) {
-            _ if !is_asked || !self.description.names_leader() => None,
+            _ if !is_asked || !self.description.has_leader_source() => None,
             (Some(command), _) => Some(LeaderSource::Command(command.clone())),
             (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
             (None, Access::Protocol(..)) => None,
@@ -124,13 +124,25 @@ impl System for DescribedSystem {
         "a system that its user has described"
     }
 
-    fn needs_sandbox(&self) -> bool {
-        // All nodes use the same ports.
-        true
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let node = &self.description.node;
+        let fail_over = node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit);
+        Some(Profile {
+            names_leader: self.description.has_leader_source(),
+            allows_tracing: !node.wall_clock_only,
+            has_user_probes: true,
+            may_detach: true,
+            offers_stale_reads: false,
+            states_fail_over: node.fail_over.is_some(),
+            short_timeout: fail_over / 5,
+            // All nodes use the same ports.
+            ..Profile::sandboxed(test, fail_over).starting_within(node.start_limit.map(|Span(limit)| limit))
+        })
     }
 
     fn command(&self, test: &Test, spec: &NodeSpec) -> Command {
         let start = self.start(test, spec);
+        let profile = Profile::of(self, test);
         let peers = spec.peers.iter().chain(&spec.spares).map(|peer| (&peer.name, peer.client));
         let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
         let node = Node {
@@ -144,8 +156,8 @@ impl System for DescribedSystem {
             values: start.values.clone(),
             log: Log::of(&spec.data),
             client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
-            client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * self.fail_over(test)),
-            command_limit: self.start_limit(test),
+            client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
+            command_limit: profile.start_limit,
             questions: node::Questions::default(),
         };
         let mut nodes = self.nodes();
@@ -216,38 +228,6 @@ impl System for DescribedSystem {
             Some(_) if !data.is_standard() && !matches!(client.access, Access::Program(_)) => false,
             Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
         }
-    }
-
-    fn fail_over(&self, _: &Test) -> Duration {
-        self.description.node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit)
-    }
-
-    fn states_fail_over(&self) -> bool {
-        self.description.node.fail_over.is_some()
-    }
-
-    fn stated_start_limit(&self) -> Option<Duration> {
-        self.description.node.start_limit.map(|Span(limit)| limit)
-    }
-
-    fn is_described(&self) -> bool {
-        true
-    }
-
-    fn short_timeout(&self, test: &Test) -> Duration {
-        self.fail_over(test) / 5
-    }
-
-    fn names_leader(&self) -> bool {
-        self.description.names_leader()
-    }
-
-    fn allows_tracing(&self) -> bool {
-        !self.description.node.wall_clock_only
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 
     fn roles(&self) -> Vec<Role> {

@@ -7,7 +7,7 @@ mod client;
 mod operator;
 mod status;
 
-use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Program, System};
+use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
     test::{MEMBERSHIP, Test},
@@ -38,6 +38,17 @@ impl System for EtcdSystem {
 
     fn summary(&self) -> &'static str {
         "etcd, from Debian's package etcd-server"
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(Profile {
+            takes_tuning: true,
+            reads_at_every_node: true,
+            // A new member asks each other one whether the cluster exists already, and does not answer meanwhile. Two
+            // members that ask each other wait until their time limit of a second is over.
+            first_start_interval: Duration::from_millis(50),
+            ..Profile::sandboxed(test, test.fail_over())
+        })
     }
 
     fn programs(&self) -> &'static [Program] {
@@ -81,30 +92,12 @@ impl System for EtcdSystem {
         command
     }
 
-    /// A new member asks each other one whether the cluster exists already, and does not answer meanwhile. Two members that
-    /// ask each other wait until their time limit of a second is over.
-    fn first_start_interval(&self) -> Duration {
-        Duration::from_millis(50)
-    }
-
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         Box::pin(async move { timeout(limit, status::ask(client)).await.map_err(|_| io::ErrorKind::TimedOut)? })
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<EtcdConnection>::new(spec, mapping))
-    }
-
-    fn reads_at_every_node(&self) -> bool {
-        true
-    }
-
-    fn needs_sandbox(&self) -> bool {
-        true
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 
     fn actions(&self) -> Vec<Action> {

@@ -5,7 +5,7 @@ mod client;
 mod connection;
 mod status;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Program, System};
+use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, DataType, Endpoint, resp::RespMapping},
     test::Test,
@@ -33,6 +33,10 @@ impl System for NatsSystem {
 
     fn summary(&self) -> &'static str {
         "NATS JetStream, from Debian's package nats-server"
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(Profile::sandboxed(test, FAIL_OVER))
     }
 
     fn programs(&self) -> &'static [Program] {
@@ -72,19 +76,7 @@ impl System for NatsSystem {
         matches!(data, Register | Counter | Set | Queue | UniqueIds | Lock)
     }
 
-    fn needs_sandbox(&self) -> bool {
-        true
-    }
-
-    fn fail_over(&self, _test: &Test) -> Duration {
-        FAIL_OVER
-    }
-
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
         Some(Box::pin(status::time((client.ip(), MONITORING_PORT).into())))
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 }

@@ -1,10 +1,10 @@
 //! The same node, tested like a program of which the harness knows nothing. It writes no trace and injects no faults into
 //! itself, so the harness serves its disk and changes its clock. With the seeded bugs, this tests those mechanisms.
 
-use super::RaftSystem;
+use super::{RaftSystem, of_server};
 use crate::{
     client::{Client, ClientSpec, DataType, resp::RespMapping},
-    system::{BoxFuture, Membership, NodeSpec, NodeStatus, System},
+    system::{BoxFuture, Membership, NodeSpec, NodeStatus, Profile, System},
     test::Test,
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -19,6 +19,10 @@ impl System for BlackBoxSystem {
 
     fn summary(&self) -> &'static str {
         "Whitewater's own server, without its trace and its own faults"
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(of_server(Profile::sandboxed(test, test.fail_over())))
     }
 
     fn command(&self, test: &Test, node: &NodeSpec) -> Command {
@@ -43,17 +47,5 @@ impl System for BlackBoxSystem {
 
     fn membership(&self) -> Option<&dyn Membership> {
         RaftSystem.membership()
-    }
-
-    fn redirects_clients(&self) -> bool {
-        true
-    }
-
-    fn needs_sandbox(&self) -> bool {
-        true
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 }

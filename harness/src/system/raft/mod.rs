@@ -12,7 +12,7 @@ pub use black_box::BlackBoxSystem;
 pub use crash_point::CRASH_POINTS;
 pub(crate) use crash_point::DRAWN_POINTS;
 
-use super::{BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, System};
+use super::{BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, Profile, System};
 use crate::{
     client::{
         Client, ClientSpec, Command, DataType, Reply,
@@ -34,6 +34,11 @@ const NODE_PROGRAM: &str = "whitewater-node";
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RaftSystem;
 
+/// Adds the facts that hold for this server however it is tested.
+fn of_server(usual: Profile) -> Profile {
+    Profile { has_seeded_bugs: true, takes_tuning: true, redirects_clients: true, offers_any_reads: true, ..usual }
+}
+
 impl System for RaftSystem {
     fn name(&self) -> &'static str {
         "raft"
@@ -45,6 +50,17 @@ impl System for RaftSystem {
 
     fn describe_message(&self, start: &[u8]) -> Option<String> {
         message::describe(start)
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(Profile {
+            has_trace: true,
+            is_light: true,
+            has_fixed_times: true,
+            recovers_in_fail_over: true,
+            status_time: Duration::ZERO,
+            ..of_server(Profile::new(test, test.fail_over()))
+        })
     }
 
     fn command(&self, test: &Test, node: &NodeSpec) -> process::Command {
@@ -101,10 +117,6 @@ impl System for RaftSystem {
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         Box::pin(async move { status(&ask(client, Command::new(["RAFT", "STATUS"]), limit).await?) })
-    }
-
-    fn redirects_clients(&self) -> bool {
-        true
     }
 
     fn membership(&self) -> Option<&dyn Membership> {

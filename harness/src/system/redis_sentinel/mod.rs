@@ -9,7 +9,7 @@ mod configuration;
 mod mapping;
 mod status;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Program, System};
+use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, Endpoint, resp::RespMapping},
     test::Test,
@@ -40,6 +40,10 @@ impl System for RedisSentinelSystem {
 
     fn summary(&self) -> &'static str {
         "Redis with Sentinel, from Debian's package redis-server"
+    }
+
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(Profile { redirects_clients: true, ..Profile::sandboxed(test, FAIL_OVER) })
     }
 
     fn programs(&self) -> &'static [Program] {
@@ -75,24 +79,8 @@ impl System for RedisSentinelSystem {
         Box::new(RedisClient::new(spec, mapping))
     }
 
-    fn redirects_clients(&self) -> bool {
-        true
-    }
-
-    fn needs_sandbox(&self) -> bool {
-        true
-    }
-
-    fn fail_over(&self, _test: &Test) -> Duration {
-        FAIL_OVER
-    }
-
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
         Some(Box::pin(status::time(client)))
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 }
 

@@ -6,7 +6,7 @@ mod session;
 mod status;
 mod transaction;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Program, System};
+use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, Endpoint, resp::RespMapping},
     test::Test,
@@ -53,6 +53,10 @@ impl System for ZooKeeperSystem {
         "ZooKeeper, from Debian's package zookeeper"
     }
 
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        Some(Profile { reads_at_every_node: true, ..Profile::sandboxed(test, FAIL_OVER) })
+    }
+
     fn programs(&self) -> &'static [Program] {
         &[JAVA, SERVER]
     }
@@ -82,22 +86,6 @@ impl System for ZooKeeperSystem {
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<ZooKeeperConnection>::new(spec, mapping))
-    }
-
-    fn reads_at_every_node(&self) -> bool {
-        true
-    }
-
-    fn needs_sandbox(&self) -> bool {
-        true
-    }
-
-    fn fail_over(&self, _test: &Test) -> Duration {
-        FAIL_OVER
-    }
-
-    fn has_trace(&self) -> bool {
-        false
     }
 }
 

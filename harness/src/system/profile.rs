@@ -1,0 +1,194 @@
+//! All facts about a system by which the harness, the planning and the commands decide.
+
+use crate::test::{Conventions, NetworkKind, Test};
+use std::time::Duration;
+
+/// The least time that nodes get for their first start, unless the system states a limit.
+const START_LIMIT_MIN: Duration = Duration::from_secs(20);
+
+/// The facts about a system in a test. [`Profile::of`] resolves them. Each field means only what it says: code that needs
+/// another fact gets another field.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Profile {
+    /// The only network in which the nodes run; `None` if the user may choose. Nodes that use fixed ports, or tell each
+    /// other their addresses, need the sandbox. They may listen there on any port of `node.client.ip()`.
+    pub network: Option<NetworkKind>,
+    /// Whether other programs than the harness can reach a node at its address.
+    pub has_addresses: bool,
+    /// The words for the nodes in a refusal.
+    pub nodes_noun: &'static str,
+    /// The greatest number of nodes; `None` for the usual limit.
+    pub nodes_max: Option<usize>,
+    /// Whether the nodes connect to each other at the addresses that they are given. If not, faults of the links between
+    /// them have no effect.
+    pub has_links: bool,
+    /// Whether a node's status says whether it leads. If not, faults cannot be aimed at the leader.
+    pub names_leader: bool,
+    /// Whether the nodes write a trace of their protocol (see [`crate::history::trace`]), which is then checked as well.
+    pub has_trace: bool,
+    /// Whether the harness may trace the nodes in a test with clock faults. If not, their monotonic clock stays right, and
+    /// their waits keep the true time (see [`crate::clock`]).
+    pub allows_tracing: bool,
+    /// Whether the user has said how to see that a node is ready, and which node leads. Errors then name these settings.
+    pub has_user_probes: bool,
+    /// Whether the command of a node may put its program into the background by mistake.
+    pub may_detach: bool,
+    /// Whether the nodes have the bugs of [`Test::bugs`].
+    pub has_seeded_bugs: bool,
+    /// Whether the nodes use the election timeouts and the snapshot size of the test.
+    pub takes_tuning: bool,
+    /// Whether a cluster is idle most of the time, unless its clients work at a high rate.
+    pub is_light: bool,
+
+    /// Whether every node sends clients on to the leader, unless their reads allow any node. It then does not matter at
+    /// which node they begin.
+    pub redirects_clients: bool,
+    /// Whether every node has to answer the final reads. If not, a node may refuse them, as a follower.
+    pub reads_at_every_node: bool,
+    /// Whether clients can ask for stale reads.
+    pub offers_stale_reads: bool,
+    /// Whether clients can read at any node, and the system promises something about those reads.
+    pub offers_any_reads: bool,
+
+    /// How long a fail-over may take: the time from the loss of a leader until a connected majority serves again.
+    /// Availability is judged by it.
+    pub fail_over: Duration,
+    /// Whether that time is known of this system, and not assumed.
+    pub states_fail_over: bool,
+    /// Whether the default times of a test are fixed, and do not follow the fail-over. Seeds then keep their schedules.
+    pub has_fixed_times: bool,
+    /// Whether a correct cluster recovers from any fault within a fail-over. Others may need long to start or to catch up.
+    pub recovers_in_fail_over: bool,
+    /// How long the nodes may take to answer for the first time, and then to elect a leader.
+    pub start_limit: Duration,
+    /// How long the nodes may take for any start, if the system states it.
+    pub stated_start_limit: Option<Duration>,
+    /// How long to wait between the first starts of two nodes.
+    pub first_start_interval: Duration,
+    /// How long a node may take to report its status. The cluster allows at least 300 ms.
+    pub status_time: Duration,
+    /// How long half of the clients wait for a reply at most. Another leader may serve by then, while the old one may
+    /// still consider itself the leader.
+    pub short_timeout: Duration,
+
+    /// The names of the nodes, the shape of the load and the demands. The test has to [adopt](Test::adopt) them
+    /// before its faults are planned.
+    pub conventions: Conventions,
+}
+
+impl Profile {
+    /// Returns the usual profile of a system with this time for a fail-over. A system states how it differs.
+    pub fn new(test: &Test, fail_over: Duration) -> Profile {
+        Profile {
+            network: None,
+            has_addresses: true,
+            nodes_noun: "these nodes",
+            nodes_max: None,
+            has_links: true,
+            names_leader: true,
+            has_trace: false,
+            allows_tracing: true,
+            has_user_probes: false,
+            may_detach: false,
+            has_seeded_bugs: false,
+            takes_tuning: false,
+            is_light: false,
+            redirects_clients: false,
+            reads_at_every_node: false,
+            offers_stale_reads: true,
+            offers_any_reads: false,
+            fail_over,
+            states_fail_over: true,
+            has_fixed_times: false,
+            recovers_in_fail_over: false,
+            start_limit: START_LIMIT_MIN.max(3 * fail_over).max(Duration::from_millis(test.recovery_ms)),
+            stated_start_limit: None,
+            first_start_interval: Duration::ZERO,
+            status_time: fail_over / 5,
+            short_timeout: Duration::from_millis(test.election_timeout_ms_max) * 2 / 3,
+            conventions: test.implied_conventions(),
+        }
+    }
+
+    /// The same for a system that runs only in the sandbox.
+    pub(super) fn sandboxed(test: &Test, fail_over: Duration) -> Profile {
+        Profile { network: Some(NetworkKind::Sandbox), ..Profile::new(test, fail_over) }
+    }
+
+    /// Takes over the limit for starts, if the system states one.
+    pub(super) fn starting_within(self, stated: Option<Duration>) -> Profile {
+        Profile { start_limit: stated.unwrap_or(self.start_limit), stated_start_limit: stated, ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        span::Span,
+        system::{
+            BoxFuture, NodeSpec, NodeStatus, System,
+            etcd::EtcdSystem,
+            maelstrom::MaelstromSystem,
+            raft::{BlackBoxSystem, RaftSystem},
+            zookeeper::ZooKeeperSystem,
+        },
+        test::Maelstrom,
+    };
+    use std::{io, net::SocketAddr, process::Command};
+
+    /// A system that states no profile, and overrides some of the older methods.
+    struct Older {
+        has_trace: bool,
+    }
+
+    impl System for Older {
+        fn name(&self) -> &'static str {
+            "older"
+        }
+        fn summary(&self) -> &'static str {
+            ""
+        }
+        fn command(&self, _: &Test, _: &NodeSpec) -> Command {
+            Command::new("false")
+        }
+        fn status(&self, _: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+            Box::pin(std::future::pending())
+        }
+        fn has_trace(&self) -> bool {
+            self.has_trace
+        }
+        fn needs_sandbox(&self) -> bool {
+            true
+        }
+        fn fail_over(&self, _: &Test) -> Duration {
+            Duration::from_secs(30)
+        }
+    }
+
+    #[test]
+    fn the_older_methods_are_the_source_of_a_profile_that_is_not_stated() {
+        let profile = Profile::of(&Older { has_trace: false }, &Test::example());
+        assert_eq!(profile.network, Some(NetworkKind::Sandbox));
+        assert!(!profile.has_trace && profile.names_leader);
+        let times = [profile.fail_over, profile.start_limit, profile.status_time];
+        assert_eq!(times, [30, 90, 6].map(Duration::from_secs));
+        let traced = Profile::of(&Older { has_trace: true }, &Test::example());
+        assert!(traced.has_trace && traced.status_time.is_zero());
+    }
+
+    #[test]
+    fn the_older_methods_return_what_a_profile_states() {
+        let test = Test { election_timeout_ms_max: 900, ..Test::example() };
+        assert!(RaftSystem.has_trace() && RaftSystem.redirects_clients() && !RaftSystem.needs_sandbox());
+        assert!(!BlackBoxSystem.has_trace() && BlackBoxSystem.needs_sandbox());
+        assert!(ZooKeeperSystem.reads_at_every_node() && !ZooKeeperSystem.is_described());
+        let times = [EtcdSystem.fail_over(&test), EtcdSystem.start_limit(&test), EtcdSystem.short_timeout(&test)];
+        assert_eq!(times, [9000, 27_000, 600].map(Duration::from_millis));
+
+        let piped = |start_limit| MaelstromSystem::new("node", Maelstrom { start_limit, ..Maelstrom::default() }, ".");
+        assert!(!piped(None).states_fail_over() && !piped(None).names_leader());
+        let limits = [None, Some(Span(Duration::from_secs(3)))].map(|limit| piped(limit).start_limit(&test));
+        assert_eq!(limits, [12, 3].map(Duration::from_secs));
+    }
+}
