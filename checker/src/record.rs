@@ -1,6 +1,6 @@
 //! The record of a run, which the checkers judge.
 
-use crate::history::{Fault, MISMATCH, Operation, Outcome, trace::TraceEvent};
+use crate::history::{Fault, MISMATCH, Operation, Outcome, Processes, trace::TraceEvent};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -54,10 +54,10 @@ impl Record {
     pub(super) fn absences(&self) -> impl Iterator<Item = (&str, u64, u64)> {
         let of_faults = self.faults.iter().flat_map(|fault| {
             // These faults end processes at times that they do not know, so their `nodes_down` may be empty.
-            let (hit, spares): (&[String], &[String]) = match fault.nemesis.as_str() {
-                "restart" | "upgrade" | "disk" => (&fault.nodes, &[]),
-                "membership" if fault.kind != "transfer" => (&fault.nodes, &self.spares),
-                _ => (&[], &[]),
+            let (hit, spares): (&[String], &[String]) = match fault.processes() {
+                Processes::Restarted | Processes::MayEnd => (&fault.nodes, &[]),
+                Processes::Replaced => (&fault.nodes, &self.spares),
+                Processes::Untouched | Processes::Stopped | Processes::Killed => (&[], &[]),
             };
             let nodes = fault.nodes_down.iter().chain(hit).chain(spares);
             nodes.filter_map(|node| Some((node.as_str(), fault.started?, fault.healed.unwrap_or(u64::MAX))))

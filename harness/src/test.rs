@@ -1,19 +1,18 @@
 //! The plan of a run, and of each node in it.
 
 mod conventions;
+mod equipment;
 mod maelstrom;
 mod role;
 
 pub use conventions::Conventions;
+pub use equipment::Equipment;
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use role::{Needs, Role};
 
 use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
-
-/// The name of the nemesis that adds and removes nodes.
-pub(crate) const MEMBERSHIP: &str = "membership";
 
 /// The name of a node's main process, for faults that hit only one process.
 pub const MAIN_PROCESS: &str = "main";
@@ -66,6 +65,9 @@ pub struct Test {
     /// The names of the kinds of faults that the nemeses leave out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skip_faults: Vec<String>,
+    /// The equipment that the nemeses need. The runner fills it in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub equipment: Vec<Equipment>,
     /// The kind of network between the nodes.
     #[serde(default)]
     pub network: NetworkKind,
@@ -407,6 +409,7 @@ impl Test {
             clients: None,
             stops: vec![],
             awaits_files: false,
+            equipment: Vec::new(),
             notes_events: false,
             shares_machine: false,
             confirms_outages: false,
@@ -422,7 +425,7 @@ impl Test {
 
     /// Returns the names of nodes that do not exist at the start, but may be added.
     pub fn spare_names(&self) -> Vec<String> {
-        let is_changed = self.nemesis.iter().any(|nemesis| nemesis == MEMBERSHIP);
+        let is_changed = self.has(Equipment::SpareNode);
         (self.nodes + 1..=self.nodes + usize::from(is_changed)).map(|number| format!("n{number}")).collect()
     }
 }

@@ -127,7 +127,8 @@ fn drawn(system: &dyn System, test: &Test) -> Result<Vec<PlannedFault>, String> 
         && !faults.is_empty()
         && faults.iter().all(|fault| fault.parameters.name("process").is_none())
     {
-        return Err(format!("--process {process}: only the nemeses kill and pause can hit one process"));
+        let able = Vec::from_iter(nemesis::aiming_at_processes().map(|family| family.name)).join(" and ");
+        return Err(format!("--process {process}: only the nemeses {able} can hit one process"));
     }
     Ok(faults)
 }

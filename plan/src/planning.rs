@@ -9,7 +9,7 @@ use crate::{
 };
 use harness::{
     nearest,
-    nemesis::{self, Family, UPGRADE, suitable, swarm},
+    nemesis::{self, FAMILIES, Family, Need, suitable, swarm},
     runner::offered,
     span::TIME_LIMIT_MAX,
     system::{Profile, System},
@@ -176,14 +176,14 @@ fn nemeses(names: &[String], has_upgrade: bool, seed: u64, system: &dyn System) 
     {
         return Err(format!("--nemesis `{name}` cannot be combined with others"));
     }
-    let named = |families: Vec<&'static Family>| families.iter().map(|family| family.name.to_owned()).collect();
+    let named = |families: Vec<&Family>| Vec::from_iter(families.iter().map(|family| family.name.to_owned()));
     let mut found = match names {
         [name] if name == registry::NONE => Vec::new(),
         [name] if name == registry::ALL => named(suitable(system)),
         [name] if name == registry::SWARM => named(swarm(seed, suitable(system))),
         names => names.to_vec(),
     };
-    found.extend(has_upgrade.then(|| UPGRADE.name.to_owned()));
+    found.extend(named(FAMILIES.iter().filter(|family| has_upgrade && family.needs(Need::NewProgram)).collect()));
     found.sort();
     found.dedup();
     Ok(found)

@@ -1,7 +1,7 @@
 //! The state of each node over time, from the traces of the nodes and the faults that stopped them.
 
 use crate::life::Life;
-use harness::history::{Effect, Fault, trace::Role};
+use harness::history::{Effect, Fault, Processes, trace::Role};
 use serde::{Deserialize, Serialize};
 use std::{
     borrow::Cow,
@@ -225,7 +225,8 @@ fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
     let not_skipped = faults.iter().filter(|fault| fault.evidence.effect != Effect::Skipped);
     // `nodes_down` contains both the killed and the paused nodes.
     let of_node = not_skipped.filter(|fault| fault.nodes_down.contains(&file.node));
-    let kills: Vec<u64> = of_node.filter(|fault| fault.nemesis != "pause").filter_map(|fault| fault.started).collect();
+    let kills: Vec<u64> =
+        of_node.filter(|fault| fault.processes() != Processes::Stopped).filter_map(|fault| fault.started).collect();
 
     let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };
     let (mut last_seen, mut last_start) = (None, 0);

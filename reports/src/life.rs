@@ -1,7 +1,7 @@
 //! When the process of a node did not run. A fault lasts until its last node is back, so its period does not say that.
 
 use harness::{
-    history::{Effect, Fault, ProcessState},
+    history::{Effect, Fault, ProcessState, Processes},
     nemesis::ANSWERING_AFTER,
     store::{RunDir, StateChange},
 };
@@ -55,7 +55,7 @@ impl Life {
             |fault: &&Fault| fault.evidence.effect != Effect::Skipped && fault.nodes_down.iter().any(|it| it == node);
         for fault in faults.iter().filter(hits) {
             let (Some(started), numbers) = (fault.started, &fault.evidence.numbers) else { continue };
-            if fault.nemesis == "pause" {
+            if fault.processes() == Processes::Stopped {
                 life.paused.push((started, fault.healed.unwrap_or(NEVER)));
             } else if let Some(healed) = fault.healed
                 && numbers.contains_key(&format!("{node} {ANSWERING_AFTER}"))

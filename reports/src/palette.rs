@@ -2,7 +2,11 @@
 //! distinguish.
 
 use crate::lane::State;
-use harness::{checker::Precedence, history::Outcome};
+use harness::{
+    checker::Precedence,
+    history::{Outcome, Processes},
+    nemesis::Family,
+};
 
 /// The red, green and blue components of a colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,13 +74,14 @@ pub fn function(position: usize) -> Color {
     [BLUE, GREEN, PURPLE, SKY, Color(0x33, 0x33, 0x33)][position % 5]
 }
 
-/// Returns the colour of a nemesis. Those that also appear in the lanes of nodes have fixed colours. The colours of the
+/// Returns the colour of a nemesis. Those that cause fail-overs also appear in the lanes of nodes, and have fixed colours. The colours of the
 /// others depend on their position in the run.
 pub fn nemesis(name: &str, position: usize) -> Color {
-    match name {
-        "partition" => SKY,
-        "kill" => Color(0x7d, 0x84, 0x8a),
-        "pause" => PAUSED,
+    let kind = Family::find(name).map(|family| family.kinds[0]).filter(|kind| kind.traits.fails_over);
+    match kind.map(|kind| kind.processes) {
+        Some(Processes::Untouched) => SKY,
+        Some(Processes::Killed) => Color(0x7d, 0x84, 0x8a),
+        Some(Processes::Stopped) => PAUSED,
         _ => [YELLOW, ORANGE, GREEN, BLUE, VERMILION][position % 5],
     }
 }

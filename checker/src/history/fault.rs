@@ -1,5 +1,6 @@
 //! The faults of a run and their effects.
 
+use super::Processes;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt};
 
@@ -24,6 +25,9 @@ pub struct Fault {
     /// Nodes that cannot serve during the fault, because they are dead or stopped.
     #[serde(default)]
     pub nodes_down: Vec<String>,
+    /// Read it with [`Fault::processes()`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub processes: Option<Processes>,
     /// Directed links that carry no messages during the fault.
     #[serde(default)]
     pub links_cut: Vec<Link>,

@@ -4,18 +4,15 @@ use super::Cluster;
 use crate::{
     clock::{self, NodeClock},
     system::{InnerFault, InnerRequest, NodePart, System},
-    test::Test,
+    test::{Equipment, Test},
     world::NodeCommands,
 };
 use std::{collections::BTreeMap, io, sync::Arc};
 use tokio::{task::spawn_blocking, time::timeout};
 
-/// The nemesis that requires such clocks. They take longer to read, so they are used only if they are needed.
-const NEEDS_CLOCKS: &str = "clock";
-
 pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
     let has_own_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Clock));
-    !has_own_faults && test.nemesis.iter().any(|nemesis| nemesis == NEEDS_CLOCKS)
+    !has_own_faults && test.has(Equipment::Clocks)
 }
 
 impl Cluster {

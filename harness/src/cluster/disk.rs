@@ -2,9 +2,9 @@
 
 use super::Cluster;
 use crate::{
-    disk::{NEMESES, NodeDisk, Space},
+    disk::{NodeDisk, Space},
     system::{InnerFault, InnerRequest, NodePart, System},
-    test::{NodeSpec, Test},
+    test::{Equipment, NodeSpec, Test},
     world::{ProcessState, WorldError},
 };
 use std::{collections::BTreeMap, io};
@@ -38,7 +38,7 @@ impl Cluster {
 
 pub(super) fn is_needed(system: &dyn System, test: &Test) -> bool {
     let has_own_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));
-    !has_own_faults && (test.awaits_files || test.nemesis.iter().any(|nemesis| NEMESES.contains(&nemesis.as_str())))
+    !has_own_faults && (test.awaits_files || test.has(Equipment::Disks))
 }
 
 /// Carries out a request to a node that concerns its disk.

@@ -38,8 +38,7 @@ pub(crate) use wound::Wound;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The nemeses for which the harness serves disks, if the nodes cannot inject such faults themselves. These disks make writes
-/// slower, so no other test has them.
+/// The nemeses for which earlier versions served disks. Now a nemesis says itself whether it needs them.
 pub const NEMESES: [&str; 3] = ["power", "disk", "file-crash"];
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -1,12 +1,9 @@
-//! The families of faults, which `--nemesis` selects by name. [`FAMILIES`] is the only table that lists the kinds of
-//! faults. Everything else about a kind is in its own file.
+//! The families of faults, which `--nemesis` selects by name.
 
-use super::{
-    Aim, FaultKind, Need,
-    faults::{
-        action, at_rest, clients, clock, corrupt, crash, delay, disk, duplicate, file_crash, file_damage, flap, kill,
-        loss, membership, partition, pause, power, rate, reorder, reset, restart, starve, upgrade,
-    },
+use super::{Aim, FAMILIES, FaultKind, Need, plan::role::PROCESS};
+use crate::{
+    history::Fault,
+    test::{Equipment, Test},
 };
 
 /// A group of kinds of faults that affect the same part of the system.
@@ -19,72 +16,10 @@ pub struct Family {
     pub kinds: &'static [&'static FaultKind],
 }
 
-pub static FAMILIES: &[Family] = &[
-    Family::of(&[&partition::PARTITION]),
-    Family::of(&[&kill::KILL]),
-    Family::of(&[&pause::PAUSE]),
-    Family {
-        name: "restart",
-        summary: "restart nodes one after the other, or the same nodes again and again",
-        kinds: &[&restart::ROLLING, &restart::CRASH_LOOP],
-    },
-    Family::of(&[&upgrade::UPGRADE]),
-    Family::of(&[&starve::STARVE]),
-    Family::of(&[&delay::DELAY]),
-    Family::of(&[&loss::LOSS]),
-    Family::of(&[&duplicate::DUPLICATE]),
-    Family::of(&[&reorder::REORDER]),
-    Family::of(&[&corrupt::CORRUPT]),
-    Family::of(&[&rate::RATE]),
-    Family::of(&[&reset::RESET]),
-    Family::of(&[&flap::FLAP]),
-    Family::of(&[&clients::CLIENTS]),
-    Family {
-        name: crate::test::MEMBERSHIP,
-        summary: "add, remove and replace nodes, and transfer the leadership",
-        kinds: &membership::KINDS,
-    },
-    Family::of(&[&action::ACTION]),
-    Family {
-        name: "clock",
-        summary: "the clocks of nodes jump, drift, strobe or stand still",
-        kinds: &[&clock::JUMP, &clock::DRIFT, &clock::STROBE, &clock::FREEZE],
-    },
-    Family {
-        name: "power",
-        summary: "cut the power of nodes; data that was not synced is lost: all of it, the last part, or random parts",
-        kinds: &[&power::WHOLE, &power::TORN, &power::SUBSET],
-    },
-    Family::of(&[&crash::CRASH]),
-    Family {
-        name: "file-crash",
-        summary: "kill nodes just before they sync or rename a file",
-        kinds: &[&file_crash::BEFORE_SYNC, &file_crash::BEFORE_RENAME],
-    },
-    Family {
-        name: "file-damage",
-        summary: "damage a file of nodes while they are down; they may not notice it",
-        kinds: &[&file_damage::FLIP, &file_damage::CUT],
-    },
-    Family {
-        name: "disk",
-        summary: "the disks of nodes are slow, fail, are full, or damage what is stored",
-        kinds: &[
-            &disk::SLOW_SYNC,
-            &disk::FAIL_SYNC,
-            &disk::FULL,
-            &at_rest::BIT_FLIP,
-            &at_rest::TRUNCATE,
-            &at_rest::WIPE,
-        ],
-    },
-];
-
 /// Returns the families of `all`, from which `swarm` draws. Upgrades are not among them, because they need a program that
 /// only the user can name. Neither is damage that a correct system may not notice.
 pub fn usual_families() -> impl Iterator<Item = &'static Family> {
-    let is_special = |kind: &FaultKind| matches!(kind.needs, Need::NewProgram | Need::UnknownFiles);
-    FAMILIES.iter().filter(move |family| !family.kinds.iter().any(|kind| is_special(kind)))
+    FAMILIES.iter().filter(|family| !family.needs(Need::NewProgram) && !family.needs(Need::UnknownFiles))
 }
 
 /// Returns whether all [`usual_families`] are among these names. In that case, the user did not name each one, so it
@@ -96,15 +31,60 @@ pub fn are_all(names: &[String]) -> bool {
     usual_families().filter(|family| !are_for_others(family)).all(|family| names.iter().any(|name| name == family.name))
 }
 
+/// Returns the families whose faults can hit a single process of a node.
+pub fn aiming_at_processes() -> impl Iterator<Item = &'static Family> {
+    FAMILIES.iter().filter(|family| family.kinds.iter().any(|kind| kind.parameters.contains(&PROCESS)))
+}
+
+/// Returns what the cluster of a test needs for its nemeses.
+pub fn equipment(test: &Test) -> Vec<Equipment> {
+    let is_needed = |equipment: &Equipment| Family::all_of(test).any(|family| family.uses(*equipment));
+    Equipment::ALL.into_iter().filter(is_needed).collect()
+}
+
+/// Returns a sentence for each thing that the faults of a run have not tested.
+pub(crate) fn gaps(faults: &[Fault], nodes: &[String]) -> impl Iterator<Item = String> {
+    let gaps = FAMILIES.iter().rev().filter_map(|family| family.kinds.iter().find_map(|kind| kind.traits.gaps));
+    gaps.flat_map(|gaps| gaps(faults, nodes))
+}
+
+/// Returns the warnings of all nemeses about the faults of a run.
+pub(crate) fn warnings(faults: &[Fault]) -> impl Iterator<Item = String> {
+    FAMILIES.iter().filter_map(|family| family.kinds.iter().find_map(|kind| kind.traits.warning)?(faults))
+}
+
 impl Family {
     /// Creates the family of a single kind, with the name and summary of that kind. Families of several kinds have
     /// their own name and summary.
-    const fn of(kind: &'static [&'static FaultKind; 1]) -> Family {
+    pub(super) const fn of(kind: &'static [&'static FaultKind; 1]) -> Family {
         Family { name: kind[0].name, summary: kind[0].summary, kinds: kind }
     }
 
     pub fn find(name: &str) -> Option<&'static Family> {
         FAMILIES.iter().find(|family| family.name == name)
+    }
+
+    /// Returns the nemeses of a test.
+    pub(crate) fn all_of(test: &Test) -> impl Iterator<Item = &'static Family> {
+        FAMILIES.iter().filter(|family| test.nemesis.iter().any(|name| name == family.name))
+    }
+
+    /// Returns whether one of the kinds has this requirement.
+    pub fn needs(&self, need: Need) -> bool {
+        self.kinds.iter().any(|kind| kind.needs == need)
+    }
+
+    pub fn uses(&self, equipment: Equipment) -> bool {
+        match equipment {
+            Equipment::Disks => [Need::Disk, Need::Power, Need::ServedDisk].into_iter().any(|need| self.needs(need)),
+            Equipment::Clocks => self.needs(Need::Clock),
+            Equipment::ClientProxies => self.needs(Need::ClientLinks),
+            Equipment::SpareNode => self.needs(Need::Members),
+        }
+    }
+
+    pub(crate) fn fails_over(&self) -> bool {
+        self.kinds.iter().any(|kind| kind.traits.fails_over)
     }
 
     /// Returns every kind with every target at which it can be aimed. Faults are drawn from shuffled copies of this
@@ -119,7 +99,7 @@ impl Family {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nemesis::{Domain, ScheduledFault};
+    use crate::nemesis::{Domain, Purpose, ScheduledFault, Variation};
     use std::collections::BTreeSet;
 
     fn kinds() -> impl Iterator<Item = &'static FaultKind> {
@@ -134,6 +114,33 @@ mod tests {
             let is_namesake = family.kinds.iter().any(|kind| kind.name == family.name);
             assert_eq!(is_namesake, family.kinds.len() == 1, "{}", family.name);
             assert!(family.kinds.iter().all(|kind| kind.family().name == family.name));
+        }
+    }
+
+    #[test]
+    fn a_search_draws_every_kind_and_varies_only_parameters_that_fit() {
+        for kind in kinds() {
+            assert!(Purpose::Any.weight(kind) > 0.0, "{kind:?} has no weight for `Any`");
+            let first = kind.family().kinds[0].traits;
+            assert_eq!((kind.traits.cause, kind.traits.may_act_as), (first.cause, first.may_act_as), "{kind:?}");
+            let Some((name, variation)) = kind.traits.varies else { continue };
+            let allowed = kind.parameters.iter().find(|it| it.name == name).expect("a parameter").allowed;
+            let fits = match variation {
+                Variation::Delay | Variation::Spread => matches!(allowed, Domain::Time(..)),
+                Variation::Countdown => matches!(allowed, Domain::Count(0, 3..)),
+                Variation::Share => allowed == Domain::Number(0.0, 1.0),
+                Variation::Word => matches!(allowed, Domain::Words(_)),
+            };
+            assert!(fits, "{kind:?}: {name}");
+        }
+    }
+
+    #[test]
+    fn a_test_of_an_earlier_version_has_the_equipment_that_its_nemeses_need() {
+        for name in "kill power disk file-crash file-damage clock clients membership".split(' ') {
+            let earlier = Test { nemesis: vec![name.to_owned()], ..Test::example() };
+            let assumed = Equipment::ALL.into_iter().filter(|equipment| earlier.has(*equipment));
+            assert_eq!(Vec::from_iter(assumed), equipment(&earlier), "{name}");
         }
     }
 

@@ -1,7 +1,11 @@
 //! Kinds of faults, and the targets at which they can be aimed.
 
-use super::{FAMILIES, Family, Need, Parameter, PlannedFault, Target, injection::NemesisContext};
-use crate::{future::BoxFuture, history::Fault, net::grudge::Shape};
+use super::{FAMILIES, Family, Need, Parameter, PlannedFault, Purpose, Target, Traits, injection::NemesisContext};
+use crate::{
+    future::BoxFuture,
+    history::{Fault, Processes},
+    net::grudge::Shape,
+};
 use std::fmt;
 
 /// A kind of fault, with everything that the rest of the program needs to know about it.
@@ -16,6 +20,11 @@ pub struct FaultKind {
     pub parameters: &'static [Parameter],
     /// The targets at which a fault of this kind can be aimed.
     pub aims: Aims,
+    /// The effect on the processes of the nodes that are hit.
+    pub processes: Processes,
+    /// The purposes for which a search draws the kind, each with how often, relative to the other kinds. Most have 1.
+    pub(super) purposes: &'static [(Purpose, f64)],
+    pub traits: Traits,
     /// Injects a fault, waits until its time is over, undoes it, and records the outcome in the [`Fault`].
     pub(super) inject: Inject,
 }
@@ -44,6 +53,12 @@ pub enum Aim {
 }
 
 impl FaultKind {
+    /// Returns the kind of a recorded fault. If that names none, as the shape of a partition, it is the first of its nemesis.
+    pub fn of(fault: &Fault) -> Option<&'static FaultKind> {
+        let kinds = Family::find(&fault.nemesis)?.kinds;
+        kinds.iter().find(|kind| kind.name == fault.kind).or(kinds.first()).copied()
+    }
+
     /// Returns the family to which this kind belongs.
     ///
     /// # Panics
@@ -73,6 +88,14 @@ impl fmt::Debug for FaultKind {
 }
 
 impl Aims {
+    /// Returns the aim at the leader, or at its links.
+    pub(crate) fn leader(self) -> Aim {
+        match self {
+            Aims::Nodes(_) => Aim::Nodes(Target::Leader),
+            Aims::Links(_) => Aim::Links(Shape::Leader),
+        }
+    }
+
     /// Returns the targets to shuffle and draw from. A target that is to be drawn more often occurs several times.
     pub(super) fn deck(self) -> Vec<Aim> {
         match self {

@@ -2,9 +2,8 @@
 //!
 //! The faults of a run are known before it starts, as data: drawn from the seed ([`plan`]) or read from a file
 //! ([`Schedule`]). Targets that depend on the current leader are determined when the fault begins ([`run`]), from a
-//! random number that is part of the plan. Each [`FaultKind`] has its own file, which defines what the fault does, how it is
-//! undone, and what counts as evidence that it took effect. The table [`FAMILIES`] is the only place that lists the
-//! kinds.
+//! random number that is part of the plan. Each [`FaultKind`] describes itself in its file in `faults/`. The table
+//! [`FAMILIES`] is the only place that lists them.
 //!
 //! For other systems than the own store, `paced.rs` times the faults during the run, unless the user has set their times.
 
@@ -16,10 +15,12 @@ mod need;
 mod parameter;
 mod plan;
 mod target;
+mod traits;
 
-pub use family::{FAMILIES, Family, are_all, usual_families};
-pub(crate) use faults::{action::failed_actions, clock::clock_warning, corrupt::UNEXPLAINED, power::STORED_NOTHING};
-pub use faults::{kill::ANSWERING_AFTER, upgrade::UPGRADE};
+pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families};
+pub(crate) use family::{gaps, warnings};
+pub(crate) use faults::UNEXPLAINED;
+pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
 pub use injection::run::{Sink, run, run_requested};
 pub(crate) use injection::{
     episode::EPISODE,
@@ -29,6 +30,7 @@ pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
+pub(crate) use plan::schedule::earliest;
 pub use plan::{
     draw::{PlannedFault, plan, plan_for},
     event::{Event, Sighting},
@@ -38,5 +40,6 @@ pub use plan::{
     swarm::swarm,
     wait::Wait,
 };
-pub(crate) use plan::{schedule::earliest, step::FAIL_OVER_NEMESES};
 pub use target::Target;
+pub use traits::{Purpose, Traits, Words};
+pub(crate) use traits::{Variation, Whom};

@@ -76,6 +76,11 @@ impl Parameters {
         known.map(|parameter| Ok((parameter.name, value(parameter)?))).collect::<Result<_, _>>().map(Parameters)
     }
 
+    /// Draws all values, as [`Parameters::complete`] does.
+    pub(crate) fn draw(known: &'static [Parameter], random: u64, intensity: f64) -> Parameters {
+        Parameters::complete(known, &BTreeMap::new(), random, intensity).expect("only a given value can be refused")
+    }
+
     /// Returns the values by name, in the format of a schedule.
     pub fn written(&self) -> BTreeMap<String, Json> {
         self.0.iter().map(|(name, value)| ((*name).to_owned(), value.written())).collect()
@@ -117,6 +122,10 @@ impl Parameters {
 
     pub(super) fn extend(&mut self, more: Parameters) {
         self.0.extend(more.0);
+    }
+
+    pub(crate) fn set(&mut self, name: &'static str, value: Value) {
+        self.0.insert(name, value);
     }
 
     pub(crate) fn set_name(&mut self, name: &'static str, value: &str) {

@@ -8,6 +8,7 @@ use crate::{
     disk::refusal,
     exit::Exit,
     history::{Fault, Operation, Outcome},
+    nemesis::{Family, FaultKind, Need},
 };
 use std::time::Duration;
 
@@ -58,9 +59,9 @@ fn time_served<'a>(operations: impl Iterator<Item = &'a Operation>) -> Option<Du
 
 /// Lets the fault that has stopped a node last until the node was back, so that no service is demanded of it before.
 fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], clock: Clock) {
-    let (nemesis, felt) = error.map_or(("file-damage", exit.noticed), |error| ("disk", error.time));
+    let (need, felt) = error.map_or((Need::UnknownFiles, exit.noticed), |error| (Need::Disk, error.time));
     let is_cause = |fault: &&mut Fault| {
-        fault.nemesis == nemesis
+        Family::find(&fault.nemesis).is_some_and(|family| family.needs(need))
             && fault.nodes.contains(&exit.node)
             && fault.started.is_some_and(|started| started <= clock.time(felt))
     };
@@ -105,8 +106,8 @@ fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts
 /// Adds the file system to each finding of a run in which data was lost by its rules.
 pub(super) fn name_file_system(cluster: &Cluster, results: &mut Results) {
     let is_served = cluster.nodes().iter().any(|node| cluster.disk(node).is_some());
-    let loses = |fault: &Fault| fault.nemesis == "power" || is_served && fault.kind == "fail-sync";
-    if !results.faults.iter().any(|fault| fault.started.is_some() && loses(fault)) {
+    let loses = |kind: &FaultKind| kind.needs == Need::Power || is_served && kind.traits.loses_unsynced;
+    if !results.faults.iter().any(|fault| fault.started.is_some() && FaultKind::of(fault).is_some_and(loses)) {
         return;
     }
     let file_system = cluster.test().file_system;

@@ -4,7 +4,7 @@
 use crate::{
     checker::{Record, Situation},
     history::{Effect, Fault},
-    nemesis::FAIL_OVER_NEMESES,
+    nemesis::Family,
     span::Span,
     test::{Pacing, Test},
 };
@@ -76,8 +76,7 @@ pub(super) fn missing(
     leaders: Option<&Leaders>,
     are_scheduled: bool,
 ) -> Option<Missing> {
-    let is_asked_for =
-        test.can_hit_leader() && test.nemesis.iter().any(|name| FAIL_OVER_NEMESES.contains(&name.as_str()));
+    let is_asked_for = test.can_hit_leader() && Family::all_of(test).any(Family::fails_over);
     if !is_asked_for || coverage.iter().any(|situation| situation.name == CHANGED && situation.count > 0) {
         return None;
     }

@@ -7,7 +7,7 @@ use super::{
     logs::{self, LOGS},
     overload::Load,
     roles::ReportedElections,
-    shown::{Service, untested, untested_operations, unused_disks},
+    shown::{Service, untested, untested_operations},
     traces::Traces,
     traffic,
     warnings::{announced, forgetful, slow, stopped},
@@ -187,7 +187,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
     facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats, &record.operations));
-    facts.warnings.extend(nemesis::clock_warning(&record.faults));
+    facts.warnings.extend(nemesis::warnings(&record.faults));
     facts.warnings.extend(announced(&record.stops));
     facts.warnings.extend(forgetful(&coverage).filter(|_| verdict != Verdict::Invalid));
     Results {
@@ -222,7 +222,7 @@ fn qualify(
         return (code, reason);
     }
     let mut gaps = untested_operations(record, &facts.sources.test);
-    let remarks = unused_disks(record).into_iter().chain(nemesis::failed_actions(&record.faults));
+    let remarks = nemesis::gaps(&record.faults, &record.nodes);
     gaps.extend(remarks.chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
     if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));

@@ -4,7 +4,6 @@
 use crate::{
     checker::{Record, outlived},
     history::{Effect, Fault, Operation, Outcome},
-    nemesis::STORED_NOTHING,
     test::Test,
 };
 use std::collections::BTreeMap;
@@ -82,23 +81,6 @@ fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec
         (sentence, count >= TRIES_MIN || is_strict && !only_reads && demanded.iter().any(|name| name == function))
     };
     kinds.into_iter().map(sentence).chain(untried).collect()
-}
-
-/// Returns a sentence that names the nodes whose power failures never had anything to lose.
-pub(super) fn unused_disks(record: &Record) -> Option<String> {
-    let is_unused = |node: &&String| {
-        let failures = record.faults.iter().filter(|fault| fault.nemesis == "power" && fault.nodes_down.contains(node));
-        let mut are_idle =
-            failures.map(|fault| fault.evidence.numbers.contains_key(&format!("{node} {STORED_NOTHING}")));
-        are_idle.next() == Some(true) && are_idle.all(|is_idle| is_idle)
-    };
-    let nodes: Vec<&str> = record.nodes.iter().filter(is_unused).map(String::as_str).collect();
-    (!nodes.is_empty()).then(|| {
-        format!(
-            "{} stored nothing in the data folder, {{data}}, so power failures had nothing to lose",
-            nodes.join(" ")
-        )
-    })
 }
 
 /// Returns whether the fault was planned to last less than two election timeouts.

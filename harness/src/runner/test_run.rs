@@ -131,6 +131,7 @@ pub async fn run(
     // A replay keeps what its run has observed, if the system's own time is only assumed.
     let observed = test.fail_over_ms.filter(|_| !profile.states_fail_over);
     test.fail_over_ms = observed.max(Some(profile.fail_over.as_millis() as u64));
+    test.equipment = nemesis::equipment(&test);
     test.awaits_files |= plan.iter().any(PlannedFault::awaits_file);
     machine::raise_open_files();
     let watchers = Watchers::new(observers);

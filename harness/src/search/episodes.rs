@@ -5,10 +5,10 @@
 
 use super::{
     Episodes, Moments, Rng, multiple,
-    story::{LONG, Purpose, QUIET, SLOW, STORIES, Start, Step},
+    story::{LONG, QUIET, SLOW, STORIES, Start, Step},
     timeline::Timeline,
 };
-use crate::nemesis::{Need, PlannedFault};
+use crate::nemesis::{Need, PlannedFault, Purpose, Variation};
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
 
@@ -152,7 +152,8 @@ impl Timeline<'_> {
 
 /// Returns the time that a fault adds to each message or sync.
 fn delay(fault: &PlannedFault) -> Option<Duration> {
-    fault.kind.parameters.iter().any(|it| it.name == "delay").then(|| fault.parameters.time("delay"))
+    let (name, variation) = fault.kind.traits.varies?;
+    (variation == Variation::Delay).then(|| fault.parameters.time(name))
 }
 
 #[cfg(test)]

@@ -39,6 +39,7 @@ mod timeline;
 mod trials;
 mod variants;
 
+pub use crate::nemesis::Purpose;
 pub use accepted::Accepted;
 pub use account::{Account, Group, Undecided};
 pub use coverage::{Coverage, Tally};
@@ -57,7 +58,6 @@ pub use run::{Listener, Search};
 pub use signature::{Signature, Suspect, cause};
 pub use space::Space;
 pub use state::State;
-pub use story::Purpose;
 pub use timeline::Episodes;
 pub use variants::Variants;
 

@@ -1,9 +1,9 @@
 //! The table of moments at which a search can strike: each event that its trials have seen, in each context. It counts the
 //! tries, so that the least tried come next.
 
-use super::{Rng, cause};
+use super::Rng;
 use crate::{
-    history::Fault,
+    history::{Fault, Processes},
     nemesis::{EPISODE, Event, PlannedFault, ScheduledFault, Sighting, Wait},
     span::Span,
 };
@@ -166,7 +166,7 @@ impl Seen<'_> {
             return (name.to_owned(), Context { seen: 1, node: Some(node.to_owned()), ..Context::default() });
         };
         let is_own = fault.nodes.contains(node);
-        let is_start = fault.nodes_down.contains(node) && cause(&fault.nemesis) != "pause";
+        let is_start = fault.nodes_down.contains(node) && fault.processes() != Processes::Stopped;
         // A fault that has killed a node is healed only when the node answers, after most steps of its start.
         let is_healed = !is_start && fault.healed.is_some_and(|healed| healed <= *time);
         let name = match (is_start, is_own, if is_healed { "after" } else { "during" }) {

@@ -5,7 +5,7 @@
 //! proof. Rounds make up for a candidate that shows it only sometimes. The nemeses make the signature, so the candidates
 //! that leave some of them out get a second and longer try.
 
-use super::signature::{STALLING, cause};
+use super::signature::{acts_as, cause};
 use crate::{
     nemesis::{PlannedFault, Round, Wait, earliest},
     statistics::Rate,
@@ -164,7 +164,7 @@ pub fn episode_at(round: &Round, time_ns: u64) -> Round {
 
 /// Returns a round of the same length without these nemeses, and without those that can act as their partition.
 pub fn without(round: &Round, nemeses: &BTreeSet<String>) -> Round {
-    let is_named = |name| nemeses.contains(name) || nemeses.contains("partition") && STALLING.contains(&name);
+    let is_named = |name| nemeses.iter().any(|other| acts_as(name, other));
     Round { length: round.length, ..keeping(round, |position| !is_named(cause_at(round, position))) }
 }
 

@@ -1,9 +1,9 @@
 //! The last faults of a trial, which make hidden damage visible. A healthy majority serves although another node is stuck
 //! or has wrong data, and a running node serves although its files are wrong.
 
-use super::timeline::Timeline;
+use super::timeline::{Hit, Timeline};
+use crate::nemesis::{Aim, Purpose, Target};
 use rand::{RngExt, seq::IndexedRandom};
-use serde_json::json;
 use std::time::Duration;
 
 /// The share of the turns that outlast the time that a fail-over may take, so that a node that is stuck shows as an outage.
@@ -12,9 +12,8 @@ const LONG: f64 = 0.2;
 impl Timeline<'_> {
     /// Adds a restart of all nodes at this time, and returns its end.
     pub fn restart_all(&mut self, begin: Duration) -> Duration {
-        let ways = [("kill", json!({"target": "all"})), ("whole", json!({"target": "all", "sync": 0}))];
-        let ways: Vec<_> = ways.into_iter().filter_map(|(name, fields)| Some((self.kind(name)?, fields))).collect();
-        let Some(fault) = ways.choose(self.rng).and_then(|(kind, fields)| self.fault(kind, fields.clone())) else {
+        let kind = Vec::from_iter(self.kinds(Purpose::LastRestart)).choose(self.rng).copied();
+        let Some(fault) = kind.and_then(|kind| self.fault(kind, Hit::Chosen(Aim::Nodes(Target::All)))) else {
             return begin;
         };
         let length = self.time(0.1, 0.3);
@@ -26,23 +25,22 @@ impl Timeline<'_> {
     /// end of the last one.
     pub fn take_turns(&mut self, mut now: Duration) -> Duration {
         let (count, fail_over) = (self.nodes.len(), self.inputs.fail_over);
-        let removal = ["partition", "pause", "kill"].into_iter().find_map(|name| self.kind(name));
-        let Some(removal) = removal.filter(|_| count > 2) else { return now };
+        let Some(removal) = self.best(Purpose::Absence, |_| true).filter(|_| count > 2) else { return now };
+        let hand_over = self.best(Purpose::HandOver, |_| true);
         self.begin_episode();
         for turn in 1..=count {
             let node = |step: usize| self.nodes[(turn + step) % count].clone();
             // These are the nodes before the one whose turn it is, so the last leader is among them.
             let (leader, left_out) = (node(0), Vec::from_iter((count / 2 + 1..count).map(node)));
             let mut length = 2 * fail_over;
-            if let Some(transfer) = self.kind("transfer").and_then(|kind| self.fault(kind, json!({"nodes": [leader]})))
-            {
+            if let Some(transfer) = hand_over.and_then(|kind| self.fault(kind, Hit::Nodes(vec![leader]))) {
                 self.add(transfer, now, fail_over);
                 (now, length) = (now + fail_over / 3, fail_over);
             }
             if self.inputs.tests_availability && self.rng.random_bool(LONG) {
                 length = self.inputs.test.fail_over().mul_f64(1.3);
             }
-            if let Some(fault) = self.fault(removal, json!({"nodes": left_out})) {
+            if let Some(fault) = self.fault(removal, Hit::Nodes(left_out)) {
                 self.add(fault, now, length);
             }
             now += length + fail_over / 2;

@@ -3,6 +3,7 @@
 use crate::{
     checker::{Results, raft_safety},
     history::Fault,
+    nemesis::Family,
     pattern,
     shrink::Symptom,
     system::LogRules,
@@ -15,17 +16,15 @@ const MESSAGE_MAX: usize = 120;
 /// The checker that reports nodes that have ended by themselves.
 pub(super) const PROCESSES: &str = "processes";
 const WRONG_ANSWERS: &str = "wrong answers";
-/// The nemeses that can keep the messages of a link back for a while, as a partition does.
-pub(super) const STALLING: [&str; 3] = ["delay", "loss", "rate"];
 
 /// Returns the nemesis that stands for this one in a signature. Some differ only in the moments of their faults.
 pub fn cause(nemesis: &str) -> &str {
-    match nemesis {
-        "restart" | "crash" | "file-crash" => "kill",
-        "flap" => "partition",
-        "starve" => "pause",
-        other => other,
-    }
+    Family::find(nemesis).and_then(|family| family.kinds[0].traits.cause).unwrap_or(nemesis)
+}
+
+/// Returns whether a nemesis is another one, or can act as it.
+pub(super) fn acts_as(nemesis: &str, other: &str) -> bool {
+    nemesis == other || Family::find(nemesis).is_some_and(|family| family.kinds[0].traits.may_act_as == Some(other))
 }
 
 /// The kind of a violation, and the nemeses that it needs.
@@ -47,8 +46,7 @@ impl Signature {
 
     /// Returns whether it has all these nemeses, or one that can act as their partition.
     pub(super) fn had(&self, nemeses: &BTreeSet<String>) -> bool {
-        let has = |name: &str| self.nemeses.contains(name);
-        nemeses.iter().all(|name| has(name) || name == "partition" && STALLING.into_iter().any(has))
+        nemeses.iter().all(|name| self.nemeses.iter().any(|own| acts_as(own, name)))
     }
 }
 

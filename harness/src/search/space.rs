@@ -8,15 +8,14 @@ use super::{
 use crate::{
     disk,
     exit::Failure,
-    nemesis::{self, Family, FaultKind, Need, PlannedFault, Schedule, Targets, suitable},
+    history::Processes,
+    nemesis::{self, Family, FaultKind, Need, PlannedFault, suitable},
     seed,
     series::Proposal,
-    span::Span,
     system::{NodePart, Profile, System},
-    test::{ANY_READS, Test},
+    test::{ANY_READS, Equipment, Test},
 };
 use rand::{RngExt, seq::IndexedRandom};
-use serde_json::json;
 use std::{fs::OpenOptions, sync::Arc, time::Duration};
 
 /// The share of the trials whose nemeses inject their faults independently, as in `test`. The others have episodes.
@@ -41,8 +40,6 @@ const ELECTIONS_MAX: u64 = 1000;
 /// The settings that episodes cannot follow.
 const OWN_RULES: [&str; 7] =
     ["role", "process", "nemesis_interval", "nemesis_duration", "nemesis_intensity", "upgrade_to", "leave_broken"];
-/// The nemeses that need not cause an election, if they hit one follower.
-const QUIET: [&str; 4] = ["partition", "flap", "pause", "kill"];
 
 pub struct Space {
     pub(super) planner: Box<dyn Planner>,
@@ -103,8 +100,14 @@ impl Space {
 
     /// Returns whether the first trial kills the leader.
     pub(super) fn measures_fail_over(&self) -> bool {
+        self.measuring_kind().is_some()
+    }
+
+    /// Returns the kind of fault with which the first trial kills the leader.
+    fn measuring_kind(&self) -> Option<&'static FaultKind> {
         let is_aimed = self.usual.role.is_some() || self.usual.process.is_some();
-        self.kinds.iter().any(|kind| kind.name == "kill") && self.usual.first_nodes().len() > 1 && !is_aimed
+        let kind = self.kinds.iter().find(|kind| kind.traits.fails_over && kind.processes == Processes::Killed);
+        kind.copied().filter(|_| self.usual.first_nodes().len() > 1 && !is_aimed)
     }
 
     /// Returns whether the rates of trials follow from the measured one.
@@ -114,15 +117,12 @@ impl Space {
 
     /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
-        if !self.measures_fail_over() {
-            return self.small(seed, LEARNING * 2, None);
-        }
+        let Some(kind) = self.measuring_kind() else { return self.small(seed, LEARNING * 2, None) };
         let limit = self.usual.fail_over();
         let test = self.small(seed, LEARNING / 2 + limit, None)?.test;
-        let kill = json!({"nemesis": "kill", "target": "leader", "start": Span(LEARNING / 2), "duration": Span(limit)});
-        let faults = vec![serde_json::from_value(kill).map_err(Failure::trouble)?];
-        let faults =
-            Schedule { version: 1, epoch: None, faults }.plan(&test, Targets::Written).map_err(Failure::bad_input)?;
+        let kill = PlannedFault::drawn(kind, kind.aims.leader(), seed::derive(test.seed, "schedule/1"), &test);
+        let start_ns = (LEARNING / 2).as_nanos() as u64;
+        let faults = vec![PlannedFault { start_ns, end_ns: start_ns + limit.as_nanos() as u64, ..kill }];
         // The election after this kill is no mistake of the system.
         let test = Test { nemesis: PlannedFault::families(&faults), elections_max: None, ..test };
         Ok(Proposal::new("trial", (test, faults)))
@@ -172,7 +172,8 @@ impl Space {
                     Some(kinds.choose_weighted(rng, |kind| Purpose::Any.weight(kind)).ok()?.family().name.to_owned())
                 })
                 .collect();
-            drawn.nemeses.extend(self.usual.process.as_ref().map(|_| "kill".to_owned()));
+            let aiming = nemesis::aiming_at_processes().next().filter(|_| self.usual.process.is_some());
+            drawn.nemeses.extend(aiming.map(|family| family.name.to_owned()));
             let interval = multiple(rng, fail_over, 2.0, 8.0);
             drawn.nemesis_interval = Some(interval);
             length = length.max(3 * interval);
@@ -282,10 +283,10 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     let has_disk_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks();
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
-        let is_excluded = !has_disk_faults && disk::NEMESES.contains(&family.name)
+        let is_excluded = !has_disk_faults && family.uses(Equipment::Disks)
             // A lease is safe only while clocks keep their speed.
-            || family.name == "clock" && usual.reads.as_deref() == Some("lease")
-            || usual.elections_max.is_some() && !QUIET.contains(&family.name);
+            || family.needs(Need::Clock) && usual.reads.as_deref() == Some("lease")
+            || usual.elections_max.is_some() && !family.kinds.iter().all(|kind| kind.traits.is_quiet);
         are_named || !is_excluded
     });
     let is_possible = |kind: &&FaultKind| {

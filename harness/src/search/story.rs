@@ -1,58 +1,10 @@
 //! The outlines of episodes. They follow published studies of failures: most need a change of the leader, and at most two
 //! more faults close to it.
 
-use crate::nemesis::FaultKind;
+use crate::nemesis::Purpose;
 use {Group::*, Purpose::*, Start::*};
 
-/// The purpose of a fault in an episode.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
-    /// The nodes stay in the cluster, but each step takes longer, and other faults can hit in the middle of it.
-    Slowing,
-    /// The nodes hear the others late, and are heard at once.
-    Lag,
-    /// The others have to go on without the nodes.
-    Removal,
-    /// A removal by a cut of all links, by a cut of some, or by a pause.
-    Cut,
-    PartialCut,
-    Pause,
-    /// The nodes start again from their files.
-    Restart,
-    /// A restart that loses the data that was not synced.
-    PowerLoss,
-    /// A disk refuses writes or syncs.
-    DiskError,
-    /// The nodes get no requests, so their logs stay as they are.
-    Silence,
-    /// The action of an operator.
-    Operation,
-    /// The leader makes a node its successor.
-    HandOver,
-    Any,
-}
-
 impl Purpose {
-    /// Returns how often a kind of fault is drawn for this purpose, relative to the others.
-    pub fn weight(self, kind: &FaultKind) -> f64 {
-        match (self, kind.name) {
-            (Slowing, "slow-sync") | (Removal | Any, "partition") | (Operation, "action") => 8.0,
-            (Cut | PartialCut, "partition") | (Pause, "pause") | (DiskError, "full" | "fail-sync") => 1.0,
-            (Silence, "clients") | (Lag, "delay") | (HandOver, "transfer") => 1.0,
-            (PowerLoss, "whole") => 4.0,
-            (PowerLoss, "torn" | "subset") => 1.0,
-            (Slowing, "delay") => 6.0,
-            // Each part of the files is a fault of its own.
-            (Slowing, "loss") | (Removal | Restart | Any, "kill") | (Restart | Any, "bit-flip") => 4.0,
-            (Restart | Any, "crash") | (Operation, "transfer" | "shrink") | (Any, "pause" | "action") => 3.0,
-            (Slowing, "reorder" | "drift") | (Removal, "pause") | (Operation, "replace" | "remove-leader") => 2.0,
-            (Restart, "whole" | "wipe") | (Any, "whole" | "fail-sync" | "full") => 2.0,
-            (Restart, "torn" | "subset" | "truncate" | "before-sync") | (Operation, "grow") | (Any, _) => 1.0,
-            (Slowing, "rate" | "starve" | "duplicate" | "reset") | (Removal, "whole") => 0.4,
-            _ => 0.0,
-        }
-    }
-
     /// Returns the share of the faults that end before a fail-over can.
     pub(super) fn brief(self) -> f64 {
         match self {

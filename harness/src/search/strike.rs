@@ -1,36 +1,17 @@
 //! Episodes that bring an event about, and strike at it.
 
-use super::{Moments, moments::Context, timeline::Timeline};
+use super::{
+    Moments,
+    moments::Context,
+    timeline::{Hit, Timeline},
+};
 use crate::{
     disk::{DiskAction, FileEvent},
-    nemesis::{Aims, EPISODE, Event, Need, PlannedFault, Wait},
+    nemesis::{Aim, Aims, EPISODE, Event, Need, PlannedFault, Purpose, Target, Wait, Whom},
 };
 use rand::{RngExt, seq::IndexedRandom};
-use serde_json::json;
 use std::time::Duration;
 
-/// The target of a fault at an event.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Whom {
-    /// The node of the event.
-    It,
-    Leader,
-    All,
-}
-
-/// The faults at an event, in the order in which they are tried. The first ones interrupt the node in the middle of a step.
-const STRIKES: [(&str, Whom); 10] = [
-    ("kill", Whom::It),
-    ("kill", Whom::All),
-    ("whole", Whom::It),
-    ("whole", Whom::All),
-    ("partition", Whom::It),
-    ("subset", Whom::It),
-    ("kill", Whom::Leader),
-    ("pause", Whom::It),
-    ("torn", Whom::It),
-    ("partition", Whom::Leader),
-];
 /// The occurrences of an event at which a fault strikes, each as often as it is to be drawn.
 const TIMES: [u64; 6] = [1, 1, 1, 1, 1, 2];
 /// The share of the faults after a file operation that wait for some more syncs. A rare operation often begins a series of
@@ -43,12 +24,12 @@ impl Timeline<'_> {
     /// Adds an episode at the least tried moment, and returns its expected end. Returns `None` if there is no moment, or if
     /// the test cannot have its faults.
     pub fn strike(&mut self, moments: &mut Moments, begin: Duration) -> Option<Duration> {
-        let has_target = |whom: &Whom| *whom != Whom::Leader || self.inputs.names_leader;
-        let strikes: Vec<_> = STRIKES
-            .iter()
-            .filter(|it| has_target(&it.1))
-            .filter_map(|(name, whom)| Some((self.kind(name)?, *whom)))
-            .collect();
+        let mut strikes = Vec::new();
+        for kind in self.inputs.kinds {
+            strikes.extend(kind.traits.strikes.iter().map(|(number, whom)| (*number, *kind, *whom)));
+        }
+        strikes.retain(|(.., whom)| *whom != Whom::Leader || self.inputs.names_leader);
+        strikes.sort_by_key(|(number, ..)| *number);
         strikes.first()?;
         let (event, Context { node, cause, .. }, tries) = moments.take(self.rng)?;
         // A cluster of one node has no follower.
@@ -56,18 +37,14 @@ impl Timeline<'_> {
         let node = node.filter(|node| cause.is_some() || nodes.contains(node));
         // A sync matters most to a power failure.
         let is_sync = matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. }));
-        let first = strikes.iter().position(|(kind, _)| is_sync && kind.needs == Need::Power).unwrap_or(0);
-        let (kind, whom) = strikes[(first + tries as usize + self.inputs.slice) % strikes.len()];
-        let mut fields = match (whom, kind.aims) {
-            (Whom::It, _) => json!({"nodes": [node.as_ref().unwrap_or(&nodes[0])]}),
-            (Whom::Leader, Aims::Links(_)) => json!({"shape": "leader"}),
-            (Whom::Leader, Aims::Nodes(_)) => json!({"target": "leader"}),
-            (Whom::All, _) => json!({"target": "all"}),
+        let first = strikes.iter().position(|(_, kind, _)| is_sync && kind.needs == Need::Power).unwrap_or(0);
+        let (_, kind, whom) = strikes[(first + tries as usize + self.inputs.slice) % strikes.len()];
+        let hit = match whom {
+            Whom::It => Hit::Nodes(vec![node.as_ref().unwrap_or(&nodes[0]).clone()]),
+            Whom::Leader => Hit::Chosen(kind.aims.leader()),
+            Whom::All => Hit::Chosen(Aim::Nodes(Target::All)),
         };
-        if kind.family().name == "power" {
-            fields["sync"] = 0.into();
-        }
-        let mut fault = self.fault(kind, fields)?;
+        let mut fault = self.fault(kind, hit)?;
         if node.is_none() {
             // In an episode of its own, the first node stands for that of the event.
             fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len()));
@@ -108,8 +85,9 @@ impl Timeline<'_> {
     /// Lets the leader be away from the start of a fault of this length until its node has been a part of an election.
     /// Returns how long that takes.
     fn remove_leader(&mut self, fault: u64, length: Duration) -> Option<Duration> {
-        let kind = self.kind("pause").or(self.kind("kill")).filter(|_| self.inputs.names_leader)?;
-        let removal = self.fault(kind, json!({"target": "leader"}))?;
+        let kind = self.best(Purpose::Absence, |kind| matches!(kind.aims, Aims::Nodes(_)));
+        let removal =
+            self.fault(kind.filter(|_| self.inputs.names_leader)?, Hit::Chosen(Aim::Nodes(Target::Leader)))?;
         let length = length + self.inputs.start + self.time(1.5, 2.5);
         self.add(PlannedFault { when: vec![Wait::Begun(fault)], ..removal }, Duration::ZERO, length);
         Some(length)

@@ -1,17 +1,16 @@
 //! The faults of a trial while they are drawn.
 
-use super::{
-    Rng, cause, multiple,
-    story::{Group, Purpose},
-};
+use super::{Rng, multiple, story::Group};
 use crate::{
-    history::Link,
-    nemesis::{Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Schedule, ScheduledFault, Targets},
+    history::{Link, Processes},
+    nemesis::{
+        Aim, Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Purpose, Schedule, ScheduledFault, Targets, Value,
+        Variation,
+    },
     span::Span,
     test::Test,
 };
 use rand::{RngExt, seq::IndexedRandom};
-use serde_json::{Value, json};
 use std::time::Duration;
 
 /// How often a fault is drawn again if the test cannot have it.
@@ -35,6 +34,13 @@ pub struct Episodes<'a> {
     pub names_leader: bool,
     /// Whether the nodes write traces, which show most damage at once.
     pub has_trace: bool,
+}
+
+/// The target of a fault.
+pub(super) enum Hit {
+    Nodes(Vec<String>),
+    Links(Vec<Link>),
+    Chosen(Aim),
 }
 
 pub(super) struct Timeline<'a> {
@@ -64,8 +70,14 @@ impl<'a> Timeline<'a> {
         multiple(self.rng, self.inputs.fail_over, least, most)
     }
 
-    pub fn kind(&self, name: &str) -> Option<&'static FaultKind> {
-        self.inputs.kinds.iter().copied().find(|kind| kind.name == name)
+    /// Returns the kinds of the test that serve a purpose.
+    pub fn kinds(&self, purpose: Purpose) -> impl Iterator<Item = &'static FaultKind> + use<'a> {
+        self.inputs.kinds.iter().copied().filter(move |kind| purpose.weight(kind) > 0.0)
+    }
+
+    /// Returns the kind with the most weight for a purpose, among those that fit.
+    pub fn best(&self, purpose: Purpose, fits: fn(&FaultKind) -> bool) -> Option<&'static FaultKind> {
+        self.kinds(purpose).filter(|kind| fits(kind)).max_by(|a, b| purpose.weight(a).total_cmp(&purpose.weight(b)))
     }
 
     /// Draws a fault without times. Returns `None` if the test has none for this purpose.
@@ -77,52 +89,69 @@ impl<'a> Timeline<'a> {
             if matches!(kind.needs, Need::Members | Need::Transfer) {
                 nodes.truncate(1);
             }
-            let mut fields = self.parameters(kind);
-            match kind.aims {
+            let value = self.vary(kind);
+            let hit = match kind.aims {
                 _ if nodes.is_empty() => return None,
-                Aims::Links(_) if purpose == Purpose::Lag => fields["links"] = json!(self.links_to(&nodes)),
+                Aims::Links(_) if purpose == Purpose::Lag => Hit::Links(self.links_to(&nodes)),
                 Aims::Links(_) if nodes.len() == self.inputs.test.nodes || self.rng.random_bool(purpose.partial()) => {
-                    fields["links"] = json!(self.links(&nodes));
+                    Hit::Links(self.links(&nodes))
                 }
                 // An action has a target of its own.
-                Aims::Nodes(_) if kind.needs == Need::Actions => {}
-                _ => fields["nodes"] = json!(nodes),
-            }
-            self.fault(kind, fields)
+                Aims::Nodes(_) if kind.needs == Need::Actions => Hit::Chosen(Aim::Named),
+                _ => Hit::Nodes(nodes),
+            };
+            self.fault_with(kind, hit, value)
         })
     }
 
     /// Draws a fault without times that makes the disks of these nodes slow.
     pub fn slow_disks(&mut self, nodes: &[String]) -> Option<PlannedFault> {
-        let kind = self.kind("slow-sync")?;
-        let mut fields = self.parameters(kind);
-        fields["nodes"] = json!(nodes);
-        self.fault(kind, fields)
+        let kind = self.best(Purpose::Slowing, |kind| kind.needs == Need::Disk)?;
+        let value = self.vary(kind);
+        self.fault_with(kind, Hit::Nodes(nodes.to_vec()), value)
     }
 
-    /// Returns a fault of the present episode with these fields, unless it is beyond what the system promises.
-    pub fn fault(&mut self, kind: &FaultKind, mut fields: Value) -> Option<PlannedFault> {
-        (fields["nemesis"], fields["kind"]) = (kind.family().name.into(), kind.name.into());
-        (fields["start"], fields["duration"]) = ("0s".into(), "1s".into());
-        fields["random"] = self.rng.random::<u64>().to_string().into();
-        self.repeated(serde_json::from_value(fields).ok()?)
+    /// Returns a fault of the present episode that waits for no step of its nodes, unless the test cannot have it.
+    pub fn fault(&mut self, kind: &'static FaultKind, hit: Hit) -> Option<PlannedFault> {
+        let has_countdown = matches!(kind.traits.varies, Some((_, Variation::Countdown)));
+        self.fault_with(kind, hit, has_countdown.then_some(Value::Count(0)))
     }
 
-    /// Returns a fault as one of the present episode, unless the test cannot have it.
-    pub fn repeated(&self, mut fault: ScheduledFault) -> Option<PlannedFault> {
-        if self.inputs.names_leader {
-            fault.parameters.insert(EPISODE.name.to_owned(), self.episode.to_string().into());
+    /// As [`Timeline::fault`], with a value for the parameter that a search varies.
+    fn fault_with(&mut self, kind: &'static FaultKind, hit: Hit, value: Option<Value>) -> Option<PlannedFault> {
+        let mut fault = PlannedFault::drawn(kind, Aim::Named, self.rng.random(), self.inputs.test);
+        if let Some(((name, _), value)) = kind.traits.varies.zip(value) {
+            fault.parameters.set(name, value);
         }
-        fault.start = Span(Duration::ZERO);
-        let plan = Schedule { version: 1, epoch: None, faults: vec![fault] }.plan(self.inputs.test, Targets::Written);
-        plan.ok()?.pop().filter(|fault| self.inputs.kinds.contains(&fault.kind))
+        match hit {
+            Hit::Links(links) if links.is_empty() => return None,
+            Hit::Links(links) => fault.links = links,
+            Hit::Nodes(nodes) => fault.nodes = nodes,
+            Hit::Chosen(aim) => fault.aim = aim,
+        }
+        // A small cluster may lack the nodes, or be unable to spare their data.
+        fault.checked(self.inputs.test).ok().map(|fault| self.in_episode(fault))
+    }
+
+    /// Returns a fault of an earlier trial as one of the present episode, unless this test cannot have it.
+    pub fn repeated(&self, fault: ScheduledFault) -> Option<PlannedFault> {
+        let faults = vec![ScheduledFault { start: Span(Duration::ZERO), ..fault }];
+        let fault =
+            Schedule { version: 1, epoch: None, faults }.plan(self.inputs.test, Targets::Written).ok()?.pop()?;
+        self.inputs.kinds.contains(&fault.kind).then(|| self.in_episode(fault))
+    }
+
+    fn in_episode(&self, mut fault: PlannedFault) -> PlannedFault {
+        if self.inputs.names_leader {
+            fault.parameters.set_name(EPISODE.name, &self.episode.to_string());
+        }
+        fault
     }
 
     /// Returns the time that the nodes of a fault need to answer after its end.
     pub fn comeback(&self, fault: &PlannedFault) -> Duration {
-        let family = cause(fault.kind.family().name);
-        let ends_processes = ["kill", "power"].contains(&family) || fault.kind.needs == Need::DataFiles;
-        if ends_processes { self.inputs.start } else { Duration::ZERO }
+        let are_started = matches!(fault.kind.processes, Processes::Killed | Processes::Restarted);
+        if are_started { self.inputs.start } else { Duration::ZERO }
     }
 
     /// Adds a fault, and returns its number.
@@ -133,24 +162,20 @@ impl<'a> Timeline<'a> {
         id
     }
 
-    /// Draws the parameters that depend on the speed of the system, or that a test draws more mildly.
-    fn parameters(&mut self, kind: &FaultKind) -> Value {
-        let mut fields = json!({});
-        for parameter in kind.parameters {
-            fields[parameter.name] = match (kind.name, parameter.name, parameter.allowed) {
-                (_, "delay", Domain::Time(_, most)) if self.rng.random_bool(0.25) => {
-                    json!(Span(self.time(0.5, 2.0).min(most)))
-                }
-                (_, "delay", Domain::Time(_, most)) => json!(Span(self.time(0.08, 0.5).min(most))),
-                (_, "within", Domain::Time(_, most)) => json!(Span(self.time(0.03, 0.6).min(most))),
-                // The fault has to come at its place in the story.
-                (_, "sync", _) => json!([0, 0, 0, 1, 1, 3].choose(self.rng)),
-                ("loss", "probability", _) => json!(f64::from(self.rng.random_range(2..9)) / 10.0),
-                (_, "file", Domain::Words(words)) => json!(words.choose(self.rng)),
-                _ => continue,
-            };
-        }
-        fields
+    /// Draws the parameter that depends on the speed of the system, or that a test draws more mildly.
+    fn vary(&mut self, kind: &FaultKind) -> Option<Value> {
+        let (name, variation) = kind.traits.varies?;
+        Some(match (variation, kind.parameters.iter().find(|it| it.name == name)?.allowed) {
+            (Variation::Delay, Domain::Time(_, most)) if self.rng.random_bool(0.25) => {
+                Value::Time(self.time(0.5, 2.0).min(most))
+            }
+            (Variation::Delay, Domain::Time(_, most)) => Value::Time(self.time(0.08, 0.5).min(most)),
+            (Variation::Spread, Domain::Time(_, most)) => Value::Time(self.time(0.03, 0.6).min(most)),
+            (Variation::Countdown, _) => Value::Count(*[0, 0, 0, 1, 1, 3].choose(self.rng)?),
+            (Variation::Share, _) => Value::Number(f64::from(self.rng.random_range(2..9)) / 10.0),
+            (Variation::Word, Domain::Words(words)) => Value::Word(words.choose(self.rng)?),
+            (_, allowed) => unreachable!("{kind:?} cannot vary {name}, which is {allowed}"),
+        })
     }
 
     fn nodes_of(&mut self, group: Group) -> Vec<String> {

@@ -3,7 +3,7 @@
 use super::{models::Demand, options::NodeTestOptions};
 use crate::{TestOptions, config::Span, registry};
 use harness::{
-    nemesis::{Aim, PlannedFault},
+    nemesis::{Aim, PlannedFault, Purpose},
     net::grudge::Shape,
     seed,
     store::read_text,
@@ -52,7 +52,7 @@ impl NodeTestOptions {
         })?;
         test.rate = Some(self.rate);
         test.maelstrom.iter_mut().for_each(|nodes| nodes.printed = settings.printed);
-        for (number, fault) in faults.iter_mut().filter(|fault| fault.kind.name == "partition").enumerate() {
+        for (number, fault) in faults.iter_mut().filter(|fault| Purpose::Cut.weight(fault.kind) > 0.0).enumerate() {
             let choices = if number == 0 { 2 } else { SHAPES.len() };
             fault.aim = Aim::Links(SHAPES[fault.random as usize % choices]);
         }

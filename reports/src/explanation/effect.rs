@@ -5,7 +5,10 @@ use crate::{
     fault_row::named,
     text::{at, listed},
 };
-use harness::history::{Effect, Fault, Link};
+use harness::{
+    history::{Effect, Fault, Link, Processes},
+    nemesis::{FaultKind, Words},
+};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
@@ -66,10 +69,10 @@ pub fn hits(fault: &Fault, node: &str) -> bool {
 
 /// Returns whether a fault has ended a process of the node.
 pub fn kills(fault: &Fault, node: &str) -> bool {
-    let ends_processes = match fault.nemesis.as_str() {
-        "pause" => false,
+    let ends_processes = match fault.processes() {
+        Processes::Stopped => false,
         // These do not say which node is down, because that changes all the time.
-        "restart" | "upgrade" => true,
+        Processes::Restarted => true,
         _ => !fault.nodes_down.is_empty(),
     };
     ends_processes && hits(fault, node)
@@ -126,19 +129,14 @@ fn on_nodes(fault: &Fault, nodes: &str) -> String {
     let processes =
         parameter("process").map_or(nodes.to_owned(), |process| format!("the process {process} of {nodes}"));
     let (is_shown, has_ended) = (fault.evidence.effect == Effect::Installed, !fault.nodes_down.is_empty());
-    match (fault.nemesis.as_str(), fault.kind.as_str()) {
-        ("pause", _) if has_ended => format!("stopped {processes}"),
-        ("power", _) if has_ended => format!("cut the power of {nodes}"),
-        ("disk" | "file-damage", _) if has_ended && is_shown => format!("killed {nodes} and damaged the data"),
-        _ if has_ended => format!("killed {processes}"),
-        ("clients", _) => format!("cut the clients off from {nodes}"),
-        ("membership", "grow") => "was to add a member".to_owned(),
-        _ if !is_shown => format!("was aimed at {nodes}"),
-        ("restart" | "upgrade", _) => format!("restarted {nodes}"),
-        ("membership", "transfer") => format!("made {nodes} the leader"),
-        ("membership", _) => format!("removed {nodes} from the members"),
-        ("action", _) => format!("ran {} at {nodes}", parameter("name").unwrap_or("an action")),
-        ("clock" | "disk", _) => format!("hit the {} of {nodes}", fault.nemesis),
-        _ => format!("hit {nodes}"),
-    }
+    let words = match FaultKind::of(fault).map(|kind| kind.traits.words) {
+        Some(Words::Down(words)) if has_ended => words,
+        Some(Words::Damage(words)) if has_ended && is_shown => words,
+        _ if has_ended => "killed {nodes}",
+        Some(Words::Always(words)) => words,
+        _ if !is_shown => return format!("was aimed at {nodes}"),
+        Some(Words::Shown(words)) => words,
+        _ => return format!("hit {nodes}"),
+    };
+    words.replace("{nodes}", &processes).replace("{name}", parameter("name").unwrap_or("an action"))
 }

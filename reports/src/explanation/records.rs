@@ -10,7 +10,7 @@ use crate::{
 };
 use harness::{
     checker::WitnessOperation,
-    history::{Effect, Fault, Operation, Outcome},
+    history::{Effect, Fault, Operation, Outcome, Processes},
 };
 use serde::Serialize;
 use std::time::Duration;
@@ -182,7 +182,7 @@ impl<'a> Records<'a> {
     /// Returns a fault because of which a node could not reach a majority of the nodes in the whole period. Each other
     /// node counts as lost only while its link was cut or it did not run itself.
     pub fn isolating(&self, node: &str, period: (u64, u64)) -> Option<&'a Fault> {
-        if self.in_force(period).any(|fault| fault.nemesis == "membership" && fault.kind != "transfer") {
+        if self.in_force(period).any(|fault| fault.processes() == Processes::Replaced) {
             return None;
         }
         // Of a fault that is never healed, some links may be restored at its planned end.

@@ -12,11 +12,11 @@ use crate::{Failure, cli::UpOptions, exit::Exit};
 use harness::{
     cluster::Cluster,
     disk, machine,
-    nemesis::{run_requested, suitable},
+    nemesis::{equipment, run_requested, suitable},
     shell::quote,
     store::RunDir,
     system::{Profile, System, missing},
-    test::{NetworkKind, Test},
+    test::{Equipment, NetworkKind, Test},
 };
 use plan::{TestOptions, system_file};
 use requests::Requests;
@@ -71,9 +71,9 @@ fn test(options: &UpOptions) -> Result<(Test, Arc<dyn System>), String> {
     }
     let system = system_file::system(&test)?;
     let can_serve_disks = File::options().read(true).write(true).open(disk::DEVICE).is_ok();
-    let nemeses = suitable(&*system).into_iter().map(|family| family.name);
-    let nemeses = nemeses.filter(|name| can_serve_disks || !disk::NEMESES.contains(name)).map(str::to_owned);
-    Ok((Test { nemesis: nemeses.collect(), swarm: false, ..test }, system))
+    let families = suitable(&*system).into_iter().filter(|family| can_serve_disks || !family.uses(Equipment::Disks));
+    let test = Test { nemesis: families.map(|family| family.name.to_owned()).collect(), swarm: false, ..test };
+    Ok((Test { equipment: equipment(&test), ..test }, system))
 }
 
 async fn keep_up(

@@ -1,74 +1,42 @@
 //! Actions of an operator, such as a compaction. There is nothing to undo. The evidence is that the system has confirmed the
 //! action.
 
-use super::{
-    Aim, Aims, Domain, FaultKind, Need, NemesisContext, POLL_NS, Parameter, PlannedFault, Reservation, Target,
-};
+use super::*;
 use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    seed,
-    system::{Action, ActionTarget},
+    nemesis::plan::role::{ACTION, aim_of},
     world::ProcessState,
-};
-use rand::seq::SliceRandom;
-
-pub(crate) const NAME: Parameter = Parameter {
-    name: "name",
-    summary: "the action; by default, a random one",
-    allowed: Domain::Name,
-    drawn: Domain::Name,
 };
 
 /// A time that no run reaches, in ns.
 const NEVER_NS: u64 = u64::MAX / 4;
 
-pub(crate) static ACTION: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "action",
     summary: "do what an operator does, such as a compaction or a snapshot",
     needs: Need::Actions,
-    parameters: &[NAME],
-    aims: Aims::Nodes(&[Target::One]),
+    parameters: &[ACTION],
+    aims: Aims::Nodes(&[One]),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 3.0), (Operation, 8.0)],
+    traits: Traits { words: Words::Shown("ran {name} at {nodes}"), gaps: Some(failed_actions), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
-
-/// Gives each drawn fault of this kind an action. No action comes again before all others have had their turn.
-pub(crate) fn assign(faults: &mut [PlannedFault], actions: &[Action], seed: u64) {
-    let (mut rng, mut deck) = (seed::rng(seed, "actions"), Vec::new());
-    for fault in faults.iter_mut().filter(|fault| fault.kind == &ACTION) {
-        if deck.is_empty() {
-            deck.extend(actions);
-            deck.shuffle(&mut rng);
-        }
-        let Some(action) = deck.pop() else { return };
-        fault.parameters.set_name(NAME.name, &action.name);
-        fault.aim = aim(action);
-    }
-}
-
-fn aim(action: &Action) -> Aim {
-    Aim::Nodes(match action.target {
-        ActionTarget::One => Target::One,
-        ActionTarget::Leader => Target::Leader,
-        ActionTarget::All => Target::All,
-    })
-}
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let (cluster, actions, mut notes) = (context.cluster, context.cluster.system().actions(), Vec::new());
-    let named = planned.parameters.name(NAME.name).map(|name| actions.iter().find(|action| action.name == name));
+    let named = planned.parameters.name(ACTION.name).map(|name| actions.iter().find(|action| action.name == name));
     let Some(action) = named.unwrap_or_else(|| actions.get(planned.random as usize % actions.len().max(1))) else {
         fault.evidence.note = "the system has no such action".to_owned();
         return;
     };
     fault.summary.clone_from(&action.name);
-    fault.parameters.insert(NAME.name.to_owned(), action.name.as_str().into());
+    fault.parameters.insert(ACTION.name.to_owned(), action.name.as_str().into());
     let is_aimed = planned.aim != Aim::Named || !planned.nodes.is_empty();
-    let planned = PlannedFault { aim: if is_aimed { planned.aim } else { aim(action) }, ..planned.clone() };
+    let planned = PlannedFault { aim: if is_aimed { planned.aim } else { aim_of(action) }, ..planned.clone() };
     let of_role = action.role.as_ref().and_then(|role| cluster.test().nodes_of(role));
     let of_role = of_role.unwrap_or_else(|| cluster.test().first_nodes());
     let runs = |node: &str| of_role.iter().any(|name| name == node) && cluster.state(node) == ProcessState::Running;
-    let is_at_leader = planned.aim == Aim::Nodes(Target::Leader) && planned.nodes.is_empty();
+    let is_at_leader = planned.aim == Aim::Nodes(Leader) && planned.nodes.is_empty();
     if is_at_leader {
         // A follower would refuse the action.
         let end_ns = context.now() + cluster.test().fail_over().as_nanos() as u64;
@@ -113,9 +81,9 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 }
 
 /// Returns a sentence for each action that was tried, and never succeeded.
-pub(crate) fn failed_actions(faults: &[Fault]) -> Vec<String> {
-    let tried = || faults.iter().filter(|fault| fault.nemesis == ACTION.name && fault.started.is_some());
-    let name = |fault: &Fault| fault.parameters.get(NAME.name).and_then(|name| name.as_str()).map(str::to_owned);
+fn failed_actions(faults: &[Fault], _: &[String]) -> Vec<String> {
+    let tried = || faults.iter().filter(|fault| fault.nemesis == FAMILY.name && fault.started.is_some());
+    let name = |fault: &Fault| fault.parameters.get(ACTION.name).and_then(|name| name.as_str()).map(str::to_owned);
     let last: std::collections::BTreeMap<_, _> = tried().filter_map(|fault| Some((name(fault)?, fault))).collect();
     let has_succeeded = |action: &String| {
         tried().any(|it| it.evidence.effect == Effect::Installed && name(it).as_ref() == Some(action))

@@ -7,74 +7,78 @@
 //! lose. Beyond the contract, nothing is restored: a node that refuses to start stays down, and a node that starts
 //! continues with the data that is left.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, POLL_NS, Parameter, PlannedFault, Reservation, Target, file_damage,
-    kill::bring_all_back,
-};
+use super::{kill::bring_all_back, *};
 use crate::{
     cluster::Cluster,
-    disk::{NodeDisk, Wound},
-    future::join_all,
-    history::{Effect, Fault},
+    disk::{NodeDisk, Wound, is_meant},
     seed,
     world::{OwnEnd, ProcessState},
 };
-use rand::RngExt;
+use rand::{RngExt, seq::IndexedRandom};
 use std::{
     fs, io,
     ops::Range,
     os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
     process::ExitStatus,
-    time::Duration,
 };
 
 /// The value of the parameter `file` that selects damage which a node cannot always detect.
-pub(crate) const UNNOTICED: &str = "records";
-pub(crate) const FILE: Parameter = Parameter {
+const UNNOTICED: &str = "records";
+const FILE: Parameter = Parameter {
     name: "file",
     summary: "what is damaged: the newest snapshot, the file with the node's identity, the header of the newest log file, a record in the \
               middle of that file, or any of its records (a node cannot always notice this)",
     allowed: Domain::Words(&["snapshot", "identity", "header", "middle", UNNOTICED]),
     drawn: Domain::Words(&["snapshot", "identity", "header"]),
 };
-const AIMS: Aims = Aims::Nodes(&[Target::One, Target::Minority]);
+pub(super) const ANY_DAMAGE: Traits =
+    Traits { words: Words::Damage("killed {nodes} and damaged the data"), ..Traits::NONE };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Damage {
+enum Damage {
     Flip,
     Truncation,
     Loss,
 }
 
-pub(crate) static BIT_FLIP: FaultKind = FaultKind {
+pub(super) const BIT_FLIP: FaultKind = FaultKind {
     name: "bit-flip",
     summary: "nodes are killed, one bit in one of their files is flipped, and they are started with the damaged file",
     needs: Need::DataFiles,
     parameters: &[FILE],
-    aims: AIMS,
+    aims: Aims::Nodes(&[One, Minority]),
+    processes: Processes::Restarted,
+    purposes: &[(Any, 4.0), (Restart, 4.0)],
+    traits: Traits {
+        varies: Some((FILE.name, Variation::Word)),
+        unnoticed: Some((FILE.name, &[UNNOTICED])),
+        ..ANY_DAMAGE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Damage::Flip)),
 };
 
-pub(crate) static TRUNCATE: FaultKind = FaultKind {
+pub(super) const TRUNCATE: FaultKind = FaultKind {
     name: "truncate",
     summary: "nodes are killed, one of their files is cut short, and they are started with the damaged file",
-    needs: Need::DataFiles,
-    parameters: &[FILE],
-    aims: AIMS,
+    purposes: &[(Any, 1.0), (Restart, 1.0)],
+    // A log that was cut short looks like one that never was longer.
+    traits: Traits { unnoticed: Some((FILE.name, &[UNNOTICED, "middle"])), ..BIT_FLIP.traits },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Damage::Truncation)),
+    ..BIT_FLIP
 };
 
-pub(crate) static WIPE: FaultKind = FaultKind {
+pub(super) const WIPE: FaultKind = FaultKind {
     name: "wipe",
     summary: "nodes are killed, lose all of their files, and are started with an empty directory",
-    needs: Need::DataFiles,
     parameters: &[],
-    aims: AIMS,
+    purposes: &[(Any, 1.0), (Restart, 2.0)],
+    traits: ANY_DAMAGE,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Damage::Loss)),
+    ..BIT_FLIP
 };
 
-pub(super) async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, damage: Damage) {
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, damage: Damage) {
     let mut notes = Vec::new();
     // The members must not change while one of them has lost its data. The others forget a node when it is removed.
     // When it is added again, they could accept its empty directory as the right one, and then mistake the restored
@@ -236,8 +240,22 @@ fn is_unknown(planned: &PlannedFault) -> bool {
 fn locate(cluster: &Cluster, data: &Path, planned: &PlannedFault, random: u64) -> io::Result<(PathBuf, Range<u64>)> {
     match cluster.system().data_files() {
         Some(files) => files.locate(data, planned.parameters.word(FILE.name)),
-        None => file_damage::choose(data, planned.parameters.files(FILE.name), random),
+        None => choose(data, planned.parameters.files(FILE.name), random),
     }
+}
+
+/// Chooses one of the files in a data directory that a pattern describes. Returns it with the range of its bytes up to the
+/// last that is not zero, because many programs reserve space at the end of their files.
+fn choose(data: &Path, pattern: &str, random: u64) -> io::Result<(PathBuf, Range<u64>)> {
+    let mut found = Vec::new();
+    for path in paths(data)? {
+        if is_meant(pattern, path.strip_prefix(data).unwrap_or(&path)) {
+            let used = fs::read(&path)?.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1);
+            found.extend((used > 0).then_some((path, 0..used)));
+        }
+    }
+    let chosen = found.choose(&mut seed::rng(random, "file")).cloned();
+    chosen.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("there is no file {pattern} with content")))
 }
 
 /// Starts a node with its damaged data, and waits to see whether it refuses the data.
@@ -308,7 +326,7 @@ fn copy_of(data: &Path) -> PathBuf {
 }
 
 /// Returns the paths of all regular files in a folder and in the folders in it.
-pub(super) fn paths(folder: &Path) -> io::Result<Vec<PathBuf>> {
+fn paths(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder)? {
@@ -368,6 +386,28 @@ mod tests {
             assert_eq!(now(), before);
         }
         assert_eq!(wipe(&data).expect("gone"), "1 files removed");
+    }
+
+    #[test]
+    fn each_file_that_is_meant_and_has_content_can_be_chosen() {
+        let folder = tempfile::tempdir().expect("a folder");
+        fs::create_dir(folder.path().join("wal")).expect("a folder");
+        for (name, bytes) in
+            [("db", &[1, 2, 0, 0][..]), ("wal/0.wal", &[7]), ("wal/1.wal", &[0, 9]), ("wal/2.wal", &[0])]
+        {
+            fs::write(folder.path().join(name), bytes).expect("a file");
+        }
+        let chosen = |pattern: &str| {
+            let found = (0..50).map(|random| choose(folder.path(), pattern, random).expect("a file"));
+            let mut found: Vec<_> =
+                found.map(|(path, range)| (path.file_name().expect("a name").to_owned(), range.end)).collect();
+            found.sort();
+            found.dedup();
+            found
+        };
+        assert_eq!(chosen("*.wal"), [("0.wal".into(), 1), ("1.wal".into(), 2)]);
+        assert_eq!(chosen("*").len(), 3);
+        assert!(choose(folder.path(), "2.wal", 1).is_err(), "it has only zeros");
     }
 
     #[test]

@@ -4,25 +4,22 @@
 //! A leader that clients cannot reach remains the leader, because its peers can reach it, so no client is served. The
 //! leader may also change at any time. While such a fault is in force, no service is therefore demanded of any node.
 
-use super::{Aims, FaultKind, Need, NemesisContext, PlannedFault, Target};
-use crate::{
-    history::{Effect, Fault},
-    world::ProcessState,
-};
+use super::*;
+use crate::world::ProcessState;
 
-pub(crate) static CLIENTS: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "clients",
     summary: "cut the connections between clients and nodes; the nodes still reach each other",
     needs: Need::ClientLinks,
     parameters: &[],
-    aims: Aims::Nodes(&{
-        use Target::{Leader, Majority, Minority, One};
-        // Clients that are cut off from the leader are not served, so their operations reveal little. Other targets are
-        // therefore drawn as well, and together more often.
-        [Leader, Leader, One, One, Minority, Majority]
-    }),
+    // Clients that are cut off from the leader are not served, so their operations reveal little. Other targets are
+    // therefore drawn as well, and together more often.
+    aims: Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority]),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Silence, 1.0)],
+    traits: Traits { words: Words::Always("cut the clients off from {nodes}"), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let (cluster, links) = (context.cluster, context.cluster.links());

@@ -8,13 +8,8 @@
 //! For other systems, the harness changes the clocks that all processes of a node read ([`crate::clock`]). It measures them
 //! in a process of its own and, if the node reports its time, there.
 
-use super::{Aims, Domain, FaultKind, NOTICEABLE, Need, NemesisContext, Parameter, Parameters, PlannedFault, Target};
-use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    system::{InnerFault, InnerRequest, NodePart},
-};
-use std::time::Duration;
+use super::*;
+use crate::system::{InnerFault, InnerRequest, NodePart};
 
 /// Numbers in the evidence of clocks that the harness changes. Summaries leave out names with a space.
 const MONOTONIC_MS: &str = "ms_strayed_on_the_monotonic_clock";
@@ -25,12 +20,14 @@ const UNTRACED: &str = "not traced";
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
-const AIMS: Aims = Aims::Nodes(&{
-    use Target::{All, Leader, Majority, Minority, One};
-    [Leader, Leader, Leader, One, One, Minority, Majority, All]
-});
 
-pub(crate) static JUMP: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family {
+    name: "clock",
+    summary: "the clocks of nodes jump, drift, strobe or stand still",
+    kinds: &[&JUMP, &DRIFT, &STROBE, &FREEZE],
+};
+
+const JUMP: FaultKind = FaultKind {
     name: "jump",
     summary: "the clocks of nodes jump ahead or back",
     needs: Need::Clock,
@@ -48,28 +45,30 @@ pub(crate) static JUMP: FaultKind = FaultKind {
             drawn: Domain::Words(&["ahead", "back"]),
         },
     ],
-    aims: AIMS,
+    aims: Aims::Nodes(&[Leader, Leader, Leader, One, One, Minority, Majority, All]),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0)],
+    traits: Traits { words: Words::Shown("hit the clock of {nodes}"), warning: Some(warning), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, jump)),
 };
 
-pub(crate) static DRIFT: FaultKind = FaultKind {
+const DRIFT: FaultKind = FaultKind {
     name: "drift",
     summary: "the clocks of nodes run too fast or too slow",
-    needs: Need::Clock,
     parameters: &[Parameter {
         name: "rate",
         summary: "the speed of the clock; 1 is correct",
         allowed: Domain::Number(0.001, 1000.0),
         drawn: Domain::Number(0.1, 10.0),
     }],
-    aims: AIMS,
+    purposes: &[(Any, 1.0), (Slowing, 2.0)],
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, drift)),
+    ..JUMP
 };
 
-pub(crate) static STROBE: FaultKind = FaultKind {
+const STROBE: FaultKind = FaultKind {
     name: "strobe",
     summary: "the clocks of nodes jump ahead and back all the time",
-    needs: Need::Clock,
     parameters: &[
         Parameter {
             name: "by",
@@ -84,21 +83,20 @@ pub(crate) static STROBE: FaultKind = FaultKind {
             drawn: Domain::Time(Duration::from_millis(200), MS),
         },
     ],
-    aims: AIMS,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, strobe)),
+    ..JUMP
 };
 
-pub(crate) static FREEZE: FaultKind = FaultKind {
+const FREEZE: FaultKind = FaultKind {
     name: "freeze",
     summary: "the clocks of nodes stand still",
-    needs: Need::Clock,
     parameters: &[],
-    aims: AIMS,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, |_| InnerFault::ClockFreeze)),
+    ..JUMP
 };
 
 /// Returns which clocks the harness has made wrong, and what kept the true time.
-pub(crate) fn clock_warning(faults: &[Fault]) -> Option<String> {
+fn warning(faults: &[Fault]) -> Option<String> {
     let most = |name| faults.iter().filter_map(|fault| fault.evidence.numbers.get(name).copied()).max();
     let clocks = match (most(UNTRACED)?, most(MONOTONIC_MS)?) {
         (1.., _) => {

@@ -9,15 +9,9 @@
 //! A corrupted message ends its connection, so other messages in transit are lost as well. Links are impaired if more
 //! than one message in a hundred is corrupted.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEvidence, SHAPES},
-};
-use crate::{
-    history::Fault,
-    net::{LinkCounters, Rule},
-};
-use std::{collections::BTreeMap, time::Duration};
+use super::*;
+use crate::net::{LinkCounters, Rule};
+use std::collections::BTreeMap;
 
 /// Up to this probability, connections are re-established as fast as they end.
 const IMPAIRS_ABOVE: f64 = 0.01;
@@ -30,7 +24,7 @@ const READ_POLL: Duration = Duration::from_millis(20);
 /// The name of the evidence number that counts unexplained differences between corrupted and rejected messages.
 pub(crate) const UNEXPLAINED: &str = "corruptions_unexplained";
 
-pub(crate) static CORRUPT: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "corrupt",
     summary: "flip one bit in messages; the receivers have to reject them",
     needs: Need::Links,
@@ -41,8 +35,11 @@ pub(crate) static CORRUPT: FaultKind = FaultKind {
         drawn: Domain::Number(0.005, 0.1),
     }],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0)],
+    traits: Traits::NONE,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 /// The counts for one receiver at one moment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -2,27 +2,20 @@
 //! fault, the node is started again. The evidence is the wait status of the process, and its last line on standard
 //! error, which names the step. If no node reaches the step in time, the fault counts as skipped.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation,
-    Target::{All, Leader, Majority, Minority, One},
-    Victim,
-    kill::bring_all_back,
-};
+use super::{kill::bring_all_back, *};
 use crate::{
     cluster::Cluster,
-    future::join_all,
-    history::{Effect, Fault},
     system::{
         InnerFault, NodePart,
         raft::{CRASH_POINTS, DRAWN_POINTS},
     },
     world::OwnEnd,
 };
-use std::{os::unix::process::ExitStatusExt, time::Duration};
+use std::os::unix::process::ExitStatusExt;
 
 pub(super) const AIMS: Aims = Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]);
 
-pub(crate) static CRASH: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "crash",
     summary: "nodes die when they reach a named step, and are started again",
     needs: Need::CrashPoints,
@@ -41,8 +34,11 @@ pub(crate) static CRASH: FaultKind = FaultKind {
         },
     ],
     aims: AIMS,
+    processes: Processes::Killed,
+    purposes: &[(Any, 3.0), (Restart, 3.0)],
+    traits: Traits { cause: Some(kill::FAMILY.name), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let mut notes = Vec::new();

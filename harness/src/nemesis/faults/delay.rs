@@ -2,16 +2,11 @@
 //!
 //! Links are impaired if the longest delay of the distribution exceeds a quarter of the shortest election timeout.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEffect, LinkEvidence, SHAPES},
-};
+use super::*;
 use crate::{
-    history::Fault,
     net::{Distribution, Rule},
     span::Span,
 };
-use std::time::Duration;
 
 const DISTRIBUTIONS: Domain = Domain::Words(&[
     Distribution::Uniform.name(),
@@ -20,7 +15,7 @@ const DISTRIBUTIONS: Domain = Domain::Words(&[
     Distribution::Pareto.name(),
 ]);
 
-pub(crate) static DELAY: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "delay",
     summary: "delay messages, without changing their order",
     needs: Need::Links,
@@ -45,8 +40,15 @@ pub(crate) static DELAY: FaultKind = FaultKind {
         },
     ],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 6.0), (Lag, 1.0)],
+    traits: Traits {
+        may_act_as: Some(partition::FAMILY.name),
+        varies: Some(("delay", Variation::Delay)),
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let given = &planned.parameters;

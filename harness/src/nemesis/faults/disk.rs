@@ -3,25 +3,27 @@
 //! The evidence is what the node or its disk counted (delayed or failed syncs, refused writes), or that its
 //! process has ended.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target, Victim,
-    kill::bring_all_back,
-};
+use super::{kill::bring_all_back, *};
 use crate::{
-    future::join_all,
-    history::{Effect, Fault},
     system::{InnerFault, InnerRequest, NodePart},
     world::{Ended, OwnEnd},
 };
-use std::{collections::BTreeMap, convert::Infallible, time::Duration};
+use std::{collections::BTreeMap, convert::Infallible};
 
 /// The value of the parameter `refuses` with which all writes fail.
 const EVERY_WRITE: &str = "every-write";
 const WRITES_REFUSED: &str = "writes_refused";
 /// How often a node is asked whether the fault has had an effect.
 const STEP: Duration = Duration::from_millis(50);
+const WORDS: Words = Words::Shown("hit the disk of {nodes}");
 
-pub(crate) static SLOW_SYNC: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family {
+    name: "disk",
+    summary: "the disks of nodes are slow, fail, are full, or damage what is stored",
+    kinds: &[&SLOW_SYNC, &FAIL_SYNC, &FULL, &at_rest::BIT_FLIP, &at_rest::TRUNCATE, &at_rest::WIPE],
+};
+
+const SLOW_SYNC: FaultKind = FaultKind {
     name: "slow-sync",
     summary: "each sync of a node's disk takes longer",
     needs: Need::Disk,
@@ -31,17 +33,17 @@ pub(crate) static SLOW_SYNC: FaultKind = FaultKind {
         allowed: Domain::Time(Duration::from_millis(1), Duration::from_secs(60)),
         drawn: Domain::Time(Duration::from_millis(5), Duration::from_millis(500)),
     }],
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Majority, Minority, One};
-        [Leader, Leader, One, Minority, Majority, All]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, One, Minority, Majority, All]),
+    processes: Processes::MayEnd,
+    purposes: &[(Any, 1.0), (Slowing, 8.0)],
+    traits: Traits { varies: Some(("delay", Variation::Delay)), words: WORDS, ..Traits::NONE },
     inject: |context, planned, fault| {
         let slow = InnerFault::SlowSyncs(planned.parameters.time("delay"));
         Box::pin(inject(context, planned, fault, slow, "syncs_delayed"))
     },
 };
 
-pub(crate) static FULL: FaultKind = FaultKind {
+const FULL: FaultKind = FaultKind {
     name: "full",
     summary: "a node's disk is full",
     needs: Need::Disk,
@@ -51,17 +53,17 @@ pub(crate) static FULL: FaultKind = FaultKind {
         allowed: Domain::Words(&["growth", EVERY_WRITE]),
         drawn: Domain::Words(&["growth", EVERY_WRITE]),
     }],
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Majority, Minority, One};
-        [Leader, Leader, One, Minority, Majority, All]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, One, Minority, Majority, All]),
+    processes: Processes::MayEnd,
+    purposes: &[(Any, 2.0), (DiskError, 1.0)],
+    traits: Traits { words: WORDS, ..Traits::NONE },
     inject: |context, planned, fault| {
         let full = InnerFault::FullDisk { fails_all_writes: planned.parameters.word("refuses") == EVERY_WRITE };
         Box::pin(inject(context, planned, fault, full, WRITES_REFUSED))
     },
 };
 
-pub(crate) static FAIL_SYNC: FaultKind = FaultKind {
+const FAIL_SYNC: FaultKind = FaultKind {
     name: "fail-sync",
     summary: "syncs of a node's disk fail; the node has to stop itself",
     needs: Need::Disk,
@@ -71,10 +73,10 @@ pub(crate) static FAIL_SYNC: FaultKind = FaultKind {
         allowed: Domain::Count(1, 1_000_000),
         drawn: Domain::Count(1, 3),
     }],
-    aims: Aims::Nodes(&{
-        use Target::{Leader, Majority, Minority, One};
-        [Leader, Leader, One, Minority, Majority]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, One, Minority, Majority]),
+    processes: Processes::MayEnd,
+    purposes: &[(Any, 2.0), (DiskError, 1.0)],
+    traits: Traits { loses_unsynced: true, words: WORDS, ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(fail(context, planned, fault)),
 };
 

@@ -1,13 +1,10 @@
 //! Duplicates: messages arrive twice. They never impair links, because twice the number of messages is no significant
 //! load.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEffect, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, net::Rule};
+use super::*;
+use crate::net::Rule;
 
-pub(crate) static DUPLICATE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "duplicate",
     summary: "send messages twice; the copy may arrive later than other messages",
     needs: Need::Links,
@@ -18,8 +15,11 @@ pub(crate) static DUPLICATE: FaultKind = FaultKind {
         drawn: Domain::Number(0.05, 1.0),
     }],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 0.4)],
+    traits: Traits::NONE,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let probability = planned.parameters.number("probability");

@@ -2,16 +2,12 @@
 //! has written before is not lost. To undo the fault, the node is started again. The evidence is the wait status of the
 //! process. If no node reaches the step in time, the fault has no effect.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target, Victim, crash,
-};
+use super::*;
 use crate::{
     disk::{DiskAction, DiskStep, NodeDisk},
-    future::join_all,
-    history::Fault,
     world::OwnEnd,
 };
-use std::{os::unix::process::ExitStatusExt, time::Duration};
+use std::os::unix::process::ExitStatusExt;
 
 /// How long a node may take to die after it has reached the step.
 const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -30,23 +26,32 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-pub(crate) static BEFORE_SYNC: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family {
+    name: "file-crash",
+    summary: "kill nodes just before they sync or rename a file",
+    kinds: &[&BEFORE_SYNC, &BEFORE_RENAME],
+};
+
+const BEFORE_SYNC: FaultKind = FaultKind {
     name: "before-sync",
     summary: "nodes die just before they sync a file, and are started again",
     needs: Need::ServedDisk,
     parameters: PARAMETERS,
     aims: crash::AIMS,
+    processes: Processes::Killed,
+    purposes: &[(Any, 1.0), (Restart, 1.0)],
+    traits: Traits { cause: Some(kill::FAMILY.name), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, DiskAction::Sync)),
 };
 
-pub(crate) static BEFORE_RENAME: FaultKind = FaultKind {
+const BEFORE_RENAME: FaultKind = FaultKind {
     name: "before-rename",
     summary: "nodes die just before they rename a file, and are started again; the new name counts",
-    needs: Need::ServedDisk,
-    parameters: PARAMETERS,
     // Many programs seldom rename files.
-    aims: Aims::Nodes(&[Target::All]),
+    aims: Aims::Nodes(&[All]),
+    purposes: &[(Any, 1.0)],
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, DiskAction::Rename)),
+    ..BEFORE_SYNC
 };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, action: DiskAction) {

@@ -3,18 +3,14 @@
 //!
 //! The links are impaired all the time: between two cuts they carry some messages, but no node can rely on them.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, span::Span};
-use std::time::Duration;
+use super::*;
+use crate::span::Span;
 
 const TIMES: Domain = Domain::Time(Duration::from_millis(1), Duration::from_secs(3600));
 const SHORT: Duration = Duration::from_millis(20);
 const LONG: Duration = Duration::from_secs(1);
 
-pub(crate) static FLAP: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "flap",
     summary: "cut links again and again for a short time",
     needs: Need::Links,
@@ -33,8 +29,11 @@ pub(crate) static FLAP: FaultKind = FaultKind {
         },
     ],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0)],
+    traits: Traits { cause: Some(partition::FAMILY.name), is_quiet: true, ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let network = context.cluster.links();

@@ -1,25 +1,26 @@
 //! Kills. To undo the fault, the node is started again with the same data, which is complete when the node answers. The
 //! evidence is the wait status of the killed process, and the ID of the new one.
 
-use super::{Aim, Aims, FaultKind, Need, NemesisContext, PROCESS, PlannedFault, Reservation, Target};
-use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    world::{Ended, ProcessState, WorldError},
-};
-use std::{os::unix::process::ExitStatusExt, time::Duration};
+use super::*;
+use crate::world::{Ended, ProcessState, WorldError};
+use std::os::unix::process::ExitStatusExt;
 
-pub(crate) static KILL: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "kill",
     summary: "kill nodes with SIGKILL, and start them again",
     needs: Need::Processes,
     parameters: &[PROCESS],
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Majority, Minority, One};
-        [Leader, Leader, One, One, Minority, Majority, All]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]),
+    processes: Processes::Killed,
+    purposes: &[(Any, 4.0), (Removal, 4.0), (Restart, 4.0), (Absence, 1.0), (LastRestart, 1.0)],
+    traits: Traits {
+        fails_over: true,
+        is_quiet: true,
+        strikes: &[(1, Whom::It), (2, Whom::All), (7, Whom::Leader)],
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 /// The name of the evidence, after that of a node, for the time from its restart to its answer.
 pub const ANSWERING_AFTER: &str = "answering after ms";
@@ -44,7 +45,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     // Roles are chosen among the nodes that live. `all` means every node, even if other faults have killed some of
     // them.
     let is_eligible =
-        |node: &str| planned.aim == Aim::Nodes(Target::All) || !context.reservations.is_held(node, Reservation::Killed);
+        |node: &str| planned.aim == Aim::Nodes(All) || !context.reservations.is_held(node, Reservation::Killed);
     let mut notes = Vec::new();
     let nodes = context.choose(is_eligible, planned, fault, &mut notes).await;
     if nodes.is_empty() {

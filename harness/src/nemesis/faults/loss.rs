@@ -3,16 +3,13 @@
 //! Links are impaired if more than one message in ten is lost. Up to that share, an unnecessary election requires the
 //! loss of three consecutive heartbeats, which has a probability of at most one in a thousand.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEffect, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, net::Rule};
+use super::*;
+use crate::net::Rule;
 
 /// Up to this probability, lost messages are repeated in time.
 const IMPAIRS_ABOVE: f64 = 0.1;
 
-pub(crate) static LOSS: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "loss",
     summary: "drop single messages",
     needs: Need::Links,
@@ -23,8 +20,15 @@ pub(crate) static LOSS: FaultKind = FaultKind {
         drawn: Domain::Number(0.01, 0.5),
     }],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 4.0)],
+    traits: Traits {
+        may_act_as: Some(partition::FAMILY.name),
+        varies: Some(("probability", Variation::Share)),
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let probability = planned.parameters.number("probability");

@@ -9,13 +9,12 @@
 //! only while it is needed. Its data directory is empty the first time. `rejoin.rs` has the steps for systems that do not
 //! allow this.
 
-use super::{Aims, FaultKind, Need, NemesisContext, PlannedFault, Reservation, Target, rejoin::Rejoiner};
+use super::{rejoin::Rejoiner, *};
 use crate::{
-    history::{Effect, Fault},
     system::{Change, Joining, NodeStatus},
     world::ProcessState,
 };
-use std::{collections::BTreeSet, time::Duration};
+use std::collections::BTreeSet;
 
 /// How long a request may take. A change is answered when it is committed.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -24,49 +23,60 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// How long undoing a change may take. Nodes that other faults have killed have to return first.
 const UNDO_TIMEOUT: Duration = Duration::from_secs(20);
 
-pub(crate) static KINDS: [&FaultKind; 5] = [
-    &FaultKind {
-        name: "grow",
-        summary: "add a new node to the members",
-        needs: Need::Members,
-        parameters: &[],
-        // There is only one spare node, so there is nothing to choose.
-        aims: Aims::Nodes(&[Target::One]),
-        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Grow, planned, fault)),
-    },
-    &FaultKind {
-        name: "shrink",
-        summary: "remove a node from the members",
-        needs: Need::Members,
-        parameters: &[],
-        aims: Aims::Nodes(&[Target::One]),
-        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Shrink, planned, fault)),
-    },
-    &FaultKind {
-        name: "replace",
-        summary: "replace a member with a new node",
-        needs: Need::Members,
-        parameters: &[],
-        aims: Aims::Nodes(&[Target::One]),
-        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Replace, planned, fault)),
-    },
-    &FaultKind {
-        name: "remove-leader",
-        summary: "remove the leader from the members",
-        needs: Need::Members,
-        parameters: &[],
-        aims: Aims::Nodes(&[Target::Leader]),
-        inject: |context, planned, fault| Box::pin(change_members(context, Wish::Shrink, planned, fault)),
-    },
-    &FaultKind {
-        name: "transfer",
-        summary: "transfer the leadership to another node",
-        needs: Need::Transfer,
-        parameters: &[],
-        aims: Aims::Nodes(&[Target::One]),
-        inject: |context, planned, fault| Box::pin(transfer(context, planned, fault)),
-    },
-];
+pub(super) const FAMILY: Family = Family {
+    name: "membership",
+    summary: "add, remove and replace nodes, and transfer the leadership",
+    kinds: &[&GROW, &SHRINK, &REPLACE, &REMOVE_LEADER, &TRANSFER],
+};
+
+const GROW: FaultKind = FaultKind {
+    name: "grow",
+    summary: "add a new node to the members",
+    needs: Need::Members,
+    parameters: &[],
+    // There is only one spare node, so there is nothing to choose.
+    aims: Aims::Nodes(&[One]),
+    processes: Processes::Replaced,
+    purposes: &[(Any, 1.0), (Operation, 1.0)],
+    traits: Traits { words: Words::Always("was to add a member"), ..Traits::NONE },
+    inject: |context, planned, fault| Box::pin(change_members(context, Wish::Grow, planned, fault)),
+};
+
+const SHRINK: FaultKind = FaultKind {
+    name: "shrink",
+    summary: "remove a node from the members",
+    purposes: &[(Any, 1.0), (Operation, 3.0)],
+    traits: Traits { words: Words::Shown("removed {nodes} from the members"), ..Traits::NONE },
+    inject: |context, planned, fault| Box::pin(change_members(context, Wish::Shrink, planned, fault)),
+    ..GROW
+};
+
+const REPLACE: FaultKind = FaultKind {
+    name: "replace",
+    summary: "replace a member with a new node",
+    purposes: &[(Any, 1.0), (Operation, 2.0)],
+    inject: |context, planned, fault| Box::pin(change_members(context, Wish::Replace, planned, fault)),
+    ..SHRINK
+};
+
+const REMOVE_LEADER: FaultKind = FaultKind {
+    name: "remove-leader",
+    summary: "remove the leader from the members",
+    aims: Aims::Nodes(&[Leader]),
+    purposes: &[(Any, 1.0), (Operation, 2.0)],
+    ..SHRINK
+};
+
+const TRANSFER: FaultKind = FaultKind {
+    name: "transfer",
+    summary: "transfer the leadership to another node",
+    needs: Need::Transfer,
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Operation, 3.0), (HandOver, 1.0)],
+    traits: Traits { words: Words::Shown("made {nodes} the leader"), ..Traits::NONE },
+    inject: |context, planned, fault| Box::pin(transfer(context, planned, fault)),
+    ..GROW
+};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Wish {

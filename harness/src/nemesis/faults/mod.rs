@@ -1,38 +1,66 @@
-//! The kinds of faults. Each file defines what its faults do, how they are undone, and what counts as evidence that they
-//! took effect.
+//! The nemeses, one file each. A file says what its faults do, how they are undone, and what counts as evidence that they
+//! took effect. No code outside this folder knows their names.
 
-pub(super) mod action;
-pub(super) mod at_rest;
-pub(super) mod clients;
-pub(super) mod clock;
-pub(super) mod corrupt;
-pub(super) mod crash;
-pub(super) mod delay;
-pub(super) mod disk;
-pub(super) mod duplicate;
-pub(super) mod file_crash;
-pub(super) mod file_damage;
-pub(super) mod flap;
-pub(super) mod kill;
-pub(super) mod loss;
-pub(super) mod membership;
-pub(super) mod partition;
-pub(super) mod pause;
-pub(super) mod power;
-pub(super) mod rate;
+mod at_rest;
 mod rejoin;
-pub(super) mod reorder;
-pub(super) mod reset;
-pub(super) mod restart;
-pub(super) mod starve;
-pub(super) mod upgrade;
 
+/// Declares the modules, and lists the `FAMILY` of each. It has the name and the syntax of `cfg_if!`, because rustfmt
+/// finds modules in no other macro.
+macro_rules! cfg_if {
+    (if #[cfg(all())] { $(mod $name:ident;)* }) => {
+        $(mod $name;)*
+        /// All nemeses. The faults that a seed gives depend on their order.
+        pub static FAMILIES: &[Family] = &[$($name::FAMILY),*];
+    };
+}
+
+cfg_if! { if #[cfg(all())] {
+    mod partition;
+    mod kill;
+    mod pause;
+    mod restart;
+    mod upgrade;
+    mod starve;
+    mod delay;
+    mod loss;
+    mod duplicate;
+    mod reorder;
+    mod corrupt;
+    mod rate;
+    mod reset;
+    mod flap;
+    mod clients;
+    mod membership;
+    mod action;
+    mod clock;
+    mod power;
+    mod crash;
+    mod file_crash;
+    mod file_damage;
+    mod disk;
+}}
+
+pub(crate) use corrupt::UNEXPLAINED;
+pub use {kill::ANSWERING_AFTER, upgrade::UPGRADE};
+
+// Each file imports these with `use super::*`.
 use super::{
-    Aim, Aims, Domain, FaultKind, Need, Parameter, Parameters, PlannedFault, Target,
-    injection::{NemesisContext, POLL_NS, Victim, rule},
+    Aim, Aims, Domain, Family, FaultKind, Need, Parameter, Parameters, PlannedFault,
+    Purpose::*,
+    Target::*,
+    Traits, Variation, Whom, Words,
+    injection::{
+        NemesisContext, POLL_NS, Victim,
+        rule::{self, LinkEffect, LinkEvidence, SHAPES, left_note},
+    },
     plan::role::PROCESS,
 };
-use crate::cluster::reservation::Reservation;
+use crate::{
+    cluster::reservation::Reservation,
+    future::join_all,
+    history::{Effect, Fault, Processes},
+};
+use std::time::Duration;
 
 /// The shortest time that a node can notice: nodes measure time in milliseconds.
-const NOTICEABLE: std::time::Duration = std::time::Duration::from_millis(1);
+const NOTICEABLE: Duration = Duration::from_millis(1);

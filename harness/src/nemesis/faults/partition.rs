@@ -1,14 +1,14 @@
 //! Partitions. To undo the fault, the links are restored. The evidence is the number of messages that were dropped on
 //! them.
 
-use super::{Aims, FaultKind, Need, NemesisContext, PlannedFault, rule::left_note};
+use super::*;
 use crate::{
-    history::{Effect, Fault, Link},
+    history::Link,
     net::{LinkCounters, grudge::Shape},
 };
 use std::collections::BTreeMap;
 
-pub(crate) static PARTITION: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "partition",
     summary: "cut links between nodes; messages on them are dropped",
     needs: Need::Links,
@@ -17,8 +17,11 @@ pub(crate) static PARTITION: FaultKind = FaultKind {
         use Shape::{Bridge, Halves, Leader, LeaderMinority, MajoritiesRing, One, OneWay, Pair};
         [Halves, One, Leader, OneWay, Bridge, MajoritiesRing, LeaderMinority, Pair]
     }),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 8.0), (Removal, 8.0), (Cut, 1.0), (PartialCut, 1.0), (Absence, 3.0)],
+    traits: Traits { fails_over: true, is_quiet: true, strikes: &[(5, Whom::It), (10, Whom::Leader)], ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let network = context.cluster.links();

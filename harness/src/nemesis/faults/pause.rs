@@ -1,25 +1,26 @@
 //! Pauses. To undo the fault, the process is continued. The evidence is the process state that the kernel reports:
 //! stopped at the beginning and at the end of the fault, and running afterwards.
 
-use super::{Aims, FaultKind, NOTICEABLE, Need, NemesisContext, PROCESS, PlannedFault, Reservation, Target};
-use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    threads::is_stopped,
-    world::ProcessState,
-};
+use super::*;
+use crate::{threads::is_stopped, world::ProcessState};
 
-pub(crate) static PAUSE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "pause",
     summary: "stop nodes with SIGSTOP, and continue them with SIGCONT",
     needs: Need::Processes,
     parameters: &[PROCESS],
-    aims: Aims::Nodes(&{
-        use Target::{Leader, Majority, Minority, One};
-        [Leader, Leader, Leader, One, One, Minority, Majority]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, Leader, One, One, Minority, Majority]),
+    processes: Processes::Stopped,
+    purposes: &[(Any, 3.0), (Removal, 2.0), (Pause, 1.0), (Absence, 2.0)],
+    traits: Traits {
+        fails_over: true,
+        is_quiet: true,
+        strikes: &[(8, Whom::It)],
+        words: Words::Down("stopped {nodes}"),
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let cluster = context.cluster;

@@ -3,22 +3,17 @@
 //! the wait status of the process, and how much data was not synced, according to the disk that the harness serves or to
 //! the node's last line on standard error.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target, Victim,
-    kill::bring_all_back,
-};
+use super::{kill::bring_all_back, *};
 use crate::{
     cluster::Cluster,
     disk::{NodeDisk, Unsynced},
-    future::join_all,
-    history::{Effect, Fault},
     system::{InnerFault, InnerRequest, Loss, NodePart},
     world::{Ended, OwnEnd},
 };
-use std::{os::unix::process::ExitStatusExt, time::Duration};
+use std::os::unix::process::ExitStatusExt;
 
 /// The name of the evidence, after that of a node, that its power failure had nothing to lose.
-pub(crate) const STORED_NOTHING: &str = "stored nothing";
+const STORED_NOTHING: &str = "stored nothing";
 
 const PARAMETERS: &[Parameter] = &[Parameter {
     name: "sync",
@@ -26,10 +21,6 @@ const PARAMETERS: &[Parameter] = &[Parameter {
     allowed: Domain::Count(0, 1_000_000),
     drawn: Domain::Count(1, 20),
 }];
-const AIMS: Aims = Aims::Nodes(&{
-    use Target::{All, Leader, Majority, Minority, One};
-    [Leader, Leader, One, One, Minority, Majority, All]
-});
 /// How long to wait until a node reaches the given sync. After that, the power fails immediately.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to die when the power fails immediately.
@@ -37,31 +28,46 @@ const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often to check whether a power failure is complete.
 const STEP: Duration = Duration::from_millis(1);
 
-pub(crate) static WHOLE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family {
+    name: "power",
+    summary: "cut the power of nodes; data that was not synced is lost: all of it, the last part, or random parts",
+    kinds: &[&WHOLE, &TORN, &SUBSET],
+};
+
+const WHOLE: FaultKind = FaultKind {
     name: "whole",
     summary: "the power of nodes fails; all data that was not synced is lost",
     needs: Need::Power,
     parameters: PARAMETERS,
-    aims: AIMS,
+    aims: Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]),
+    processes: Processes::Killed,
+    purposes: &[(Any, 2.0), (PowerLoss, 4.0), (Restart, 2.0), (Removal, 0.4), (LastRestart, 1.0)],
+    traits: Traits {
+        loses_unsynced: true,
+        strikes: &[(3, Whom::It), (4, Whom::All)],
+        varies: Some(("sync", Variation::Countdown)),
+        words: Words::Down("cut the power of {nodes}"),
+        gaps: Some(unused_disks),
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Whole)),
 };
 
-pub(crate) static TORN: FaultKind = FaultKind {
+const TORN: FaultKind = FaultKind {
     name: "torn",
     summary: "the power of nodes fails; only the first part of the data that was not synced is kept",
-    needs: Need::Power,
-    parameters: PARAMETERS,
-    aims: AIMS,
+    purposes: &[(Any, 1.0), (PowerLoss, 1.0), (Restart, 1.0)],
+    traits: Traits { strikes: &[(9, Whom::It)], ..WHOLE.traits },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Torn(planned.random))),
+    ..WHOLE
 };
 
-pub(crate) static SUBSET: FaultKind = FaultKind {
+const SUBSET: FaultKind = FaultKind {
     name: "subset",
     summary: "the power of nodes fails; random parts of what was not synced are kept, as far as the file system allows it",
-    needs: Need::Power,
-    parameters: PARAMETERS,
-    aims: AIMS,
+    traits: Traits { strikes: &[(6, Whom::It)], ..WHOLE.traits },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Subset(planned.random))),
+    ..TORN
 };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, loss: Loss) {
@@ -125,6 +131,20 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Returns a sentence that names the nodes whose power failures never had anything to lose.
+fn unused_disks(faults: &[Fault], nodes: &[String]) -> Vec<String> {
+    let is_unused = |node: &&String| {
+        let failures = faults.iter().filter(|fault| fault.nemesis == FAMILY.name && fault.nodes_down.contains(node));
+        let mut are_idle =
+            failures.map(|fault| fault.evidence.numbers.contains_key(&format!("{node} {STORED_NOTHING}")));
+        are_idle.next() == Some(true) && are_idle.all(|is_idle| is_idle)
+    };
+    let nodes = Vec::from_iter(nodes.iter().filter(is_unused).map(String::as_str)).join(" ");
+    let sentence =
+        format!("{nodes} stored nothing in the data folder, {{data}}, so power failures had nothing to lose");
+    if nodes.is_empty() { Vec::new() } else { vec![sentence] }
 }
 
 /// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `patience`.

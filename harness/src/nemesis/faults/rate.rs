@@ -3,18 +3,15 @@
 //! Links are impaired below a million bytes per second: a busy leader sends each follower a few hundred thousand, and
 //! snapshots in addition.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEffect, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, net::Rule};
+use super::*;
+use crate::net::Rule;
 use std::num::NonZeroU64;
 
 /// From this rate on, in bytes per second, the clients of a test are served as if there were no limit. The drawn limits
 /// are far lower, so that they take effect: at 500 operations per second, a leader sends each follower about 30 kB/s.
 const IMPAIRS_BELOW: u64 = 1_000_000;
 
-pub(crate) static RATE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "rate",
     summary: "limit the bandwidth of links; when too many messages wait, the sender has to wait, too",
     needs: Need::Links,
@@ -25,8 +22,11 @@ pub(crate) static RATE: FaultKind = FaultKind {
         drawn: Domain::Count(30_000, 2_000),
     }],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 0.4)],
+    traits: Traits { may_act_as: Some(partition::FAMILY.name), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let limit = planned.parameters.count("bytes_per_second");

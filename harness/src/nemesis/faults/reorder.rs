@@ -2,14 +2,10 @@
 //!
 //! Links are impaired if messages may be held back for longer than a quarter of the shortest election timeout.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEffect, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, net::Rule, span::Span};
-use std::time::Duration;
+use super::*;
+use crate::{net::Rule, span::Span};
 
-pub(crate) static REORDER: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "reorder",
     summary: "hold messages back, so that later ones arrive first",
     needs: Need::Links,
@@ -28,8 +24,11 @@ pub(crate) static REORDER: FaultKind = FaultKind {
         },
     ],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 2.0)],
+    traits: Traits { varies: Some(("within", Variation::Spread)), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let probability = planned.parameters.number("probability");

@@ -4,14 +4,10 @@
 //! Links are impaired if the time between two resets is shorter than the longest election timeout, because each reset
 //! loses the messages in transit.
 
-use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault,
-    rule::{self, LinkEvidence, SHAPES},
-};
-use crate::{history::Fault, span::Span};
-use std::time::Duration;
+use super::*;
+use crate::span::Span;
 
-pub(crate) static RESET: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "reset",
     summary: "reset the connections of links again and again; messages that are on their way are lost",
     needs: Need::Links,
@@ -22,8 +18,11 @@ pub(crate) static RESET: FaultKind = FaultKind {
         drawn: Domain::Time(Duration::from_secs(1), Duration::from_millis(20)),
     }],
     aims: Aims::Links(SHAPES),
+    processes: Processes::Untouched,
+    purposes: &[(Any, 1.0), (Slowing, 0.4)],
+    traits: Traits::NONE,
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let network = context.cluster.links();

@@ -4,19 +4,15 @@
 //! restart is complete.
 
 use super::{
-    Aims, Domain, FaultKind, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target,
     kill::{Return, bring_back},
+    *,
 };
-use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    world::ProcessState,
-};
-use std::{os::unix::process::ExitStatusExt, time::Duration};
+use crate::world::ProcessState;
+use std::os::unix::process::ExitStatusExt;
 
 const MS: Duration = Duration::from_millis(1);
 
-static PAUSES: [Parameter; 2] = [
+const PAUSES: &[Parameter] = &[
     Parameter {
         name: "down",
         summary: "the time until the node is started again",
@@ -31,25 +27,30 @@ static PAUSES: [Parameter; 2] = [
     },
 ];
 
-pub(crate) static ROLLING: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family {
+    name: "restart",
+    summary: "restart nodes one after the other, or the same nodes again and again",
+    kinds: &[&ROLLING, &CRASH_LOOP],
+};
+
+const ROLLING: FaultKind = FaultKind {
     name: "rolling-restart",
     summary: "restart one node after the other, again and again; each only after the previous node answers again",
     needs: Need::Processes,
-    parameters: &PAUSES,
-    aims: Aims::Nodes(&[Target::All]),
+    parameters: PAUSES,
+    aims: Aims::Nodes(&[All]),
+    processes: Processes::Restarted,
+    purposes: &[(Any, 1.0)],
+    traits: Traits { cause: Some(kill::FAMILY.name), words: Words::Shown("restarted {nodes}"), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, true)),
 };
 
-pub(crate) static CRASH_LOOP: FaultKind = FaultKind {
+const CRASH_LOOP: FaultKind = FaultKind {
     name: "crash-loop",
     summary: "kill nodes again soon after each restart",
-    needs: Need::Processes,
-    parameters: &PAUSES,
-    aims: Aims::Nodes(&{
-        use Target::{Leader, Minority, One};
-        [Leader, One, Minority]
-    }),
+    aims: Aims::Nodes(&[Leader, One, Minority]),
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, false)),
+    ..ROLLING
 };
 
 /// The outcome of the restarts of some nodes.

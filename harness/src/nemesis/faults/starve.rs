@@ -2,15 +2,10 @@
 //! and continued many times a second. The evidence is the share of the time in which the process could run, as
 //! measured.
 
-use super::{Aims, Domain, FaultKind, NOTICEABLE, Need, NemesisContext, Parameter, PlannedFault, Reservation, Target};
-use crate::{
-    future::join_all,
-    history::{Effect, Fault},
-    world::ProcessState,
-};
-use std::time::Duration;
+use super::*;
+use crate::world::ProcessState;
 
-pub(crate) static STARVE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "starve",
     summary: "stop nodes many times a second, as if their processor was slow",
     needs: Need::Processes,
@@ -28,12 +23,12 @@ pub(crate) static STARVE: FaultKind = FaultKind {
             drawn: Domain::Time(Duration::from_millis(30), Duration::from_millis(300)),
         },
     ],
-    aims: Aims::Nodes(&{
-        use Target::{All, Leader, Minority, One};
-        [Leader, Leader, One, Minority, All]
-    }),
+    aims: Aims::Nodes(&[Leader, Leader, One, Minority, All]),
+    processes: Processes::Stopped,
+    purposes: &[(Any, 1.0), (Slowing, 0.4)],
+    traits: Traits { cause: Some(pause::FAMILY.name), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
 
 /// The measurements for one node.
 struct Starved {

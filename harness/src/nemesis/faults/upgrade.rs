@@ -5,23 +5,24 @@
 //! fault restarts it.
 
 use super::{
-    Aims, FaultKind, Need, NemesisContext, POLL_NS, PlannedFault, Reservation, Target,
-    kill::{ANSWER_STEP, Return, bring_back},
+    kill::{ANSWER_STEP, ANSWERING_AFTER, Return, bring_back},
+    *,
 };
-use crate::{
-    history::{Effect, Fault},
-    world::WorldError,
-};
-use std::time::Duration;
+use crate::world::WorldError;
 
-pub static UPGRADE: FaultKind = FaultKind {
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "upgrade",
     summary: "restart one node after the other with another version of its program",
     needs: Need::NewProgram,
     parameters: &[],
-    aims: Aims::Nodes(&[Target::All]),
+    aims: Aims::Nodes(&[All]),
+    processes: Processes::Restarted,
+    purposes: &[(Any, 1.0)],
+    traits: Traits { words: Words::Shown("restarted {nodes}"), ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
-};
+}]);
+
+pub static UPGRADE: FaultKind = FaultKind { ..*FAMILY.kinds[0] };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let cluster = context.cluster;
@@ -94,7 +95,7 @@ async fn upgrade(
     match bring_back(context, node).await {
         Return::Answering { pid, after } => {
             fault.evidence.numbers.insert(format!("{node} pid after"), pid.into());
-            fault.evidence.numbers.insert(format!("{node} answering after ms"), after.as_millis() as u64);
+            fault.evidence.numbers.insert(format!("{node} {ANSWERING_AFTER}"), after.as_millis() as u64);
             serves(context, node).await;
             Ok(true)
         }

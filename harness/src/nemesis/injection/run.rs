@@ -131,6 +131,7 @@ impl NemesisContext<'_> {
             nemesis: planned.kind.family().name.to_owned(),
             kind: planned.kind.name.to_owned(),
             summary: planned.kind.full_name(),
+            processes: Some(planned.kind.processes),
             parameters: planned.parameters.written(),
             planned: (planned.start_ns, planned.end_ns),
             ..Fault::default()

@@ -5,13 +5,7 @@
 //! cluster can lose, only in ways that a node can detect, and the data is restored at the end. If a test sets
 //! `beyond_contract`, faults can damage the data of any number of nodes, and lost data is not restored.
 
-use super::{
-    Aim, Family, FaultKind, Parameters, PlannedFault, Target,
-    at_rest::{BIT_FLIP, FILE, TRUNCATE, UNNOTICED, WIPE},
-    file_damage::{CUT, FLIP},
-};
-use serde_json::Value;
-use std::collections::BTreeMap;
+use super::{Aim, Family, FaultKind, Need, PlannedFault, Target, Value};
 
 /// Returns a phrase that says how a fault would break the contract in a cluster of `nodes` nodes, or `None` if it would
 /// not.
@@ -29,14 +23,13 @@ pub(super) fn breach(planned: &PlannedFault, nodes: usize) -> Option<String> {
     if hit > spare {
         return Some(format!("a {kind} of {hit} of {nodes} nodes leaves no good copy of what was committed"));
     }
-    let part = planned.kind.parameters.contains(&FILE).then(|| planned.parameters.word(FILE.name))?;
-    // A log that was cut short looks like one that never was longer.
-    let is_unnoticed = part == UNNOTICED || part == "middle" && planned.kind == &TRUNCATE;
-    is_unnoticed.then(|| format!("a {kind} of a log's {part} may go unnoticed"))
+    let (parameter, unnoticed) = planned.kind.traits.unnoticed?;
+    let part = planned.parameters.word(parameter);
+    unnoticed.contains(&part).then(|| format!("a {kind} of a log's {part} may go unnoticed"))
 }
 
 fn is_at_rest(kind: &FaultKind) -> bool {
-    [&BIT_FLIP, &TRUNCATE, &WIPE, &FLIP, &CUT].contains(&kind)
+    matches!(kind.needs, Need::DataFiles | Need::UnknownFiles)
 }
 
 /// Returns the kinds and targets of this family that can be drawn in addition if the contract does not hold.
@@ -45,18 +38,12 @@ pub(super) fn beyond(family: &Family) -> Vec<(&'static FaultKind, Aim)> {
     kinds.flat_map(|kind| [Target::Majority, Target::All].map(|target| (kind, Aim::Nodes(target)))).collect()
 }
 
-/// Returns the parameters of a fault that are fixed instead of drawn. Beyond the contract, the damaged file is one
-/// whose damage a node may not detect, if the kind has such a parameter.
-pub(super) fn given(kind: &FaultKind, aim: Aim) -> BTreeMap<String, Value> {
-    let is_beyond = is_at_rest(kind) && matches!(aim, Aim::Nodes(Target::Majority | Target::All));
-    let file = (is_beyond && kind.parameters.contains(&FILE)).then(|| (FILE.name.to_owned(), Value::from(UNNOTICED)));
-    file.into_iter().collect()
-}
-
-/// Returns the parameters of a fault: the fixed ones, and drawn values for the others.
-pub(super) fn parameters(kind: &FaultKind, aim: Aim, random: u64, intensity: f64) -> Parameters {
-    let drawn = Parameters::complete(kind.parameters, &given(kind, aim), random, intensity);
-    drawn.expect("what is drawn is allowed")
+/// Lets a drawn fault beyond the contract do damage that a node may not detect, if its kind has such.
+pub(super) fn hide_damage(fault: &mut PlannedFault) {
+    if let (Aim::Nodes(Target::Majority | Target::All), Some((name, words))) = (fault.aim, fault.kind.traits.unnoticed)
+    {
+        fault.parameters.set(name, Value::Word(words[0]));
+    }
 }
 
 #[cfg(test)]

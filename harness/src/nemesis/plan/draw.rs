@@ -1,10 +1,7 @@
 //! Draws the faults of a run before it starts, as a pure function of the test. Each family has its own random
 //! generator, so adding a family does not change the faults of the others.
 
-use super::{
-    Aim, FAMILIES, Family, FaultKind, Parameters, UPGRADE, Wait, action, contract, is_suitable, role,
-    swarm::FamilySettings,
-};
+use super::{Aim, Family, FaultKind, Need, Parameters, Wait, contract, is_suitable, role, swarm::FamilySettings};
 use crate::{
     history::Link,
     seed,
@@ -42,6 +39,25 @@ pub struct PlannedFault {
     pub links: Vec<Link>,
 }
 
+impl PlannedFault {
+    /// Returns a fault without times and named targets, whose parameters are drawn from `random`.
+    pub(crate) fn drawn(kind: &'static FaultKind, aim: Aim, random: u64, test: &Test) -> PlannedFault {
+        let parameters = Parameters::draw(kind.parameters, random, test.nemesis_intensity.unwrap_or(1.0));
+        PlannedFault {
+            id: 0,
+            kind,
+            aim,
+            parameters,
+            when: Vec::new(),
+            start_ns: 0,
+            end_ns: 0,
+            random,
+            nodes: Vec::new(),
+            links: Vec::new(),
+        }
+    }
+}
+
 /// Draws the faults of a test, in order of their start.
 ///
 /// The faults of a family start one nemesis interval apart on average. Each lasts 30 to 70 % of the interval, so they
@@ -63,7 +79,7 @@ pub fn plan(test: &Test) -> Vec<PlannedFault> {
 /// As for [`plan`].
 pub fn plan_for(system: &dyn System, test: &Test) -> Vec<PlannedFault> {
     let mut faults = draw(test, &|kind| is_suitable(kind, system, test));
-    action::assign(&mut faults, &system.actions(), test.seed);
+    role::assign_actions(&mut faults, &system.actions(), test.seed);
     role::narrow(&mut faults, test);
     faults
 }
@@ -73,8 +89,8 @@ fn draw(test: &Test, is_possible: &dyn Fn(&FaultKind) -> bool) -> Vec<PlannedFau
         panic!("there is no nemesis {unknown}");
     }
     let is_drawn = |kind: &FaultKind| is_possible(kind) && !test.skips(kind.name);
-    let families = FAMILIES.iter().filter(|family| test.nemesis.iter().any(|name| name == family.name));
-    let mut faults: Vec<PlannedFault> = families.flat_map(|family| stream(test, family, &is_drawn)).collect();
+    let mut faults: Vec<PlannedFault> =
+        Family::all_of(test).flat_map(|family| stream(test, family, &is_drawn)).collect();
     // The sort is stable, so faults that start at the same time stay in the order of their families.
     faults.sort_by_key(|fault| fault.start_ns);
     for (id, fault) in faults.iter_mut().enumerate() {
@@ -121,24 +137,13 @@ fn stream(test: &Test, family: &'static Family, is_possible: &dyn Fn(&FaultKind)
             deck.shuffle(&mut rng);
         }
         let (kind, aim) = deck.pop().expect("a deck has cards");
-        let random = rng.random();
-        let parameters = match &habit {
-            Some(habit) if !test.beyond_contract => habit.parameters(kind),
-            _ => contract::parameters(kind, aim, random, intensity),
-        };
-        faults.push(PlannedFault {
-            id: 0,
-            kind,
-            aim,
-            parameters,
-            when: Vec::new(),
-            start_ns: start,
-            end_ns: (start + length).min(end_max),
-            random,
-            nodes: Vec::new(),
-            links: Vec::new(),
-        });
-        if kind == &UPGRADE {
+        let mut fault = PlannedFault::drawn(kind, aim, rng.random(), test);
+        match &habit {
+            Some(habit) if !test.beyond_contract => fault.parameters = habit.parameters(kind),
+            _ => contract::hide_damage(&mut fault),
+        }
+        faults.push(PlannedFault { start_ns: start, end_ns: (start + length).min(end_max), ..fault });
+        if kind.needs == Need::NewProgram {
             // Every node has the new program then.
             return faults;
         }
@@ -160,7 +165,7 @@ fn stream(test: &Test, family: &'static Family, is_possible: &dyn Fn(&FaultKind)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nemesis::{Schedule, Targets};
+    use crate::nemesis::{FAMILIES, Schedule, Targets};
     use std::collections::{BTreeMap, BTreeSet};
 
     fn test(nemesis: &[&str], seed: u64, time_limit_ms: u64, nemesis_interval_ms: u64) -> Test {

@@ -12,7 +12,5 @@ pub(super) mod wait;
 
 use super::{
     Aim, Aims, Domain, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target,
-    UPGRADE, Wait,
-    faults::{action, at_rest, file_damage},
-    is_suitable,
+    Value, Wait, is_suitable,
 };

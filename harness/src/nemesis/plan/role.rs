@@ -1,11 +1,12 @@
-//! Faults that aim at one role, or at one process of a node.
+//! Faults that aim at a role, a process or an action that the system defines.
 
-use super::{Aim, Domain, Need, Parameter, PlannedFault, Target, action};
+use super::{Aim, Domain, Need, Parameter, PlannedFault, Target};
 use crate::{
-    nearest,
-    system::System,
+    nearest, seed,
+    system::{Action, ActionTarget, System},
     test::{MAIN_PROCESS, Test},
 };
+use rand::seq::SliceRandom;
 
 /// A parameter that every kind of fault can have.
 pub(crate) const ROLE: Parameter = Parameter {
@@ -21,6 +22,35 @@ pub(crate) const PROCESS: Parameter = Parameter {
     allowed: Domain::Name,
     drawn: Domain::Name,
 };
+
+pub(crate) const ACTION: Parameter = Parameter {
+    name: "name",
+    summary: "the action; by default, a random one",
+    allowed: Domain::Name,
+    drawn: Domain::Name,
+};
+
+/// Gives each drawn fault that needs one an action. No action comes again before all others have had their turn.
+pub(super) fn assign_actions(faults: &mut [PlannedFault], actions: &[Action], seed: u64) {
+    let (mut rng, mut deck) = (seed::rng(seed, "actions"), Vec::new());
+    for fault in faults.iter_mut().filter(|fault| fault.kind.needs == Need::Actions) {
+        if deck.is_empty() {
+            deck.extend(actions);
+            deck.shuffle(&mut rng);
+        }
+        let Some(action) = deck.pop() else { return };
+        fault.parameters.set_name(ACTION.name, &action.name);
+        fault.aim = aim_of(action);
+    }
+}
+
+pub(crate) fn aim_of(action: &Action) -> Aim {
+    Aim::Nodes(match action.target {
+        ActionTarget::One => Target::One,
+        ActionTarget::Leader => Target::Leader,
+        ActionTarget::All => Target::All,
+    })
+}
 
 /// Aims drawn faults at the role and the process that the test names.
 pub(super) fn narrow(faults: &mut [PlannedFault], test: &Test) {
@@ -77,9 +107,9 @@ pub(crate) fn unknown_name(fault: &PlannedFault, system: &dyn System, test: &Tes
         let nearest = nearest(name, known.iter().map(String::as_str));
         (!known.iter().any(|it| it == name)).then(|| format!("{what} `{name}`{nearest}"))
     };
-    if fault.kind == &action::ACTION {
+    if fault.kind.needs == Need::Actions {
         let known = system.actions().into_iter().map(|action| action.name).collect();
-        return unknown("no action is named", fault.parameters.name(action::NAME.name)?, known);
+        return unknown("no action is named", fault.parameters.name(ACTION.name)?, known);
     }
     let process = fault.parameters.name(PROCESS.name)?;
     if fault.nodes.is_empty() {

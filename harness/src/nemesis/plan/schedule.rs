@@ -2,8 +2,7 @@
 //! TOML. A recorded schedule also contains the outcome of each fault, which is not part of the plan.
 
 use super::{
-    Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Parameter, Parameters, PlannedFault, Target, Wait,
-    action::ACTION,
+    Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target, Wait,
     contract::breach,
     role::{ROLE, nodes_of_role},
     wait::one_or_more,
@@ -123,11 +122,6 @@ impl Schedule {
         let mut plan = Vec::new();
         for (number, fault) in (1..).zip(&self.faults) {
             let mut planned = fault.plan(test, number).map_err(|error| format!("fault {number}: {error}"))?;
-            if !test.beyond_contract
-                && let Some(breach) = breach(&planned, test.first_nodes().len())
-            {
-                return Err(format!("fault {number}: {breach}; only --beyond-contract allows that"));
-            }
             match (targets, &fault.outcome) {
                 (Targets::Recorded, Some(outcome)) => planned.hit_again(outcome),
                 (Targets::Anew, _) => planned.hit_others(),
@@ -164,6 +158,30 @@ impl PlannedFault {
         let earliest = earliest(&plan);
         plan.sort_by_key(|fault| earliest[fault.id as usize]);
         PlannedFault::number(plan)
+    }
+
+    /// Returns the fault with its nodes and links in order, or the reason why the test cannot have it.
+    pub(crate) fn checked(mut self, test: &Test) -> Result<PlannedFault, String> {
+        let names = test.node_names();
+        let ends = self.links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]);
+        let named = self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node));
+        if let Some(unknown) = named.into_iter().find(|node| !names.iter().any(|name| name == node)) {
+            return Err(format!("no node is named `{unknown}`{}", nearest(unknown, names.iter().map(String::as_str))));
+        }
+        if let Some(link) = self.links.iter().find(|link| link.from == link.to) {
+            return Err(format!("`links` has one from {0} to {0}; a link joins two nodes", link.from));
+        }
+        self.nodes.sort();
+        self.nodes.dedup();
+        self.links.sort();
+        self.links.dedup();
+        if matches!(self.kind.aims, Aims::Links(_)) && self.nodes.len() == names.len() {
+            return Err("`nodes` are all there are; name those to be parted from the others".to_owned());
+        }
+        match breach(&self, test.first_nodes().len()).filter(|_| !test.beyond_contract) {
+            Some(breach) => Err(format!("{breach}; only --beyond-contract allows that")),
+            None => Ok(self),
+        }
     }
 
     /// Returns whether the fault waits for a file operation, which only a disk that the harness serves can report.
@@ -262,27 +280,9 @@ impl ScheduledFault {
         }
         let kind = self.kind()?;
         let aim = self.aim(kind)?;
-        let names = test.node_names();
-        let ends = self.links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]);
-        let mut named =
-            self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node));
-        if let Some(unknown) = named.find(|node| !names.iter().any(|name| name == node)) {
-            return Err(format!("no node is named `{unknown}`{}", nearest(unknown, names.iter().map(String::as_str))));
-        }
-        if let Some(link) = self.links.iter().find(|link| link.from == link.to) {
-            return Err(format!("`links` has one from {0} to {0}; a link joins two nodes", link.from));
-        }
         let of_role = self.role()?.map(|role| nodes_of_role(role, test)).transpose()?;
         let is_whole_role = aim == Aim::Named && self.nodes.is_empty() && self.links.is_empty();
-        let mut nodes = of_role.filter(|_| is_whole_role).unwrap_or_else(|| self.nodes.clone());
-        nodes.sort();
-        nodes.dedup();
-        if matches!(kind.aims, Aims::Links(_)) && nodes.len() == names.len() {
-            return Err("`nodes` are all there are; name those to be parted from the others".to_owned());
-        }
-        let mut links = self.links.clone();
-        links.sort();
-        links.dedup();
+        let nodes = of_role.filter(|_| is_whole_role).unwrap_or_else(|| self.nodes.clone());
         let random = match self.random {
             Some(Number(random)) => random,
             None => seed::derive(test.seed, &format!("schedule/{number}")),
@@ -290,18 +290,10 @@ impl ScheduledFault {
         let parameters = self.parameters(kind, random, test.nemesis_intensity.unwrap_or(1.0))?;
         let start_ns = start.as_nanos() as u64;
         let end_ns = start_ns + duration.as_nanos() as u64;
-        Ok(PlannedFault {
-            id: number - 1,
-            kind,
-            aim,
-            parameters,
-            when: self.when.clone(),
-            start_ns,
-            end_ns,
-            random,
-            nodes,
-            links,
-        })
+        let when = self.when.clone();
+        let links = self.links.clone();
+        PlannedFault { id: number - 1, kind, aim, parameters, when, start_ns, end_ns, random, nodes, links }
+            .checked(test)
     }
 
     fn role(&self) -> Result<Option<&str>, String> {
@@ -332,7 +324,8 @@ impl ScheduledFault {
     fn aim(&self, kind: &FaultKind) -> Result<Aim, String> {
         let name = kind.name;
         // An action has a target of its own.
-        let is_named = !self.nodes.is_empty() || !self.links.is_empty() || self.role()?.is_some() || kind == &ACTION;
+        let is_named =
+            !self.nodes.is_empty() || !self.links.is_empty() || self.role()?.is_some() || kind.needs == Need::Actions;
         match kind.aims {
             Aims::Links(_) => match &self.shape {
                 _ if self.target.is_some() => {

@@ -1,15 +1,13 @@
 //! Turns the drawn faults of a family into the steps of a [paced run](crate::nemesis::run_paced). This module is pure.
 
-use super::{Aim, Aims, PlannedFault, Target, action};
+use super::{Aim, Family, Need, PlannedFault, Target, role::ACTION};
 use crate::{
     net::grudge::Shape,
     test::{Pacing, Test},
 };
 use std::collections::BTreeSet;
 
-/// The nemeses that a cluster should answer with a fail-over.
-pub(crate) const FAIL_OVER_NEMESES: [&str; 3] = ["partition", "kill", "pause"];
-/// The positions at which a fault of these nemeses always aims at the leader, and waits for the next one.
+/// The positions at which a nemesis that causes fail-overs always aims at the leader, and waits for the next one.
 const AT_LEADER: [usize; 2] = [0, 2];
 /// Of this number of other faults that aim at the leader, one stays short.
 const ONE_SHORT_IN: u64 = 2;
@@ -39,11 +37,11 @@ pub(crate) enum Purpose {
 /// Returns the steps for the faults of one family, which are in the order of their start. `are_named` is false for the
 /// nemeses of `all` or a swarm.
 pub(crate) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, are_named: bool) -> Vec<Step> {
-    let Some(family) = faults.first().map(|fault| fault.kind.family().name) else { return Vec::new() };
-    let wants_fail_over = test.can_hit_leader() && FAIL_OVER_NEMESES.contains(&family);
+    let Some(family) = faults.first().map(|fault| fault.kind.family()) else { return Vec::new() };
+    let wants_fail_over = test.can_hit_leader() && family.fails_over();
     let (turns, turn_ns) =
-        if wants_fail_over && !names_leader { turns(family, test, are_named) } else { (Vec::new(), 0) };
-    let actions: BTreeSet<_> = faults.iter().filter_map(|fault| fault.parameters.name(action::NAME.name)).collect();
+        if wants_fail_over && !names_leader { turns(family.name, test, are_named) } else { (Vec::new(), 0) };
+    let actions: BTreeSet<_> = faults.iter().filter_map(|fault| fault.parameters.name(ACTION.name)).collect();
     let required = match test.pacing {
         Some(Pacing::Open) if !are_named => turns.len().max(1),
         Some(Pacing::Open) if wants_fail_over && names_leader => 2 * AT_LEADER.len(),
@@ -63,11 +61,7 @@ pub(crate) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, a
             (step.fault.aim, step.fault.nodes) = (Aim::Named, vec![node.clone()]);
             (step.length_ns, step.purpose) = (turn_ns, Purpose::Turn);
         } else if wants_fail_over && names_leader && AT_LEADER.contains(&position) {
-            step.fault.aim = match drawn.kind.aims {
-                _ if removes_leader(drawn) => drawn.aim,
-                Aims::Links(_) => Aim::Links(Shape::Leader),
-                Aims::Nodes(_) => Aim::Nodes(Target::Leader),
-            };
+            step.fault.aim = if removes_leader(drawn) { drawn.aim } else { drawn.kind.aims.leader() };
             step.purpose = Purpose::FailOver;
         } else if test.can_hit_leader()
             && names_leader
@@ -82,16 +76,14 @@ pub(crate) fn steps(faults: &[&PlannedFault], test: &Test, names_leader: bool, a
 }
 
 fn removes_leader(fault: &PlannedFault) -> bool {
-    let family = fault.kind.family().name;
-    (FAIL_OVER_NEMESES.contains(&family) || family == "power")
+    (fault.kind.traits.fails_over || fault.kind.needs == Need::Power)
         && matches!(fault.aim, Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader | Shape::LeaderMinority))
 }
 
 /// Returns the nodes that a family hits in turn, and for how long, in ns. The nemeses of `all` or a swarm share the nodes.
 /// There are no turns if they would take all of a fixed time limit without a fail-over for each nemesis.
 fn turns(family: &str, test: &Test, are_named: bool) -> (Vec<String>, u64) {
-    let families: Vec<&str> =
-        FAIL_OVER_NEMESES.into_iter().filter(|name| test.nemesis.iter().any(|nemesis| nemesis == name)).collect();
+    let families: Vec<&str> = Family::all_of(test).filter(|it| it.fails_over()).map(|it| it.name).collect();
     let (position, sharing) = match families.iter().position(|name| *name == family) {
         Some(position) if !are_named => (position, families.len()),
         _ => (0, 1),
@@ -133,7 +125,7 @@ mod tests {
 
     #[test]
     fn most_faults_at_the_leader_wait_for_the_next_one_and_some_stay_short() {
-        for nemesis in FAIL_OVER_NEMESES {
+        for nemesis in ["partition", "kill", "pause"] {
             let (mut long, mut short) = (0, 0);
             for seed in 0..100 {
                 let steps = steps_of(&Test { seed, ..test(nemesis, Pacing::Open, 20_000) }, true);

@@ -5,7 +5,6 @@
 use super::{Aim, Family, FaultKind, Parameters};
 use crate::seed;
 use rand::RngExt;
-use std::collections::BTreeMap;
 
 /// The highest number of times that a combination of kind and target can occur in a deck.
 const COPIES_MAX: usize = 3;
@@ -44,8 +43,7 @@ impl FamilySettings {
     /// Returns the parameters of a kind, which are the same for all of its faults in a run.
     pub fn parameters(&self, kind: &FaultKind) -> Parameters {
         let random = seed::derive(self.seed, &format!("swarm/parameters/{}", kind.name));
-        let drawn = Parameters::complete(kind.parameters, &BTreeMap::new(), random, self.intensity);
-        drawn.expect("what is drawn is allowed")
+        Parameters::draw(kind.parameters, random, self.intensity)
     }
 }
 

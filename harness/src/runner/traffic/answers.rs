@@ -4,6 +4,7 @@ use super::{Stalls, is_refusal};
 use crate::{
     checker::{CheckResult, Record, Verdict, Violation, WitnessOperation},
     history::{Operation, Outcome},
+    nemesis::{FaultKind, Need},
 };
 use std::collections::BTreeMap;
 
@@ -14,7 +15,8 @@ const REFUSALS_MIN: usize = 20;
 /// Returns a result if a demand was not met.
 pub(super) fn judge(record: &Record, stalls: &Stalls) -> Option<CheckResult> {
     // Maelstrom has no fault that takes a node from its clients.
-    let is_cut_off = record.faults.iter().any(|fault| !fault.nodes_down.is_empty() || fault.nemesis == "clients");
+    let cuts_clients = |fault| FaultKind::of(fault).is_some_and(|kind| kind.needs == Need::ClientLinks);
+    let is_cut_off = record.faults.iter().any(|fault| !fault.nodes_down.is_empty() || cuts_clients(fault));
     let mut types: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     record.operations.iter().for_each(|operation| types.entry(&operation.f).or_default().push(operation));
     let (mut violations, mut doubts) = (Vec::new(), Vec::new());

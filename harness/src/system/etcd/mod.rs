@@ -10,7 +10,7 @@ mod status;
 use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
-    test::{MEMBERSHIP, Test},
+    test::{Equipment, Test},
 };
 use client::EtcdConnection;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -74,7 +74,7 @@ impl System for EtcdSystem {
         }
         let state = if node.joins { "existing" } else { "new" };
         command.args(["--initial-cluster", &members.join(","), "--initial-cluster-state", state]);
-        if test.nemesis.iter().any(|nemesis| nemesis == MEMBERSHIP) {
+        if test.has(Equipment::SpareNode) {
             // Otherwise etcd refuses most changes until all members have been connected for five seconds.
             command.arg("--strict-reconfig-check=false");
         }

@@ -16,12 +16,9 @@ use super::{
 use crate::{
     net::{ClientProxies, Network, ProxyThread},
     store::RunDir,
-    test::Test,
+    test::{Equipment, Test},
 };
 use links::LocalLinks;
-
-/// The nemesis that requires proxies between clients and nodes.
-const NEEDS_CLIENT_PROXIES: &str = "clients";
 
 /// How the nodes are connected, and whether they are observed.
 pub enum Wiring<'a> {
@@ -56,7 +53,7 @@ pub async fn open(wiring: Wiring<'_>, test: &Test, run: &RunDir) -> Result<Proce
         ports.push((node, [listen, client]));
     }
     // The proxies increase the latency, so they are used only if they are needed.
-    let needs_client_proxies = has_proxies && test.nemesis.iter().any(|nemesis| nemesis == NEEDS_CLIENT_PROXIES);
+    let needs_client_proxies = has_proxies && test.has(Equipment::ClientProxies);
     let behind = ports.iter().filter(|_| needs_client_proxies);
     let behind = behind.map(|(name, [_, client])| (name.clone(), client.address())).collect();
     let client_proxies = ClientProxies::open(behind).await.map_err(WorldError::ClientProxies)?;
