@@ -1,4 +1,62 @@
-//! The test harness: it runs a replicated system, injects faults, and checks whether the system keeps its guarantees.
+//! Runs a replicated system on this machine, injects faults, and checks whether the system keeps its guarantees.
+//!
+//! This crate is the engine of the program `whitewater`. Use it if the program's options and system files cannot
+//! describe your test. [`runner::run`] runs one test, and takes four things:
+//!
+//! | part | decides | ready-made |
+//! | --- | --- | --- |
+//! | [`test::Test`] | the number of nodes and clients, the times, the seed | [`test::Test::example`] |
+//! | [`system::System`] | how a node starts, and how a client talks to it | the modules of [`system`] |
+//! | [`workload::Workload`] | which operations clients perform, and which [`checker`]s judge them | the crate `workloads` |
+//! | a list of faults | which faults come when | [`nemesis::plan`] draws them from the seed |
+//!
+//! # Example
+//!
+//! This defines a workload in which clients draw ids, and runs it on Whitewater's own store under partitions. The nodes
+//! are processes of the program `whitewater`, which must be installed.
+//!
+//! ```no_run
+//! use harness::{
+//!     checker::{Checker, UniqueIds},
+//!     client::DataType,
+//!     generator::{Generator, Invocation, Sequence},
+//!     nemesis, runner,
+//!     system::raft::RaftSystem,
+//!     test::Test,
+//!     workload::Workload,
+//! };
+//! use std::sync::Arc;
+//!
+//! struct Ids;
+//!
+//! impl Workload for Ids {
+//!     fn name(&self) -> &'static str {
+//!         "ids"
+//!     }
+//!     fn data(&self) -> DataType {
+//!         DataType::UniqueIds
+//!     }
+//!     fn generator(&self, _: &Test) -> Box<dyn Generator> {
+//!         Box::new(Sequence::new(vec![Invocation::new("generate", serde_json::Value::Null); 10_000]))
+//!     }
+//!     fn checkers(&self) -> Vec<Box<dyn Checker>> {
+//!         vec![Box::new(UniqueIds)]
+//!     }
+//! }
+//!
+//! #[tokio::main]
+//! async fn main() -> Result<(), runner::RunError> {
+//!     let test = Test { nemesis: vec!["partition".to_owned()], time_limit_ms: 10_000, ..Test::example() };
+//!     let faults = nemesis::plan(&test);
+//!     // Sending `true` would end the test early.
+//!     let (_interrupt, interrupted) = tokio::sync::watch::channel(false);
+//!     let (results, _folder) = runner::run(test, Arc::new(RaftSystem), Box::new(Ids), faults, &[], interrupted).await?;
+//!     assert_eq!(results.exit_code, 0, "{}", results.reason);
+//!     Ok(())
+//! }
+//! ```
+//!
+//! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
 pub mod client;
 pub mod clock;
