@@ -4,7 +4,7 @@
 #   whitewater plan --slices 50 --times 10 > plan.txt
 #
 # When the job has ended, run `whitewater merge runs/test-all*` in this volume.
-# docs/release-gate.md explains the rights of this job, and what the machines must allow.
+# docs/worlds.md explains the rights of this job, and what the machines must allow.
 apiVersion: batch/v1
 kind: Job
 metadata:

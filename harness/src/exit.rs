@@ -99,13 +99,4 @@ mod tests {
         assert_eq!(worst(&[Exit::Unknown, Exit::Trouble, Exit::Gate]), Some(Exit::Trouble));
         assert_eq!(worst(&[Exit::Valid, Exit::Nothing]), Some(Exit::Nothing));
     }
-
-    #[test]
-    fn the_manual_shows_the_exit_codes_as_they_are() {
-        let manual = include_str!("../../docs/testing.md");
-        for exit in Exit::ALL {
-            let row = format!("| {} | {} |", exit.code(), exit.meaning());
-            assert!(manual.contains(&row), "the manual lacks `{row}`");
-        }
-    }
 }

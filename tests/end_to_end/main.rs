@@ -32,6 +32,7 @@ mod leases;
 mod log;
 mod machine;
 mod maelstrom;
+mod manual;
 mod many_machines;
 mod matrix;
 mod membership;
@@ -54,6 +55,7 @@ mod snapshots;
 mod starts;
 mod stops;
 mod systems;
+mod tutorial;
 mod up;
 mod workloads;
 

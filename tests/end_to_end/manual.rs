@@ -1,0 +1,117 @@
+//! The manual's tables of names agree with the code, and its links lead somewhere.
+
+use super::{stdout, whitewater};
+use harness::{client::program::REQUESTS, exit::Exit};
+use serde_json::Value;
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+/// Returns the cells of each row of all tables on a page of `docs/` whose first line begins with `header`.
+fn rows(page: &str, header: &str) -> Vec<Vec<String>> {
+    let text = fs::read_to_string(Path::new(ROOT).join("docs").join(page)).expect("the page exists");
+    let tables = text.split("\n\n").filter(|paragraph| paragraph.starts_with(header));
+    let cells = |row: &str| row.split('|').skip(1).map(|cell| cell.trim().to_owned()).collect();
+    tables.flat_map(|table| table.lines().skip(2)).map(cells).collect()
+}
+
+/// Asserts that the words in backticks in one column of these tables are exactly `expected`.
+#[track_caller]
+fn assert_column(page: &str, header: &str, column: usize, expected: &BTreeSet<String>) {
+    let rows = rows(page, header);
+    let names = rows.iter().flat_map(|row| row[column].split('`').skip(1).step_by(2));
+    let found: BTreeSet<String> = names.map(str::to_owned).collect();
+    let missing = Vec::from_iter(expected.difference(&found));
+    let surplus = Vec::from_iter(found.difference(expected));
+    assert!(found == *expected, "docs/{page}, table `{header}`: missing {missing:?}, surplus {surplus:?}");
+}
+
+/// Returns the names that `list` prints for this kind.
+fn listed(kind: &str) -> BTreeSet<String> {
+    let output = whitewater().args(["list", kind, "--format", "json"]).output().expect("the program starts");
+    let entries: Vec<Value> = serde_json::from_str(&stdout(&output)).expect("a list in JSON");
+    entries.iter().map(|entry| entry["name"].as_str().expect("a name").to_owned()).collect()
+}
+
+#[test]
+fn the_table_of_workloads_is_exact() {
+    assert_column("workloads.md", "| workload |", 0, &listed("workloads"));
+}
+
+#[test]
+fn the_tables_of_checkers_are_exact() {
+    let checkers = listed("checkers");
+    assert_column("checkers.md", "| checker | demand |", 0, &checkers);
+    assert_column("results.md", "| checker | count |", 0, &checkers);
+    assert_column("results.md", "| checker | values of `property` |", 0, &checkers);
+}
+
+#[test]
+fn the_table_of_operations_is_exact() {
+    assert_column("client-protocol.md", "| workload | request |", 1, &REQUESTS.map(str::to_owned).into());
+}
+
+#[test]
+fn the_table_of_nemeses_is_exact() {
+    assert_column("nemeses.md", "| nemesis |", 0, &listed("nemeses"));
+}
+
+#[test]
+fn the_table_of_exit_codes_is_exact() {
+    let found = Vec::from_iter(rows("testing.md", "| code |").iter().map(|row| format!("{} {}", row[0], row[1])));
+    let table = Exit::table();
+    let lines = table.lines().filter(|line| line.starts_with(' '));
+    assert_eq!(found, Vec::from_iter(lines.map(|line| line.trim().replacen("  ", " ", 1))));
+}
+
+/// Returns the Markdown files at or below a path.
+fn pages(path: &Path) -> Vec<PathBuf> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flat_map(|entry| pages(&entry.expect("an entry").path())).collect(),
+        Err(_) if path.extension().is_some_and(|extension| extension == "md") => vec![path.to_owned()],
+        Err(_) => Vec::new(),
+    }
+}
+
+/// Returns the text of a page without its blocks of code.
+fn prose(page: &Path) -> String {
+    fs::read_to_string(page).expect("the page is text").split("\n```").step_by(2).collect()
+}
+
+/// Returns the anchors that GitHub gives to the headings of a page.
+fn anchors(page: &Path) -> Vec<String> {
+    let anchor = |heading: &str| {
+        let words = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        words.replace(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter), "")
+    };
+    prose(page).lines().filter(|line| line.starts_with('#')).map(anchor).collect()
+}
+
+#[test]
+fn each_relative_link_leads_to_a_file_and_a_heading() {
+    // Other folders hold builds, runs and what a user has tried in the clone.
+    let is_ours = |path: &PathBuf| {
+        path.is_file() || path.join("Cargo.toml").exists() || ["docs", "examples"].iter().any(|it| path.ends_with(it))
+    };
+    let top = fs::read_dir(ROOT).expect("the repository").map(|entry| entry.expect("an entry").path());
+    let pages = Vec::from_iter(top.filter(is_ours).flat_map(|path| pages(&path)));
+    assert!(pages.iter().any(|page| page.ends_with("node/tests/README.md")), "{pages:?}");
+
+    let mut broken = Vec::new();
+    for page in &pages {
+        let text = prose(page);
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        for link in links.filter(|link| !link.contains("://")) {
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            if !target.exists() || !anchor.is_empty() && !anchors(&target).iter().any(|known| known == anchor) {
+                broken.push(format!("{}: {link}", page.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "broken links:\n{}", broken.join("\n"));
+}
