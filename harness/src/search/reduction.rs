@@ -1,13 +1,14 @@
 //! Reduces the faults of a finding, and then measures how often the rest shows it.
 //!
-//! [`crate::shrink`] tries one candidate at a time, and many times. A search has too few trials for that, but runs several
-//! at once. So it tries each candidate once, beside its other trials, and takes any that shows the finding: a violation is a
+//! The candidates are those of [`crate::shrink`], which tries each many times. A search has too few trials for that, but runs
+//! several at once. So it tries each candidate once, beside its other trials, and takes any that shows the finding: a violation is a
 //! proof. Rounds make up for a candidate that shows it only sometimes. The nemeses make the signature, so the candidates
 //! that leave some of them out get a second and longer try.
 
-use super::signature::{acts_as, cause};
+use super::signature::acts_as;
 use crate::{
-    nemesis::{PlannedFault, Round, Wait, earliest},
+    nemesis::{PlannedFault, Round, earliest},
+    shrink::cut::{Cut, cause_of, causes, cuts, episodes, only, retained, without_one},
     statistics::Rate,
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -92,8 +93,8 @@ impl Reduction {
             return false;
         }
         self.ended.insert(key(&attempt.round));
-        let size = |round: &Round| (causes(round).len(), round.faults.len());
-        let is_part = causes(&attempt.round).is_subset(&causes(&self.best.round));
+        let size = |round: &Round| (causes(&round.faults).len(), round.faults.len());
+        let is_part = causes(&attempt.round.faults).is_subset(&causes(&self.best.round.faults));
         let is_better = has_shown && is_part && size(&attempt.round) < size(&self.best.round);
         if is_better {
             self.best = attempt;
@@ -103,9 +104,8 @@ impl Reduction {
 
     /// Returns whether each nemesis of the best attempt was left out once.
     pub fn is_shrunk(&self) -> bool {
-        let (best, causes) = (&self.best.round, causes(&self.best.round));
-        let was_left_out = |name: &&str| self.ended.contains(&key(&keeping(best, |it| cause_at(best, it) != *name)));
-        causes.len() <= 1 || causes.iter().all(was_left_out)
+        let faults = &self.best.round.faults;
+        causes(faults).len() <= 1 || without_one(faults).all(|cut| self.ended.contains(&key(&self.applied(&cut))))
     }
 
     /// Returns the number of rounds that the saved test needs, at the lowest rate that fits the replays so far.
@@ -117,47 +117,42 @@ impl Reduction {
 
     /// Returns the second try of a candidate with fewer nemeses, once all first tries have ended.
     fn retry(&self) -> Option<Attempt> {
-        let (best, causes) = (&self.best.round, causes(&self.best.round));
-        let of_causes =
-            |is_kept| causes.iter().map(move |name| keeping(best, |it| (cause_at(best, it) == *name) == is_kept));
+        let faults = &self.best.round.faults;
         let attempt =
             |round: Round| Attempt { rounds: RETRY.div_duration_f64(round.length) as u32, round, is_replay: false };
         let is_due = |Attempt { round, rounds, .. }: &Attempt| {
             *rounds > self.first_rounds(round) && !self.retried.contains(&key(round))
         };
-        let may_retry = causes.len() > 1 && self.ended == self.tried;
-        of_causes(true).chain(of_causes(false)).map(attempt).find(is_due).filter(|_| may_retry)
+        let may_retry = causes(faults).len() > 1 && self.ended == self.tried;
+        only(faults)
+            .chain(without_one(faults))
+            .map(|cut| attempt(self.applied(&cut)))
+            .find(is_due)
+            .filter(|_| may_retry)
     }
 
     fn first_rounds(&self, round: &Round) -> u32 {
         (self.trial.length.div_duration_f64(round.length) as u32).clamp(1, ROUNDS_MAX)
     }
 
-    /// Returns the first untried candidate. Those that would remove the most come first.
+    /// Returns the first untried candidate.
     fn candidate(&self) -> Option<Round> {
-        let best = &self.best.round;
-        let (causes, episodes) = (causes(best), episodes(best));
-        let count = episodes.last().map_or(0, |last| last + 1);
-        let of_causes =
-            |is_kept| causes.iter().map(move |name| keeping(best, |it| (cause_at(best, it) == *name) == is_kept));
-        let episodes = &episodes;
-        let of_episodes =
-            |is_kept| (0..count).rev().map(move |one| keeping(best, |it| (episodes[it] == one) == is_kept));
-        let bold = of_causes(true).take(causes.len() * usize::from(causes.len() <= 3)).chain(of_episodes(true));
-        let careful = of_causes(true).chain(of_causes(false)).chain(of_episodes(false));
-        let single = (0..best.faults.len()).map(|one| keeping(best, |it| it != one));
-        let is_new = |round: &Round| round.faults.len() < best.faults.len() && !self.tried.contains(&key(round));
+        let causes = causes(&self.best.round.faults);
         // The first trial may have shown the violation for another cause than the best attempt does.
-        let rest = keeping(&self.trial, |it| !causes.contains(cause_at(&self.trial, it)));
-        let rest =
-            Some(rest).filter(|rest| causes.len() == 1 && !rest.faults.is_empty() && !self.tried.contains(&key(rest)));
-        rest.or_else(|| bold.chain(careful).chain(single).find(is_new))
+        let rest = keeping(&self.trial, |it| !causes.contains(cause_of(&self.trial.faults[it])));
+        let rest = Some(rest).filter(|rest| causes.len() == 1 && !rest.faults.is_empty());
+        let parts = cuts(&self.best.round.faults).into_iter().map(|cut| self.applied(&cut));
+        rest.into_iter().chain(parts).find(|round| !self.tried.contains(&key(round)))
+    }
+
+    fn applied(&self, cut: &Cut) -> Round {
+        keeping(&self.best.round, |position| cut.kept.contains(&position))
     }
 }
 
 /// Returns a round with only the episode in which this time lies.
 pub fn episode_at(round: &Round, time_ns: u64) -> Round {
-    let episodes = episodes(round);
+    let episodes = episodes(&round.faults);
     let last = earliest(&round.faults).into_iter().rposition(|start| start <= time_ns);
     keeping(round, |position| last.is_some_and(|last| episodes[last] == episodes[position]))
 }
@@ -165,42 +160,16 @@ pub fn episode_at(round: &Round, time_ns: u64) -> Round {
 /// Returns a round of the same length without these nemeses, and without those that can act as their partition.
 pub fn without(round: &Round, nemeses: &BTreeSet<String>) -> Round {
     let is_named = |name| nemeses.iter().any(|other| acts_as(name, other));
-    Round { length: round.length, ..keeping(round, |position| !is_named(cause_at(round, position))) }
-}
-
-/// Returns the faults that can begin before this time.
-pub fn beginning_before(faults: Vec<PlannedFault>, end: Duration) -> Vec<PlannedFault> {
-    let starts = earliest(&faults);
-    let in_time = faults.into_iter().zip(starts).filter(|(_, start)| Duration::from_nanos(*start) < end);
-    PlannedFault::number(in_time.map(|(fault, _)| fault).collect())
+    Round { length: round.length, ..keeping(round, |position| !is_named(cause_of(&round.faults[position]))) }
 }
 
 fn key(round: &Round) -> Vec<u64> {
     round.faults.iter().map(|fault| fault.random).collect()
 }
 
-fn cause_at(round: &Round, position: usize) -> &'static str {
-    cause(round.faults[position].kind.family().name)
-}
-
-fn causes(round: &Round) -> BTreeSet<&'static str> {
-    (0..round.faults.len()).map(|position| cause_at(round, position)).collect()
-}
-
-/// Returns the number of the episode of each fault. An episode lasts while one of its faults does.
-fn episodes(round: &Round) -> Vec<usize> {
-    let (mut episode, mut busy_until) = (0, None);
-    let number = |(fault, start): (&PlannedFault, u64)| {
-        episode += usize::from(busy_until.is_some_and(|end| end < start));
-        busy_until = busy_until.max(Some(start + fault.end_ns - fault.start_ns));
-        episode
-    };
-    round.faults.iter().zip(earliest(&round.faults)).map(number).collect()
-}
-
 /// Returns a round with some of the faults, and without the time of the episodes that have none left.
 fn keeping(round: &Round, is_kept: impl Fn(usize) -> bool) -> Round {
-    let (episodes, starts) = (episodes(round), earliest(&round.faults));
+    let (episodes, starts) = (episodes(&round.faults), earliest(&round.faults));
     let start_of = |episode| {
         let first = episodes.iter().position(|it| *it == episode);
         first.map_or(round.length, |first| Duration::from_nanos(starts[first]).min(round.length))
@@ -209,24 +178,21 @@ fn keeping(round: &Round, is_kept: impl Fn(usize) -> bool) -> Round {
     let saved_before = |episode| -> Duration {
         (0..episode).filter(|it| !is_left(*it)).map(|it| start_of(it + 1) - start_of(it)).sum()
     };
-    let kept = |(position, fault): (usize, &PlannedFault)| {
-        let mut fault = fault.clone();
-        if fault.when.first().and_then(Wait::fault).is_some_and(|other| !is_kept(other as usize)) {
-            fault.when[0] = Wait::Time(Duration::from_nanos(starts[position] - fault.start_ns));
-        }
+    let kept = (0..episodes.len()).filter(|position| is_kept(*position));
+    let moved = |(fault, position): (PlannedFault, usize)| {
         fault.moved(|time| time.saturating_sub(saved_before(episodes[position])))
     };
-    let faults: Vec<_> = round.faults.iter().enumerate().filter(|(position, _)| is_kept(*position)).map(kept).collect();
+    let faults = Vec::from_iter(retained(&round.faults, &is_kept).into_iter().zip(kept).map(moved));
     let saved =
         if faults.is_empty() { Duration::ZERO } else { saved_before(episodes.last().map_or(0, |last| last + 1)) };
-    Round { faults: PlannedFault::number(faults), length: round.length - saved }
+    Round { faults, length: round.length - saved }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        nemesis::{Schedule, Targets},
+        nemesis::{Schedule, Targets, Wait},
         test::Test,
     };
     use serde_json::json;
@@ -286,25 +252,25 @@ mod tests {
     #[test]
     fn a_rare_finding_loses_its_other_nemeses_in_longer_tries() {
         let is_long = |attempt: &Attempt| attempt.round.length * attempt.rounds > Duration::from_secs(20);
-        let reduction = reduced(9, |attempt| is_long(attempt) && causes(&attempt.round).contains("pause"));
-        assert_eq!((causes(&reduction.best.round), reduction.replays.shown), (["pause"].into(), 5));
+        let reduction = reduced(9, |attempt| is_long(attempt) && causes(&attempt.round.faults).contains("pause"));
+        assert_eq!((causes(&reduction.best.round.faults), reduction.replays.shown), (["pause"].into(), 5));
     }
 
     #[test]
     fn the_other_nemeses_are_tried_as_a_cause_of_their_own() {
         let tried = std::cell::RefCell::new(Vec::new());
         let reduction = reduced(9, |attempt| {
-            tried.borrow_mut().push(Vec::from_iter(causes(&attempt.round)).join(" "));
+            tried.borrow_mut().push(Vec::from_iter(causes(&attempt.round.faults)).join(" "));
             !attempt.round.faults.is_empty()
         });
         assert_eq!(tried.borrow()[..2], ["kill", "partition pause"]);
-        assert_eq!(causes(&reduction.best.round), ["kill"].into());
+        assert_eq!(causes(&reduction.best.round.faults), ["kill"].into());
     }
 
     #[test]
     fn a_round_keeps_its_length_without_a_nemesis() {
         let rest = without(&trial(), &["kill".to_owned(), "pause".to_owned()].into());
-        assert_eq!((causes(&rest), rest.length), (["partition"].into(), trial().length));
+        assert_eq!((causes(&rest.faults), rest.length), (["partition"].into(), trial().length));
     }
 
     #[test]

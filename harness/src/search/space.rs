@@ -1,10 +1,7 @@
 //! What a search may vary in one variant of a system, and the trials that it draws from that. An option that the user has
 //! given, or that the variant sets, is never varied.
 
-use super::{
-    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, cause, multiple,
-    reduction::beginning_before,
-};
+use super::{Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, cause, multiple};
 use crate::{
     disk,
     exit::Failure,
@@ -12,6 +9,7 @@ use crate::{
     nemesis::{self, Family, FaultKind, Need, PlannedFault, suitable},
     seed,
     series::Proposal,
+    shrink::cut::beginning_before,
     system::{NodePart, Profile, System},
     test::{ANY_READS, Equipment, Test},
 };
@@ -212,7 +210,7 @@ impl Space {
             };
             let (all, end) = episodes.draw_for(has_crash_points, rng, moments);
             let end = chosen.unwrap_or(end);
-            faults = beginning_before(all, end);
+            faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
         test.awaits_files = can_serve_disks() && rng.random_bool(WATCHED);

@@ -19,7 +19,8 @@
 //! [`Sequential`]: crate::statistics::Sequential
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-mod removal;
+mod candidate;
+pub(crate) mod cut;
 mod scenario;
 mod search;
 mod suspects;

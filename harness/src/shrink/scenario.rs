@@ -1,6 +1,9 @@
 //! The parameters of a run and the ways to reduce them.
 
-use super::Tempo;
+use super::{
+    Tempo,
+    cut::{beginning_before, retained},
+};
 use crate::nemesis::{PlannedFault, Wait, earliest};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -38,8 +41,7 @@ pub struct Scenario {
 impl Scenario {
     /// Returns the scenario with only those faults for whose positions `is_kept` returns true. They are numbered anew.
     pub fn keeping(&self, is_kept: impl Fn(usize) -> bool) -> Scenario {
-        let faults = self.faults.iter().enumerate().filter(|(place, _)| is_kept(*place)).map(|(_, fault)| fault);
-        Scenario { faults: PlannedFault::number(faults.cloned().collect()), ..self.clone() }
+        Scenario { faults: retained(&self.faults, is_kept), ..self.clone() }
     }
 
     /// Returns the scenario with all times in whole milliseconds.
@@ -76,9 +78,8 @@ impl Scenario {
     /// with the workload.
     pub(super) fn until(&self, time_ns: u64) -> Scenario {
         let limit = time_ns.clamp(TIME_LIMIT_NS_MIN.min(self.time_limit_ns), self.time_limit_ns);
-        let starts = earliest(&self.faults);
-        let mut cut = self.keeping(|place| starts[place] < limit);
-        cut.time_limit_ns = limit;
+        let faults = beginning_before(&self.faults, Duration::from_nanos(limit));
+        let mut cut = Scenario { faults, time_limit_ns: limit, ..self.clone() };
         for fault in &mut cut.faults {
             fault.end_ns = fault.end_ns.min(limit);
         }

@@ -1,16 +1,17 @@
 //! Searches for the smallest scenario that shows a symptom, beginning with a start scenario that shows it.
 
-use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner, suspects::Suspect};
-use crate::statistics::{Rate, Sequential};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
+use super::{
+    Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner,
+    candidate::{Accepted, Candidate},
+    cut::{Cut, FEW_FAULTS, cuts},
 };
+use crate::statistics::Rate;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The maximum number of trials of a start scenario.
 const START_TRIALS: u32 = 8;
 /// The number of trials with the symptom after which no more trials of the start are made.
-const START_SHOWN: u32 = 3;
+const START_SHOWN: usize = 3;
 /// If a start shows the symptom at least at this rate, no other starts are tried.
 const START_SHARE: f64 = 0.5;
 /// The share of the budget up to which the last faults before the recorded violation are tried, before anything else.
@@ -19,9 +20,6 @@ const FIRST_BUDGET: f64 = 0.5;
 const START_BUDGET: f64 = 0.7;
 /// The share of the budget up to which the last faults before the violations that a start showed are tried.
 const SUSPECTS_BUDGET: f64 = 0.8;
-/// The factor between the rates that a test must distinguish. A candidate that shows the symptom less often than the
-/// start by this factor is rejected.
-pub(super) const WORSE: f64 = 4.0;
 /// The limits for the estimated rate of the start. An estimate from few trials is too inaccurate to justify a value
 /// outside them.
 const RATE_MIN: f64 = 0.1;
@@ -31,9 +29,8 @@ pub(super) const RATE_MAX: f64 = 0.9;
 pub(super) const SELDOM: f64 = 0.2;
 /// The minimum share of the time that a cut must save to be worth its trials, if it removes no fault.
 const SAVING_MIN: f64 = 0.1;
-/// The maximum number of faults that counts as few. A scenario with so few faults is not replaced by one with fewer
-/// that shows the violation less often.
-pub(super) const FEW_FAULTS: usize = 3;
+/// The minimum number of remaining faults for a second pass of removing them.
+const SECOND_PASS_MIN: usize = 3;
 /// The number of trials of the result that have no influence on choosing it.
 const FRESH_TRIALS: u32 = 10;
 /// The maximum share of the budget that is reserved for these trials.
@@ -139,31 +136,6 @@ pub fn shrink<R: TrialRunner>(
     search.confirm().map(Some)
 }
 
-/// A scenario that shows the symptom, with the results of its trials.
-pub(super) struct Accepted {
-    pub scenario: Scenario,
-    pub rate: Rate,
-    /// The first time of the symptom in each trial that showed it, in ns. It is empty if one of these times is unknown
-    /// or after the end of the workload.
-    pub seen_ns: Vec<u64>,
-}
-
-impl Accepted {
-    /// Returns the mean workload time until the symptom shows, in ns. It may be longer than one run.
-    pub fn until_shown_ns(&self) -> f64 {
-        let Rate { shown, trials } = self.rate;
-        // A trial that showed the symptom counts up to that moment, or in full if the time is not known.
-        let full = (trials as usize - self.seen_ns.len()) as f64 * self.scenario.time_limit_ns as f64;
-        (full + self.seen_ns.iter().sum::<u64>() as f64).max(1.0) / f64::from(shown)
-    }
-
-    /// Returns the rate at which a run of this length must show the symptom to be as productive per time as this
-    /// scenario. A long run has many opportunities for the symptom, while a short one may have only one.
-    pub fn rate_within(&self, time_limit_ns: u64) -> f64 {
-        1.0 - (-(time_limit_ns as f64) / self.until_shown_ns()).exp()
-    }
-}
-
 pub(super) struct Search<'a, R> {
     runner: &'a mut R,
     settings: Settings,
@@ -175,7 +147,7 @@ pub(super) struct Search<'a, R> {
     /// The times at which a symptom was seen, with their scenarios. Those from trials come first, because the violation
     /// in the original run may have been a rare case.
     pub(super) moments: Vec<(Scenario, u64)>,
-    pub(super) suspects: Vec<Suspect>,
+    pub(super) suspects: Vec<Candidate>,
     /// The accepted scenarios, from the start, if it showed the symptom, to the smallest one so far.
     pub(super) accepted: Vec<Accepted>,
     /// The rate at which the symptom is expected to show.
@@ -199,41 +171,33 @@ impl<R: TrialRunner> Search<'_, R> {
             }) {
                 break;
             }
-            let mut seen = BTreeMap::<Symptom, Vec<Option<u64>>>::new();
-            let mut trials = 0;
-            let is_enough = |seen: &BTreeMap<_, Vec<_>>| seen.values().any(|times| times.len() >= START_SHOWN as usize);
-            while trials < START_TRIALS && !is_enough(&seen) {
+            let mut tried = Candidate::new("the start", start.clone(), self.high);
+            while tried.test.rate().trials < START_TRIALS && tried.seen.values().all(|times| times.len() < START_SHOWN)
+            {
                 // The first trial is always made, even if it exceeds the budget, because the search cannot do without
                 // it.
                 if self.trials > 0 && !self.affords(start, START_BUDGET) {
                     break;
                 }
-                let batch = self.try_out(start)?;
-                trials += batch.len() as u32;
-                for (symptom, time) in batch.into_iter().flat_map(|trial| trial.shown) {
-                    if self.wanted.contains(&symptom) {
-                        seen.entry(symptom).or_default().push(time);
-                    }
-                }
+                tried.add(self.try_out(start)?, &self.wanted);
                 if self.ending.is_some() {
                     break;
                 }
             }
-            let most = self.most(&seen);
-            let rate = Rate { shown: most.as_ref().map_or(0, |(_, times)| times.len() as u32), trials };
-            if trials > 0 {
-                self.tell("the start", start, rate, rate.shown > 0);
+            let most = tried.most(&self.wanted);
+            let rate = most.as_ref().map_or(tried.test.rate(), |(_, shown)| shown.rate);
+            if rate.trials > 0 {
+                self.tell(&tried.change, start, rate, rate.shown > 0);
                 if self.start.1.trials == 0 {
                     self.start = (start.clone(), rate);
                 }
             }
-            if let Some((symptom, times)) = most {
-                let seen_ns = within(&times, start);
+            if let Some((symptom, shown)) = most {
                 // A symptom seen in a trial is more likely to recur than the one of the original run, which may have
                 // been a rare case.
-                self.moments.splice(0..0, seen_ns.iter().map(|seen_ns| (start.clone(), *seen_ns)));
+                self.moments.splice(0..0, shown.seen_ns.iter().map(|seen_ns| (start.clone(), *seen_ns)));
                 if best.as_ref().is_none_or(|(best, _)| best.rate.share() < rate.share()) {
-                    best = Some((Accepted { scenario: start.clone(), rate, seen_ns }, symptom));
+                    best = Some((shown, symptom));
                 }
             }
             if rate.share() >= START_SHARE || self.ending.is_some() {
@@ -257,17 +221,12 @@ impl<R: TrialRunner> Search<'_, R> {
         start.scenario.faults.len() > FEW_FAULTS && (start.rate.share() < START_SHARE || last.len() > 1)
     }
 
-    /// Returns the symptom that was seen most often, and its times. If several are equally frequent, the first one in
-    /// `wanted` is returned, which lists the most informative symptoms first.
-    pub(super) fn most(&self, seen: &BTreeMap<Symptom, Vec<Option<u64>>>) -> Option<(Symptom, Vec<Option<u64>>)> {
-        let order = |symptom: &Symptom| self.wanted.iter().position(|wanted| wanted == symptom);
-        let most = seen.iter().max_by_key(|(symptom, times)| (times.len(), usize::MAX - order(symptom).unwrap_or(0)));
-        most.map(|(symptom, times)| (symptom.clone(), times.clone()))
-    }
-
     fn make_smaller(&mut self) -> Result<(), R::Error> {
         self.cut_after_the_violation()?;
-        self.remove_faults()?;
+        self.remove_faults(false)?;
+        if self.current().faults.len() >= SECOND_PASS_MIN {
+            self.remove_faults(true)?;
+        }
         self.save_time()?;
         for nodes in [3, 5, 7] {
             if let Some(fewer) = self.current().with_nodes(nodes).filter(|_| self.runner.are_nodes_alike())
@@ -299,6 +258,28 @@ impl<R: TrialRunner> Search<'_, R> {
         }
     }
 
+    /// Removes as many faults as possible. A part of a rejected candidate is not tried in the same pass.
+    ///
+    /// In the first pass, the idle time that a removed fault leaves behind is removed too. A fault may then seem
+    /// necessary only because of the time that it takes. So in a second pass, all other faults keep their times.
+    fn remove_faults(&mut self, keeps_times: bool) -> Result<(), R::Error> {
+        let whole = self.current().clone();
+        let mut left = Vec::from_iter(0..whole.faults.len());
+        let mut rejected = Vec::<Vec<usize>>::new();
+        while !self.is_over() {
+            let parts = cuts(&whole.keeping(|place| left.contains(&place)).faults).into_iter();
+            let mut parts = parts.map(|cut| Cut { kept: cut.kept.iter().map(|place| left[*place]).collect(), ..cut });
+            let is_open = |cut: &Cut| !rejected.iter().any(|other| cut.kept.iter().all(|place| other.contains(place)));
+            let Some(Cut { change, kept }) = parts.find(is_open) else { break };
+            let part = whole.keeping(|place| kept.contains(&place));
+            match self.attempt(&change, if keeps_times { part } else { self.tempo.tightened(&part) })? {
+                true => left = kept,
+                false => rejected.push(kept),
+            }
+        }
+        Ok(())
+    }
+
     fn save_time(&mut self) -> Result<(), R::Error> {
         self.attempt("without idle time", self.tempo.tightened(self.current()))?;
         self.cut_after_the_violation()?;
@@ -320,47 +301,34 @@ impl<R: TrialRunner> Search<'_, R> {
     }
 
     /// Returns the smallest accepted scenario.
-    pub(super) fn current(&self) -> &Scenario {
-        &self.last().scenario
-    }
-
-    /// Returns the smallest accepted scenario with its results.
-    pub(super) fn last(&self) -> &Accepted {
-        self.accepted.last().expect("there is a start")
+    fn current(&self) -> &Scenario {
+        &self.accepted.last().expect("there is a start").scenario
     }
 
     /// Tries a candidate until it is decided whether it shows the symptom about as often as the start. If it does, it
     /// becomes the smallest accepted scenario. Returns whether it was accepted.
-    pub(super) fn attempt(&mut self, change: &str, candidate: Scenario) -> Result<bool, R::Error> {
+    fn attempt(&mut self, change: &str, candidate: Scenario) -> Result<bool, R::Error> {
         if candidate == *self.current() {
             return Ok(false);
         }
-        let mut test = Sequential::new(self.high / WORSE, self.high);
-        let mut times = Vec::new();
+        let mut candidate = Candidate::new(change, candidate, self.high);
         let is_accepted = loop {
-            if let Some(decision) = test.decision() {
+            if let Some(decision) = candidate.test.decision() {
                 break decision;
             }
             // Do not begin a test that cannot be decided in the remaining time.
             let left = self.settings.budget.saturating_sub(self.spent + self.reserve());
-            let batches = left.as_secs_f64() / self.expected(&candidate).as_secs_f64().max(f64::MIN_POSITIVE);
-            if !test.can_accept(batches as u32 * self.settings.side_by_side.max(1) as u32) {
+            let batches = left.as_secs_f64() / self.expected(&candidate.scenario).as_secs_f64().max(f64::MIN_POSITIVE);
+            if !candidate.test.can_accept(batches as u32 * self.settings.side_by_side.max(1) as u32) {
                 self.ending.get_or_insert(Ending::Budget);
             }
             if self.ending.is_some() {
                 return Ok(false);
             }
-            for trial in self.try_out(&candidate)? {
-                let shown = trial.shown.get(&self.wanted[0]);
-                test.add(shown.is_some());
-                times.extend(shown);
-            }
+            candidate.add(self.try_out(&candidate.scenario)?, &self.wanted);
         };
-        self.tell(change, &candidate, test.rate(), is_accepted);
-        if is_accepted {
-            let seen_ns = within(&times, &candidate);
-            self.accepted.push(Accepted { scenario: candidate, rate: test.rate(), seen_ns });
-        }
+        self.tell(change, &candidate.scenario, candidate.test.rate(), is_accepted);
+        self.accepted.extend(candidate.most(&self.wanted).filter(|_| is_accepted).map(|(_, shown)| shown));
         Ok(is_accepted)
     }
 
@@ -453,12 +421,6 @@ impl<R: TrialRunner> Search<'_, R> {
     pub(super) fn is_over(&self) -> bool {
         self.ending.is_some()
     }
-}
-
-/// Returns these times, or an empty vector if one is unknown or after the end of the workload.
-pub(super) fn within(times: &[Option<u64>], scenario: &Scenario) -> Vec<u64> {
-    let times = times.iter().map(|time| time.filter(|time| *time < scenario.time_limit_ns));
-    times.collect::<Option<Vec<u64>>>().unwrap_or_default()
 }
 
 /// Returns a cautious estimate of the true rate. It adds half a trial with the symptom and half a trial without it,

@@ -10,10 +10,10 @@
 
 use super::{
     Scenario, Symptom, TrialRunner,
-    search::{Accepted, RATE_MAX, SELDOM, Search, WORSE, within},
+    candidate::{Accepted, Candidate, WORSE},
+    search::{RATE_MAX, SELDOM, Search},
 };
-use crate::statistics::{Rate, Sequential};
-use std::collections::BTreeMap;
+use crate::statistics::Rate;
 
 /// The numbers of faults before a moment that are tried.
 const COUNTS: [usize; 2] = [1, 3];
@@ -22,15 +22,7 @@ const MOMENTS_MAX: usize = 4;
 /// The rate at which a candidate must show the violation, as long as the rate of the start is not known.
 const OFTEN: f64 = 0.3;
 
-/// A candidate with a few faults, and the results of its trials.
-pub(super) struct Suspect {
-    change: String,
-    scenario: Scenario,
-    test: Sequential,
-    seen: BTreeMap<Symptom, Vec<Option<u64>>>,
-}
-
-impl Suspect {
+impl Candidate {
     /// Returns an estimate of how often the candidate shows the symptom. Without any trials, it is one quarter.
     fn promise(&self) -> f64 {
         let Rate { shown, trials } = self.test.rate();
@@ -57,14 +49,7 @@ impl<R: TrialRunner> Search<'_, R> {
                 return Ok(false);
             }
             let suspect = &mut self.suspects[place];
-            for trial in trials {
-                let shown: Vec<_> =
-                    trial.shown.into_iter().filter(|(symptom, _)| self.wanted.contains(symptom)).collect();
-                suspect.test.add(!shown.is_empty());
-                for (symptom, time) in shown {
-                    suspect.seen.entry(symptom).or_default().push(time);
-                }
-            }
+            suspect.add(trials, &self.wanted);
             let Some(is_accepted) = suspect.test.decision() else { continue };
             let (change, scenario, rate) = (suspect.change.clone(), suspect.scenario.clone(), suspect.test.rate());
             self.tell(&change, &scenario, rate, is_accepted);
@@ -98,10 +83,7 @@ impl<R: TrialRunner> Search<'_, R> {
 
     /// Returns the symptom that a candidate showed most often, if it did so more than once.
     fn shown_by(&self, place: usize) -> Option<(Symptom, Accepted)> {
-        let Suspect { scenario, test, seen, .. } = &self.suspects[place];
-        let (symptom, times) = self.most(seen).filter(|(_, times)| times.len() > 1)?;
-        let rate = Rate { shown: times.len() as u32, ..test.rate() };
-        Some((symptom, Accepted { scenario: scenario.clone(), rate, seen_ns: within(&times, scenario) }))
+        self.suspects[place].most(&self.wanted).filter(|(_, shown)| shown.rate.shown > 1)
     }
 
     /// Creates the candidates, those with the fewest faults first, without duplicates.
@@ -132,9 +114,7 @@ impl<R: TrialRunner> Search<'_, R> {
     fn add(&mut self, change: String, scenario: Scenario) {
         if self.suspects.iter().all(|suspect| suspect.scenario != scenario) {
             let rate = self.accepted.last().map_or(OFTEN, |start| start.rate_within(scenario.time_limit_ns));
-            let often = rate.clamp(SELDOM, RATE_MAX);
-            let test = Sequential::new(often / WORSE, often);
-            self.suspects.push(Suspect { change, scenario, test, seen: BTreeMap::new() });
+            self.suspects.push(Candidate::new(change, scenario, rate.clamp(SELDOM, RATE_MAX)));
         }
     }
 }
