@@ -83,6 +83,7 @@ pub mod shrink;
 pub mod span;
 pub mod statistics;
 pub mod store;
+mod symptom;
 pub mod system;
 pub mod test;
 mod threads;

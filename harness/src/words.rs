@@ -1,4 +1,4 @@
-//! Writes numbers and durations for people.
+//! Writes numbers, durations and tables for people.
 
 use std::time::Duration;
 
@@ -46,4 +46,10 @@ pub fn duration(ns: u64) -> String {
 /// Formats a [`Duration`] like [`duration`].
 pub fn duration_of(length: Duration) -> String {
     duration(u64::try_from(length.as_nanos()).unwrap_or(u64::MAX))
+}
+
+/// Returns a table in Markdown.
+pub fn markdown<const N: usize>(head: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let lines = [head.join(" | "), ["---"; N].join(" | ")].into_iter().chain(rows.map(|cells| cells.join(" | ")));
+    lines.map(|line| format!("| {line} |\n")).collect()
 }

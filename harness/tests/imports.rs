@@ -29,13 +29,14 @@ const HARNESS: &[(&str, &str)] = &[
     ("cluster", "client clock disk history net store system test world"),
     ("workload", "checker client generator outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),
-    ("shrink", "checker exit nemesis test"),
+    ("symptom", "checker exit"),
     (
         "runner",
         "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
     ("doctor", "checker client clock cluster history runner store system test workload world"),
-    ("series", "checker exit history nemesis shrink store test"),
+    ("series", "checker exit history nemesis store symptom test"),
+    ("shrink", "checker exit nemesis series store symptom system test"),
     ("search", "checker disk exit history nemesis series shrink store system test"),
 ];
 

@@ -4,6 +4,7 @@
 #[macro_use(eprintln)]
 extern crate harness;
 
+pub mod bugs;
 pub mod check;
 pub mod config;
 pub mod fault_words;

@@ -216,4 +216,22 @@ mod tests {
         let error = fault(r#""nemesis": "kill", "start": 1, "duration": 1, "links": [{"from": "n1"}]"#);
         assert_eq!(error, "fault 1: `links[0]`: missing field `to`");
     }
+
+    #[test]
+    fn a_schedule_of_any_faults_is_written_as_toml_and_read_back() {
+        let test = crate::recipe::recipes()[0].plan(true, 1, Path::new("runs")).expect("a plan").0;
+        let faults = serde_json::json!([
+            {"nemesis": "kill", "target": "leader", "start": "300ms", "duration": "1s"},
+            {"nemesis": "partition", "links": [{"from": "n1", "to": "n2"}], "start": 1, "duration": "70ms", "random": "9"},
+            {"nemesis": "pause", "nodes": ["n3"], "start": "1.5", "duration": 1},
+        ]);
+        for faults in [faults, serde_json::json!([])] {
+            let plan =
+                parse(serde_json::json!({"version": 1, "faults": faults}), &test, Targets::Written).expect("a plan");
+            let schedule = Schedule { epoch: None, ..Schedule::of(0, &plan, &BTreeMap::new()) };
+            let text = toml::to_string(&schedule).expect("TOML");
+            let value = toml::from_str(&text).expect("it is TOML");
+            assert_eq!(parse(value, &test, Targets::Written), Ok(plan), "{text}");
+        }
+    }
 }

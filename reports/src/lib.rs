@@ -29,6 +29,7 @@ mod run;
 pub mod search;
 pub mod serve;
 mod service;
+pub mod shrink;
 mod summary;
 pub mod text;
 mod timeline;

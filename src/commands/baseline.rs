@@ -6,7 +6,7 @@
 //! decide: one interval in twenty does not contain the true difference, and a gate must not fail that often.
 
 use super::{
-    carry_out::{enter_network, folder, results, series},
+    carry_out::{enter_network, folder, series},
     print,
 };
 use crate::{
@@ -103,7 +103,7 @@ impl Strategy for Pairs<'_> {
         let side = if proposal.label == SIDES[OLD] { OLD } else { NEW };
         let refuse = |why: &str| Failure::bad_input(format!("--baseline {}: {why}", self.options.baseline.join(",")));
         let results =
-            results(outcome).map_err(|failure| if side == OLD { refuse(&outcome.reason) } else { failure })?;
+            outcome.judged().map_err(|failure| if side == OLD { refuse(&outcome.reason) } else { failure })?;
         // Violations of the old program are no reason to refuse the new one.
         if side == NEW {
             remember_violation(outcome.exit);

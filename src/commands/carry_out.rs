@@ -7,12 +7,11 @@ use crate::{
     interrupt::{self, is_interrupted},
 };
 use harness::{
-    checker::Results,
     future::BoxFuture,
     machine::Mend,
     nemesis::PlannedFault,
     runner::{self, Observer, RunError},
-    series::{Ended, Host, Keep, Outcome, Series},
+    series::{Ended, Host, Keep, Series},
     shell::quote,
     store::{RunDir, new_folder},
     test::{NetworkKind, Test},
@@ -74,11 +73,6 @@ pub fn series(keep: Keep, jobs: u16) -> Result<Series, Failure> {
     let mut series = Program { shows_tests: false }.series(keep)?;
     series.jobs = Some(jobs.into());
     Ok(series)
-}
-
-/// Returns the results of an observed outcome, or why its test could not be run.
-pub fn results(outcome: &Outcome) -> Result<&Results, Failure> {
-    outcome.results.as_deref().ok_or_else(|| Failure { exit: outcome.exit, text: outcome.reason.clone() })
 }
 
 /// This program as the host of tests.

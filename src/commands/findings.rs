@@ -2,8 +2,8 @@
 //! have none.
 
 use super::{
-    carry_out::{enter_network, folder, render, results, series},
-    markdown, shrink,
+    carry_out::{enter_network, folder, render, series},
+    shrink,
 };
 use crate::{
     Failure,
@@ -16,6 +16,7 @@ use harness::{
     series::{Keep, Outcome, Proposal},
     statistics::Median,
     test::{NetworkKind, Test},
+    words::markdown,
 };
 use plan::{TestOptions, system_file};
 use serde::{Deserialize, Serialize};
@@ -96,7 +97,7 @@ impl Row {
         let plans: Vec<_> = plans.collect::<Result<_, _>>().map_err(Failure::bad_input)?;
         let system = name_and_version(&plans[0].test).map_err(Failure::bad_input)?;
         let keep = if case.weakness.is_some() { Keep::FirstFinding } else { Keep::Failures };
-        let (runs, obstacle) = match series(keep, 1)?.run_all(plans, &mut |outcome| results(outcome).map(drop)) {
+        let (runs, obstacle) = match series(keep, 1)?.run_all(plans, &mut |outcome| outcome.judged().map(drop)) {
             // The system is not installed, for example. The other cases can still be tested.
             Err(failure) if failure.exit == Exit::BadInput => (Vec::new(), Some(failure.text)),
             runs => (runs?, None),

@@ -54,12 +54,6 @@ impl Format {
     }
 }
 
-/// Returns a table in Markdown.
-fn markdown<const N: usize>(head: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    let lines = [head.join(" | "), ["---"; N].join(" | ")].into_iter().chain(rows.map(|cells| cells.join(" | ")));
-    lines.map(|line| format!("| {line} |\n")).collect()
-}
-
 /// Records whether a result could be written, and prints the first error.
 pub fn printed(written: io::Result<()>) {
     if let Err(error) = written

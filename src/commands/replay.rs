@@ -1,7 +1,7 @@
 //! `whitewater replay`: repeats a run with the same plan and schedule, and counts how often the verdict is the same.
 
 use super::{
-    carry_out::{Program, enter_network, results, writable},
+    carry_out::{Program, enter_network, writable},
     print,
 };
 use crate::{
@@ -31,7 +31,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     let (mut number, mut times) = (0, 0);
     let proposals = vec![Proposal::new("replay", (test, plan)); options.times as usize];
     let outcomes = series.run_all(proposals, &mut |outcome| {
-        let (results, folder) = (results(outcome)?, outcome.folder.clone().unwrap_or_default());
+        let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
         number += 1;
         print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
         remember_violation(outcome.exit);

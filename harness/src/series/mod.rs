@@ -15,7 +15,7 @@ pub use strategy::{Proposal, Strategy};
 
 use crate::exit::Exit;
 use crate::{
-    checker::Results, future::BoxFuture, nemesis::PlannedFault, parallel::threads, shrink::Symptom, store::RunDir,
+    checker::Results, future::BoxFuture, nemesis::PlannedFault, parallel::threads, store::RunDir, symptom::Symptom,
     test::Test,
 };
 use cost::Meter;

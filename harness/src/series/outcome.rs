@@ -1,7 +1,12 @@
 //! The outcome of one test in a series, as commands print it in JSON and as `tests.jsonl` has it.
 
 use super::{Ended, Proposal};
-use crate::{checker::Results, exit::Exit, history::Effect, shrink::Symptom};
+use crate::{
+    checker::Results,
+    exit::{Exit, Failure},
+    history::Effect,
+    symptom::Symptom,
+};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -63,6 +68,14 @@ impl Outcome {
             folder,
             results: results.map(Box::new),
         }
+    }
+
+    /// Returns the results of an observed outcome.
+    ///
+    /// # Errors
+    /// If its test could not be run.
+    pub fn judged(&self) -> Result<&Results, Failure> {
+        self.results.as_deref().ok_or_else(|| Failure { exit: self.exit, text: self.reason.clone() })
     }
 
     /// Returns a short text, such as `raft-safety: Durability after 0.9 s` or `nothing found`.

@@ -13,24 +13,29 @@
 //! from which it was made, or at most a quarter as often. A single lucky trial is not enough. A short run with few
 //! faults is compared with a long run by the time until the violation shows.
 //!
-//! This module neither starts a cluster nor reads a clock. Both are the task of the [`TrialRunner`], which also reports
-//! the cost of each trial.
+//! The search neither starts a cluster nor reads a clock. Both are the task of the [`TrialRunner`], which also reports
+//! the cost of each trial. [`Shrinking`] applies the search to a recorded run, with the trials in a series.
 //!
 //! [`Sequential`]: crate::statistics::Sequential
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod candidate;
 pub(crate) mod cut;
+mod run;
 mod scenario;
 mod search;
 mod suspects;
 mod tempo;
 mod trial;
+#[allow(clippy::disallowed_methods)]
+mod trials;
 
+pub use crate::symptom::{RECOVERY, Symptom};
+pub use run::Shrinking;
 pub use scenario::Scenario;
 pub use search::{Ending, Settings, Shrunk, shrink};
 pub use tempo::Tempo;
-pub use trial::{Batch, RECOVERY, Step, Symptom, Trial, TrialRunner};
+pub use trial::{Batch, Step, Trial, TrialRunner};
 
 /// Returns a scenario of ten seconds with one kill for each pair of start and end times, in ms.
 #[cfg(test)]

@@ -4,8 +4,12 @@ use super::{
     Tempo,
     cut::{beginning_before, retained},
 };
-use crate::nemesis::{PlannedFault, Wait, earliest};
-use std::{collections::BTreeMap, time::Duration};
+use crate::{
+    nemesis::{PlannedFault, Wait, earliest},
+    span::Span,
+    test::Test,
+};
+use std::{collections::BTreeMap, fmt, time::Duration};
 
 /// One millisecond in ns. Times are rounded to whole milliseconds, so that they are readable.
 pub(super) const MS: u64 = 1_000_000;
@@ -38,7 +42,30 @@ pub struct Scenario {
     pub time_limit_ns: u64,
 }
 
+/// Formats its size, as `3 faults · 5 nodes · 10 clients · 500/s · 2s300ms`.
+impl fmt::Display for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let faults = self.faults.len();
+        let plural = if faults == 1 { "" } else { "s" };
+        let rate = self.rate.map_or("any rate".to_owned(), |rate| format!("{rate}/s"));
+        let limit = Span(Duration::from_nanos(self.time_limit_ns));
+        write!(f, "{faults} fault{plural} · {} nodes · {} clients · {rate} · {limit}", self.nodes, self.clients)
+    }
+}
+
 impl Scenario {
+    /// Returns its test, with all other settings from `template`.
+    pub fn test(&self, template: &Test) -> Test {
+        Test {
+            nemesis: PlannedFault::families(&self.faults),
+            nodes: self.nodes,
+            concurrency: self.clients,
+            rate: self.rate,
+            time_limit_ms: self.time_limit_ns.div_ceil(1_000_000),
+            ..template.clone()
+        }
+    }
+
     /// Returns the scenario with only those faults for whose positions `is_kept` returns true. They are numbered anew.
     pub fn keeping(&self, is_kept: impl Fn(usize) -> bool) -> Scenario {
         Scenario { faults: retained(&self.faults, is_kept), ..self.clone() }

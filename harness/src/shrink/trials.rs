@@ -1,58 +1,32 @@
 //! Runs trials: short tests of a candidate, several at the same time and without reports.
 
+use super::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner};
 use crate::{
-    Failure,
-    commands::carry_out::{results, series},
-    exit::Exit,
-};
-use harness::{
-    nemesis::PlannedFault,
-    series::{Keep, Outcome, Proposal, Series},
-    shrink::{Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner},
+    exit::{Exit, Failure},
+    series::{Outcome, Proposal, Series},
     statistics::Rate,
     test::Test,
 };
-use plan::config::Span;
-use reports::{text::plural, wrap::beside};
-use std::{
-    collections::BTreeMap,
-    fs,
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, fs, path::PathBuf, time::Instant};
 
 /// The runner of trials.
 pub struct Trials {
-    series: Series,
+    pub series: Series,
     /// The settings that all trials share.
-    test: Test,
+    pub test: Test,
     /// For each scenario that may be the result, the last run that showed a symptom.
     pub shown: Vec<(Scenario, PathBuf)>,
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
-    failures: BTreeMap<u8, (u64, String)>,
+    pub failures: BTreeMap<u8, (u64, String)>,
+    pub tell_failure: fn(&str),
 }
 
 impl Trials {
-    /// Creates a runner that looks for the `wanted` symptoms. Without a number of jobs, it measures the first trial.
-    pub fn new(test: Test, wanted: Vec<Symptom>, jobs: Option<usize>, budget: Duration) -> Result<Trials, Failure> {
-        let mut series = series(Keep::FirstFinding, 1)?;
-        (series.jobs, series.budget, series.is_verbose) = (jobs, budget, false);
-        series.wanted = Box::new(move |symptom| wanted.contains(symptom));
-        Ok(Trials { series, test, shown: Vec::new(), failures: BTreeMap::new() })
-    }
-
-    /// Returns a line for each way in which trials have ended without a wanted symptom.
-    pub fn failures(&self) -> String {
-        let line =
-            |(count, reason): &(u64, String)| beside(&format!("  {}: ", plural(*count, "trial", "trials")), reason);
-        self.failures.values().map(line).collect()
-    }
-
     /// Notes why a trial has not shown a wanted symptom. The first one that could not show it is reported at once.
     fn note_failure(&mut self, Outcome { exit, reason, .. }: Outcome) {
         let (count, last) = self.failures.entry(exit.code()).or_default();
         if *count == 0 && ![Exit::Valid, Exit::Violation, Exit::Interrupted].contains(&exit) {
-            eprint!("{}", beside("a trial failed: ", &reason));
+            (self.tell_failure)(&reason);
         }
         (*count, *last) = (*count + 1, reason);
     }
@@ -68,8 +42,8 @@ impl TrialRunner for Trials {
 
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Failure> {
         let (start, count, mut trials) = (Instant::now(), count.min(self.series.jobs.unwrap_or(1)), Vec::new());
-        let proposal = Proposal::new("trial", (test(&self.test, scenario), scenario.faults.clone()));
-        let outcomes = self.series.run_all(vec![proposal; count], &mut |outcome| match results(outcome) {
+        let proposal = Proposal::new("trial", (scenario.test(&self.test), scenario.faults.clone()));
+        let outcomes = self.series.run_all(vec![proposal; count], &mut |outcome| match outcome.judged() {
             // The clusters may have kept each other from starting.
             Err(failure) if count > 1 && failure.exit == Exit::Trouble => Ok(()),
             results => results.map(|results| trials.push(Trial { shown: Symptom::all(results).into_iter().collect() })),
@@ -109,27 +83,6 @@ impl TrialRunner for Trials {
         let sign = if step.is_accepted { '✓' } else { '·' };
         let Rate { shown, trials } = step.rate;
         let (spent, change) = (step.spent.as_secs_f64(), &step.change);
-        eprintln!("{spent:>7.1} s  {sign} {change:<34} shown in {shown} of {trials:<2}  {}", size(&step.scenario));
+        crate::eprintln!("{spent:>7.1} s  {sign} {change:<34} shown in {shown} of {trials:<2}  {}", step.scenario);
     }
-}
-
-/// Returns the test for a scenario, with all other settings from `template`.
-pub fn test(template: &Test, scenario: &Scenario) -> Test {
-    Test {
-        nemesis: PlannedFault::families(&scenario.faults),
-        nodes: scenario.nodes,
-        concurrency: scenario.clients,
-        rate: scenario.rate,
-        time_limit_ms: scenario.time_limit_ns.div_ceil(1_000_000),
-        ..template.clone()
-    }
-}
-
-/// Returns the size of a scenario as text, such as `3 faults · 5 nodes · 10 clients · 500/s · 2s300ms`.
-pub fn size(scenario: &Scenario) -> String {
-    let faults = scenario.faults.len();
-    let plural = if faults == 1 { "" } else { "s" };
-    let rate = scenario.rate.map_or("any rate".to_owned(), |rate| format!("{rate}/s"));
-    let limit = Span(Duration::from_nanos(scenario.time_limit_ns));
-    format!("{faults} fault{plural} · {} nodes · {} clients · {rate} · {limit}", scenario.nodes, scenario.clients)
 }

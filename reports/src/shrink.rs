@@ -1,18 +1,17 @@
-//! The result of a search, as text and as JSON.
+//! The result of `shrink`, as text and as JSON.
 
-use super::trials::{size, test};
+use crate::{
+    text::{duration_of, from_here, plural},
+    wrap::{beside, command},
+};
 use harness::{
     nemesis::{Schedule, ScheduledFault},
     shell::quote,
-    shrink::{Ending, Scenario, Shrunk, Symptom},
+    shrink::{Ending, Shrinking, Shrunk, Symptom},
+    span::Span,
     statistics::Rate,
     store::{RunDir, save_json},
     test::Test,
-};
-use plan::config::Span;
-use reports::{
-    text::{duration_of, from_here},
-    wrap::{beside, command},
 };
 use serde::Serialize;
 use std::{
@@ -68,10 +67,16 @@ impl Estimate {
 }
 
 impl ShrinkResult {
-    pub fn new(template: &Test, whole: &Scenario, shrunk: Shrunk, folder: &Path, run: Option<&RunDir>) -> ShrinkResult {
+    /// `reproduce` returns the command for a test with the given options for its faults.
+    pub fn new(
+        shrinking: &Shrinking,
+        shrunk: Shrunk,
+        (folder, run): (&Path, Option<&RunDir>),
+        reproduce: fn(&Test, &str) -> String,
+    ) -> ShrinkResult {
         let schedule_file = from_here(&folder.join("schedule.toml")).to_owned();
-        let mut test = test(template, &shrunk.scenario);
-        test.reproduce = plan::reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
+        let mut test = shrunk.scenario.test(&shrinking.test);
+        test.reproduce = reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
         let schedule = Schedule { epoch: None, ..Schedule::of(0, &shrunk.scenario.faults, &BTreeMap::new()) };
         ShrinkResult {
             version: 1,
@@ -79,7 +84,7 @@ impl ShrinkResult {
             schedule_file,
             rate: Estimate::new(shrunk.rate, shrunk.is_fresh),
             start_rate: Estimate::new(shrunk.start_rate, false),
-            sizes: [whole, &shrunk.start, &shrunk.scenario].map(size),
+            sizes: [shrinking.whole(), &shrunk.start, &shrunk.scenario].map(ToString::to_string),
             ending: match shrunk.ending {
                 Ending::Minimal => "the search is complete",
                 Ending::Budget => "the budget is spent",
@@ -142,27 +147,13 @@ impl ShrinkResult {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use harness::nemesis::Targets;
-    use plan::schedule::parse;
-    use serde_json::json;
-
-    #[test]
-    fn a_schedule_of_any_faults_is_written_as_toml_and_read_back() {
-        let test = plan::recipe::recipes()[0].plan(true, 1, Path::new("runs")).expect("a plan").0;
-        let faults = json!([
-            {"nemesis": "kill", "target": "leader", "start": "300ms", "duration": "1s"},
-            {"nemesis": "partition", "links": [{"from": "n1", "to": "n2"}], "start": 1, "duration": "70ms", "random": "9"},
-            {"nemesis": "pause", "nodes": ["n3"], "start": "1.5", "duration": 1},
-        ]);
-        for faults in [faults, json!([])] {
-            let plan = parse(json!({"version": 1, "faults": faults}), &test, Targets::Written).expect("a plan");
-            let schedule = Schedule { epoch: None, ..Schedule::of(0, &plan, &BTreeMap::new()) };
-            let text = toml::to_string(&schedule).expect("TOML");
-            let value = toml::from_str(&text).expect("it is TOML");
-            assert_eq!(parse(value, &test, Targets::Written), Ok(plan), "{text}");
-        }
-    }
+/// Returns the text for a violation that did not come back, with the number and a reason of each kind of trial.
+pub fn without_result(budget: Duration, failures: &[(u64, String)]) -> String {
+    let lines =
+        failures.iter().map(|(count, reason)| beside(&format!("  {}: ", plural(*count, "trial", "trials")), reason));
+    format!(
+        "the violation did not come back within --budget {}: there is nothing to shrink; `replay` counts how often it does\n{}",
+        Span(budget),
+        lines.collect::<String>()
+    )
 }

@@ -1,17 +1,17 @@
 //! A row of the table of bugs, and the table itself.
 
-use crate::commands::markdown;
+use crate::recipe::Recipe;
 use harness::{
     series::Outcome,
     statistics::{Median, Rate},
     test::NetworkKind,
+    words::markdown,
 };
-use plan::recipe::Recipe;
 use serde::{Serialize, Serializer, ser::SerializeStruct};
 use std::collections::BTreeMap;
 
 /// The findings for one bug.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Row {
     pub bug: String,
     /// The recipe for finding the bug, or `None` if there is none yet.
@@ -25,11 +25,6 @@ pub struct Row {
 }
 
 impl Row {
-    /// Creates the row of a bug that has no recipe yet.
-    pub fn without_recipe(bug: String) -> Row {
-        Row { bug, recipe: None, with_bug: Vec::new(), replayed: Vec::new(), correct: Vec::new() }
-    }
-
     /// Returns in how many runs the bug was found.
     pub fn rate(&self) -> Rate {
         rate(&self.with_bug)
@@ -70,7 +65,7 @@ impl Row {
             NetworkKind::Proxies | NetworkKind::Pipes => "",
             NetworkKind::Sandbox => " --network sandbox",
         };
-        Some(format!("{} bugs --bug {}{network} --seed {} --times 1", plan::start_command(), self.bug, found.seed))
+        Some(format!("{} bugs --bug {}{network} --seed {} --times 1", crate::start_command(), self.bug, found.seed))
     }
 
     fn cells(&self) -> [String; 8] {

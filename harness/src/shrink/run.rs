@@ -1,0 +1,136 @@
+//! Shrinks a recorded run: chooses the symptoms and the starts, and keeps a run of the result.
+
+use super::{Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, shrink, trials::Trials};
+use crate::{
+    checker::Results,
+    exit::Failure,
+    nearest,
+    nemesis::PlannedFault,
+    parallel,
+    series::{JOBS_MAX, Keep, Series},
+    store::RunDir,
+    system::Profile,
+    test::Test,
+};
+use std::{collections::BTreeMap, fs, path::Path, time::Duration};
+
+/// Up to this number of operations per second, a cluster leaves its processor partly idle.
+const CALM: f64 = 1000.0;
+/// The default budget for the own store.
+const BUDGET: Duration = Duration::from_secs(120);
+
+/// The shrinking of a recorded run.
+pub struct Shrinking {
+    /// The settings that all trials share.
+    pub test: Test,
+    pub wanted: Vec<Symptom>,
+    pub budget: Duration,
+    /// The number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
+    pub jobs: Option<usize>,
+    starts: Vec<Scenario>,
+    seen_ns: Option<u64>,
+}
+
+/// The result with a run that shows its symptom. Or else each way in which trials have ended: their number, and the reason
+/// of the last one.
+type Found = Result<(Shrunk, Option<RunDir>), Vec<(u64, String)>>;
+
+impl Shrinking {
+    /// Prepares for a run with these faults: with targets that are chosen anew, and with the recorded ones.
+    ///
+    /// # Errors
+    /// If the run shows no violation, or none of the given property.
+    pub fn new(
+        (mut test, profile): (Test, &Profile),
+        faults: [Vec<PlannedFault>; 2],
+        (folder, results): (&Path, &Results),
+        property: Option<&str>,
+    ) -> Result<Shrinking, String> {
+        let (wanted, seen_ns) = symptoms(folder, results, property)?;
+        if profile.recovers_in_fail_over && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
+            test.recovery_ms = test.recovery_ms.min(test.fail_over().as_millis() as u64);
+        }
+        let each = if test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
+        let jobs = profile.is_light.then(|| JOBS_MAX.min(each * parallel::threads()));
+        let budget = Tempo::of(test.fail_over()).scaled(BUDGET);
+        Ok(Shrinking { starts: starts(&test, faults, seen_ns), test, wanted, budget, jobs, seen_ns })
+    }
+
+    /// Returns the scenario of the recorded run.
+    pub fn whole(&self) -> &Scenario {
+        &self.starts[self.starts.len() - 1]
+    }
+
+    /// Runs the trials in this new folder, which is removed if there is no result. `tell_failure` gets the reason of the
+    /// first trial of each kind that could not show a symptom.
+    ///
+    /// # Errors
+    /// If a trial cannot be run, or the folder cannot be changed.
+    pub fn run(&mut self, folder: &Path, mut series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
+        self.test.out = folder.join("trials");
+        let wanted = self.wanted.clone();
+        series.wanted = Box::new(move |symptom| wanted.contains(symptom));
+        (series.keep, series.jobs, series.budget, series.is_verbose) =
+            (Keep::FirstFinding, self.jobs, self.budget, false);
+        let mut trials =
+            Trials { series, test: self.test.clone(), shown: Vec::new(), failures: BTreeMap::new(), tell_failure };
+        let settings =
+            Settings { budget: self.budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
+        let Some(mut shrunk) = shrink(&self.starts, &self.wanted, settings, &mut trials)? else {
+            fs::remove_dir_all(folder).map_err(Failure::trouble)?;
+            return Ok(Err(trials.failures.into_values().collect()));
+        };
+        // The search takes any trial that does not begin for an interruption.
+        if shrunk.ending == Ending::Interrupted && !trials.series.is_interrupted() {
+            shrunk.ending = Ending::Budget;
+        }
+        let kept = RunDir::new(folder.join("run"));
+        let run = trials.shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
+        let run =
+            run.map(|(_, run)| fs::rename(run, kept.path()).map(|()| kept)).transpose().map_err(Failure::trouble)?;
+        fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
+        Ok(Ok((shrunk, run)))
+    }
+}
+
+/// Returns the symptoms to look for, the most conclusive first, and the time at which the first of them was seen.
+/// Missed gates count only if there is no other violation.
+fn symptoms(folder: &Path, results: &Results, property: Option<&str>) -> Result<(Vec<Symptom>, Option<u64>), String> {
+    let mut all = Symptom::all(results);
+    if let Some(property) = property {
+        let shown = all.iter().map(|(symptom, _)| symptom.property.clone()).collect::<Vec<_>>();
+        all.retain(|(symptom, _)| symptom.property == property);
+        if all.is_empty() && !shown.is_empty() {
+            let known = nearest(property, shown.iter().map(String::as_str));
+            return Err(format!("--property {property}: the run does not show that it is violated{known}"));
+        }
+    }
+    if all.iter().any(|(symptom, _)| symptom.is_safety()) {
+        all.retain(|(symptom, _)| symptom.is_safety());
+    }
+    if all.is_empty() {
+        let (folder, reason) = (folder.display(), &results.reason);
+        return Err(format!("{folder} shows no violation that could be shrunk: {reason}"));
+    }
+    let seen_ns = all.iter().filter_map(|(_, time)| *time).min();
+    Ok((all.into_iter().map(|(symptom, _)| symptom).collect(), seen_ns))
+}
+
+/// Returns the scenarios from which the search may start, the best first. The first ones contain only the faults before
+/// the violation: one selects the targets by role, such as the leader, again, and one uses the recorded nodes. The last
+/// one contains all faults.
+fn starts(test: &Test, faults: [Vec<PlannedFault>; 2], seen_ns: Option<u64>) -> Vec<Scenario> {
+    let time_limit_ns = test.time_limit_ms * 1_000_000;
+    let whole =
+        |faults| Scenario { faults, nodes: test.nodes, clients: test.concurrency, rate: test.rate, time_limit_ns };
+    let [roles, names] = faults.map(|faults| whole(faults).rounded());
+    let seen_ns = seen_ns.filter(|seen_ns| *seen_ns < time_limit_ns);
+    let cut = |scenario| seen_ns.map(|seen_ns| Tempo::of(test.fail_over()).until_seen(scenario, seen_ns));
+    let mut starts = Vec::new();
+    for start in [cut(&roles), cut(&names), Some(roles)].into_iter().flatten() {
+        if !starts.contains(&start) {
+            starts.push(start);
+        }
+    }
+    starts
+}
