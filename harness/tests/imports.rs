@@ -2,7 +2,7 @@
 //! system may stand. Only code is read, not comments and not tests.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -115,11 +115,11 @@ fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
     sources
 }
 
-/// Returns the modules that follow `crate::` in a text, also in a group such as `crate::{history::Link, net}`.
-fn imports(code: &str) -> BTreeSet<&str> {
+/// Returns the modules that follow a path such as `crate::` in a text, also in a group: `crate::{history::Link, net}`.
+fn imports<'a>(code: &'a str, parent: &str) -> BTreeSet<&'a str> {
     let name = |text: &str| text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
     let mut imports = BTreeSet::new();
-    for (at, path) in code.match_indices("crate::") {
+    for (at, path) in code.match_indices(parent) {
         let rest = &code[at + path.len()..];
         let Some(group) = rest.strip_prefix('{') else {
             imports.insert(&rest[..name(rest)]);
@@ -163,7 +163,7 @@ fn assert_directions(folder: &str, modules: &[(&str, &str)], helpers: &str) {
             let mut names = helpers.split(' ').chain(allowed.unwrap_or_default().split(' '));
             *name == module || names.any(|allowed| allowed == *name)
         };
-        let forbidden: Vec<&str> = imports(&code).into_iter().filter(|name| !may_be_used(name)).collect();
+        let forbidden: Vec<&str> = imports(&code, "crate::").into_iter().filter(|name| !may_be_used(name)).collect();
         if !forbidden.is_empty() {
             offences.push(format!("{}: {}", path.display(), forbidden.join(" ")));
         }
@@ -176,6 +176,38 @@ fn modules_import_each_other_in_one_direction() {
     assert_directions("harness/src", HARNESS, HELPERS);
     assert_directions("node/src", NODE, "");
     assert_directions("src", COMMAND_LINE, "exit Failure");
+}
+
+/// Returns the modules of a folder that are part of a cycle of imports, or import one. `parent` is the path of the folder
+/// in code. An item that the folder's own module exports again counts as one of the module that defines it.
+fn in_cycles(folder: &str, parent: &str) -> Vec<String> {
+    let root = workspace().join(folder);
+    let own = ["lib.rs", "mod.rs"].iter().find_map(|name| fs::read_to_string(root.join(name)).ok()).expect("a module");
+    let exports = own.split("pub use ").skip(1).filter_map(|rest| rest.split(';').next()?.split_once("::"));
+    let exports: Vec<(&str, &str)> = exports.collect();
+    let home = |name: &str| {
+        let has = |items: &str| items.split([' ', '\n', '{', '}', ',']).any(|item| item == name);
+        exports.iter().find(|(_, items)| has(items)).map_or(name, |(module, _)| module).to_owned()
+    };
+    let mut modules = BTreeMap::<String, BTreeSet<String>>::new();
+    for (path, code) in sources(&root) {
+        let inside = path.strip_prefix(&root).expect("a path inside").with_extension("");
+        let module = inside.iter().next().and_then(|name| name.to_str()).expect("a module");
+        let is_top = inside == Path::new(module) || inside == Path::new(module).join("mod");
+        let siblings = if is_top { imports(&code, "super::") } else { BTreeSet::new() };
+        let used = imports(&code, parent).into_iter().chain(siblings).map(home).filter(|name| name != module);
+        modules.entry(module.to_owned()).or_default().extend(used);
+    }
+    while let Some((free, _)) = modules.iter().find(|(_, used)| used.iter().all(|name| !modules.contains_key(name))) {
+        modules.remove(&free.clone());
+    }
+    modules.into_keys().collect()
+}
+
+#[test]
+fn neither_the_commands_nor_the_modules_of_plan_form_a_cycle() {
+    assert_eq!(in_cycles("src/commands", "commands::"), [""; 0]);
+    assert_eq!(in_cycles("plan/src", "crate::"), [""; 0]);
 }
 
 #[test]
@@ -194,7 +226,7 @@ fn what_is_known_of_one_system_stands_in_its_own_module() {
 fn imports_are_read_from_paths_and_groups() {
     let code =
         "use crate::{\n    history::{Link, trace::Event},\n    net,\n};\nlet x = crate::seed::rng(1); use super::a;";
-    assert!(imports(code).into_iter().eq(["history", "net", "seed"]));
+    assert!(imports(code, "crate::").into_iter().eq(["history", "net", "seed"]));
 }
 
 /// Places that may name any system, because they choose one.
