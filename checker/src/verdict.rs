@@ -102,6 +102,13 @@ impl CheckResult {
         CheckResult { verdict: Verdict::Unknown, summary: reason, counts, ..CheckResult::default() }
     }
 
+    /// Makes a valid result unknown if something is open, with `reason` as its summary.
+    #[must_use]
+    pub(crate) fn unknown_if(self, is_open: bool, reason: String) -> CheckResult {
+        let is_unknown = is_open && self.verdict == Verdict::Valid;
+        if is_unknown { CheckResult { verdict: Verdict::Unknown, summary: reason, ..self } } else { self }
+    }
+
     /// Marks a valid result as not judged if `has_evidence` is false, with `reason` as its summary. Does not change
     /// other results.
     #[must_use]

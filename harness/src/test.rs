@@ -12,7 +12,13 @@ pub use role::{Needs, Role};
 
 use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, str::FromStr, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
+    path::PathBuf,
+    str::FromStr,
+    time::Duration,
+};
 
 /// The name of a node's main process, for faults that hit only one process.
 pub const MAIN_PROCESS: &str = "main";
@@ -66,8 +72,8 @@ pub struct Test {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skip_faults: Vec<String>,
     /// The equipment that the nemeses need. The runner fills it in.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub equipment: Vec<Equipment>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub equipment: BTreeSet<Equipment>,
     /// The kind of network between the nodes.
     #[serde(default)]
     pub network: NetworkKind,
@@ -409,7 +415,7 @@ impl Test {
             clients: None,
             stops: vec![],
             awaits_files: false,
-            equipment: Vec::new(),
+            equipment: BTreeSet::new(),
             notes_events: false,
             shares_machine: false,
             confirms_outages: false,

@@ -11,8 +11,7 @@
 
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder,
-    impossible::impossible_value, text::time,
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value, text::time,
 };
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -295,19 +294,6 @@ fn accuse<'a>(
     explanation: Vec<String>,
     reads: impl Iterator<Item = &'a Read<'a>>,
 ) -> Violation {
-    let reads: Vec<&Read<'_>> = reads.collect();
-    Violation {
-        property: property.to_owned(),
-        summary,
-        explanation,
-        time: reads.iter().filter_map(|read| read.operation.end_time).max(),
-        witness: Witness::Operations {
-            key: "accounts".to_owned(),
-            initial: "open".to_owned(),
-            minimal: true,
-            operations: reads.iter().map(|read| WitnessOperation::of(read.operation, read.text())).collect(),
-            context: Vec::new(),
-            order: WitnessOrder::default(),
-        },
-    }
+    let operations = reads.map(|read| WitnessOperation::of(read.operation, read.text())).collect();
+    Violation::shown(property, ("accounts", "open"), summary, explanation, operations)
 }

@@ -5,8 +5,8 @@
 //! runs from then to the start of the last read that lacks it, as in Maelstrom.
 
 use crate::{
-    Budget, CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Rounds, Verdict, Violation, WitnessOperation,
-    history::{Invocation, Operation, Outcome, ProcessId},
+    Budget, CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Rounds, Violation, WitnessOperation,
+    history::{Invocation, Operation, Outcome},
     keyed::answer,
     promise::Ending,
     text::time,
@@ -14,7 +14,7 @@ use crate::{
 };
 use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 const READ: &str = "read";
 /// The quantiles of the stable latencies in percent, each with the name of its count.
@@ -130,17 +130,15 @@ impl<'a> History<'a> {
 
     fn judge_end(&mut self, ending: Ending) {
         // Where the node is not known, another process may have repeated any read but the newest.
-        let mut last: BTreeMap<Result<&str, ProcessId>, &Read<'_>> = BTreeMap::new();
-        for (number, read) in self.reads.iter().enumerate().filter(|(_, read)| ending.is_final(read.operation)) {
-            let Operation { node, process, .. } = read.operation;
-            if node.is_some() || ending.is_late(read.operation) || number + 1 == self.reads.len() {
-                last.insert(node.as_deref().ok_or(*process), read);
-            }
-        }
+        let counts = |(number, read): &(usize, &Read<'_>)| {
+            read.operation.node.is_some() || ending.is_late(read.operation) || number + 1 == self.reads.len()
+        };
+        let last =
+            ending.last_reads(self.reads.iter().enumerate().filter(counts).map(|(_, read)| (read.operation, read)));
         let mut holders = vec![0; self.elements.len()];
-        last.values().flat_map(|read| &read.elements).for_each(|position| holders[*position] += 1);
+        last.iter().flat_map(|read| &read.elements).for_each(|position| holders[*position] += 1);
         self.is_open = last.is_empty();
-        for read in last.values() {
+        for read in last {
             let mut has = vec![false; self.elements.len()];
             read.elements.iter().for_each(|position| has[*position] = true);
             let lacking = self.elements.iter().enumerate().filter(|(position, _)| !has[*position]);
@@ -211,11 +209,9 @@ impl Checker for Broadcast {
             summary += &format!("; stable latency in ms: median {median}, p95 {p95}, p99 {p99}, max {max}");
             counts.extend(quantiles);
         }
-        let mut result = CheckResult::of(history.violations, counts, || summary);
-        if result.verdict == Verdict::Valid && history.is_open && known > 0 {
-            result.verdict = Verdict::Unknown;
-            result.summary = "the set was not read at the end, or not until the nodes agreed".to_owned();
-        }
+        let result = CheckResult::of(history.violations, counts, || summary);
+        let reason = "the set was not read at the end, or not until the nodes agreed".to_owned();
+        let result = result.unknown_if(history.is_open && known > 0, reason);
         result.not_judged_unless(known > 0, "no element was added")
     }
 

@@ -12,8 +12,8 @@
 
 use crate::history::{Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, Witness, WitnessOperation, WitnessOrder,
-    impossible::impossible_value, text::time, values::value_text,
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value, text::time,
+    values::value_text,
 };
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -159,27 +159,18 @@ fn accuse(one: &Read<'_>, other: &Read<'_>, writes: &BTreeMap<String, &Operation
     let reads = [one, other].map(|read| WitnessOperation::of(read.operation, read.text()));
     let mut operations: Vec<WitnessOperation> = [first, second].into_iter().filter_map(write).chain(reads).collect();
     crate::sort::by_number(&mut operations, |operation| operation.index);
-    Some(Violation {
-        property: "Long Fork".to_owned(),
-        summary: format!(
-            "process {mine} saw `{first}` written and `{second}` not, at {}, and process {theirs} saw it the other way \
+    let summary = format!(
+        "process {mine} saw `{first}` written and `{second}` not, at {}, and process {theirs} saw it the other way \
              round, at {}",
-            ended(one),
-            ended(other),
-        ),
-        explanation: vec![
-            format!("Process {mine} {}: so `{first}` was written before `{second}`.", one.text()),
-            format!("Process {theirs} {}: so `{second}` was written before `{first}`.", other.text()),
-            "Each key is written once at most, so that no later write can explain it.".to_owned(),
-        ],
-        time: one.operation.end_time.max(other.operation.end_time),
-        witness: Witness::Operations {
-            key: format!("{first}, {second}"),
-            initial: "nil".to_owned(),
-            minimal: true,
-            operations,
-            context: Vec::new(),
-            order: WitnessOrder::default(),
-        },
-    })
+        ended(one),
+        ended(other),
+    );
+    let explanation = vec![
+        format!("Process {mine} {}: so `{first}` was written before `{second}`.", one.text()),
+        format!("Process {theirs} {}: so `{second}` was written before `{first}`.", other.text()),
+        "Each key is written once at most, so that no later write can explain it.".to_owned(),
+    ];
+    let violation =
+        Violation::shown("Long Fork", (&format!("{first}, {second}"), "nil"), summary, explanation, operations);
+    Some(Violation { time: one.operation.end_time.max(other.operation.end_time), ..violation })
 }

@@ -5,7 +5,7 @@
 //! first. Each node is judged by itself, because a weak promise lets the nodes differ.
 
 use crate::{
-    Budget, CheckResult, Checker, Record, Rounds, Verdict, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, Record, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     promise::Ending,
 };
@@ -125,13 +125,11 @@ impl Checker for WriteCycles {
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let (values, cycles) = self.cycles(record);
         let violations = cycles.iter().filter(|(_, is_late)| *is_late).map(|(cycle, _)| accuse(cycle)).collect();
-        let mut result = CheckResult::of(violations, [("values", values as u64)], || {
+        let result = CheckResult::of(violations, [("values", values as u64)], || {
             format!("the last values at each node fit an order of the transactions ({values} values)")
         });
-        if result.verdict == Verdict::Valid && !cycles.is_empty() {
-            result.verdict = Verdict::Unknown;
-            result.summary = "the last values show a cycle, but were not read after the time for recovery".to_owned();
-        }
+        let reason = "the last values show a cycle, but were not read after the time for recovery".to_owned();
+        let result = result.unknown_if(!cycles.is_empty(), reason);
         result.not_judged_unless(values > 0, "no value was read at the end")
     }
 

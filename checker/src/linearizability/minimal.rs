@@ -16,6 +16,7 @@ use crate::{
 };
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
+use std::hash::Hash;
 
 /// A set of operations that have no order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -127,30 +128,15 @@ pub fn as_core<M: Model>(model: &M, entries: &[Entry<M::Op>], members: &[usize],
     Core { members: members.to_vec(), minimal, steps: shrinker.steps, elements: None }
 }
 
-/// Returns the position of the first call of an operation that sets each state.
-fn first_calls<'e, M: Model>(model: &M, entries: impl IntoIterator<Item = &'e Entry<M::Op>>) -> FxHashMap<M::State, u64>
-where
-    M::Op: 'e,
-{
-    let mut first: FxHashMap<M::State, u64> = FxHashMap::default();
+/// Returns the position of the first call of an operation that sets each state, or adds each element: `of` says which.
+fn first_calls<'e, Op: 'e, K: Eq + Hash>(
+    entries: impl IntoIterator<Item = &'e Entry<Op>>,
+    of: impl Fn(&Op) -> Option<K>,
+) -> FxHashMap<K, u64> {
+    let mut first: FxHashMap<K, u64> = FxHashMap::default();
     for entry in entries {
-        if let Some(state) = model.makes(&entry.op) {
-            let call = first.entry(state).or_insert(entry.call);
-            *call = entry.call.min(*call);
-        }
-    }
-    first
-}
-
-/// Returns the position of the first call of an operation that adds each element.
-fn first_brought<'e, M: Model>(model: &M, entries: impl IntoIterator<Item = &'e Entry<M::Op>>) -> FxHashMap<u32, u64>
-where
-    M::Op: 'e,
-{
-    let mut first: FxHashMap<u32, u64> = FxHashMap::default();
-    for entry in entries {
-        if let Some(element) = model.brings(&entry.op) {
-            let call = first.entry(element).or_insert(entry.call);
+        if let Some(key) = of(&entry.op) {
+            let call = first.entry(key).or_insert(entry.call);
             *call = entry.call.min(*call);
         }
     }
@@ -173,7 +159,8 @@ struct Shrinker<'a, M: Model> {
 
 impl<'a, M: Model> Shrinker<'a, M> {
     fn new(model: &'a M, entries: &'a [Entry<M::Op>], among: &'a [usize], at: u64, budget: Budget) -> Self {
-        let (first_call, first_brought) = (first_calls(model, entries), first_brought(model, entries));
+        let first_call = first_calls(entries, |op| model.makes(op));
+        let first_brought = first_calls(entries, |op| model.brings(op));
         Shrinker { model, entries, among, base: Vec::new(), first_call, first_brought, at, budget, steps: 0 }
     }
 
@@ -268,7 +255,8 @@ impl<'a, M: Model> Shrinker<'a, M> {
     /// could come at any later time, and excuse an operation that avoids a state.
     fn alibis(&self, all: &BTreeSet<usize>) -> Vec<usize> {
         let is_adrift = |entry: &&Entry<M::Op>| entry.ret == NEVER && self.model.kind(&entry.op) == OpKind::Overwrite;
-        let mut unseen = first_calls(self.model, all.iter().map(|&i| &self.entries[i]).filter(is_adrift));
+        let mut unseen =
+            first_calls(all.iter().map(|&i| &self.entries[i]).filter(is_adrift), |op| self.model.makes(op));
         let mut is_first = |entry: &Entry<M::Op>| {
             entry.ret <= self.at && self.model.needs(&entry.op).is_some_and(|state| unseen.remove(&state).is_some())
         };
@@ -295,8 +283,8 @@ impl<'a, M: Model> Shrinker<'a, M> {
     /// Repeatedly removes the operations that saw a value of which every writer has been left out.
     fn close(&self, kept: &mut BTreeSet<usize>) {
         loop {
-            let here = first_calls(self.model, kept.iter().map(|&i| &self.entries[i]));
-            let brought_here = first_brought(self.model, kept.iter().map(|&i| &self.entries[i]));
+            let here = first_calls(kept.iter().map(|&i| &self.entries[i]), |op| self.model.makes(op));
+            let brought_here = first_calls(kept.iter().map(|&i| &self.entries[i]), |op| self.model.brings(op));
             let before = kept.len();
             kept.retain(|&i| {
                 let entry = &self.entries[i];

@@ -4,7 +4,7 @@ use crate::{
     Record,
     history::{EventIndex, Operation},
 };
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// The end of a history, in which clients only look at what is left.
 #[derive(Clone, Copy, Debug)]
@@ -35,6 +35,16 @@ impl Ending {
 
     pub(crate) fn is_final(self, operation: &Operation) -> bool {
         operation.call >= self.first
+    }
+
+    /// Returns the last final read of each node, of reads that are in order. Where the node is not known, each process may
+    /// have read from another one.
+    pub(crate) fn last_reads<'a, R>(self, reads: impl Iterator<Item = (&'a Operation, R)>) -> Vec<R> {
+        let mut last = BTreeMap::new();
+        for (operation, read) in reads.filter(|(operation, _)| self.is_final(operation)) {
+            last.insert(operation.node.as_deref().ok_or(operation.process), read);
+        }
+        last.into_values().collect()
     }
 
     /// Returns whether the system had had its time to recover when the operation began.

@@ -11,9 +11,9 @@ use super::{
     object_history::{ObjectHistory, Step},
 };
 use crate::{
-    Budget, CheckResult, Checker, Linearizability, Record, Remark, Rounds, Verdict, Violation,
+    Budget, CheckResult, Checker, Linearizability, Record, Remark, Rounds, Violation,
     access::{Kind, accesses},
-    history::{EventIndex, Invocation, Operation, ProcessId},
+    history::{EventIndex, Invocation, Operation},
     keyed::by_key,
     objects::{CasRegister, Counter, ObjectKind, Set},
     remark::Survivor,
@@ -21,7 +21,7 @@ use crate::{
 };
 use replicated::Replicated;
 use serde_json::{Value, json};
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 /// The checker for registers, for counters, and for sets without removals.
 #[derive(Clone, Debug, Default)]
@@ -70,22 +70,18 @@ impl Eventual {
 
 fn outcome<'a, O: Replicated>(history: &ObjectHistory<'_, O>, ending: Ending, all: &[&'a Operation]) -> Outcome<'a> {
     let key = &all[0].input[0];
-    let finals: Vec<_> = history.steps.iter().filter(|step| ending.is_final(step.operation)).collect();
-    // Where the node is not known, each process may have read from another one.
-    let mut last: BTreeMap<Result<&str, ProcessId>, &Step<'_, O>> = BTreeMap::new();
-    for &read in &finals {
-        last.insert(read.operation.node.as_deref().ok_or(read.operation.process), read);
-    }
-    let answers = |counts: &dyn Fn(&Step<'_, O>) -> bool| -> Vec<_> {
-        last.values().copied().filter(|read| counts(read)).collect()
-    };
+    let last = ending.last_reads(history.steps.iter().map(|step| (step.operation, step)));
+    let answers =
+        |counts: &dyn Fn(&Step<'_, O>) -> bool| Vec::from_iter(last.iter().copied().filter(|read| counts(read)));
     let violation = history.impossible.first().cloned().or_else(|| O::invented(history));
     if let Some(violation) = violation.or_else(|| shortfall(history, &answers(&|read| ending.is_late(read.operation))))
     {
         return Outcome::Violated(Box::new(violation));
     }
     // Of the reads without a node, any but the last may have been repeated by another process.
-    let Some(newest) = finals.last() else { return Outcome::Open(key.clone()) };
+    let Some(newest) = history.steps.iter().rfind(|step| ending.is_final(step.operation)) else {
+        return Outcome::Open(key.clone());
+    };
     match shortfall(history, &answers(&|read| read.operation.node.is_some() || read.entry == newest.entry)) {
         Some(_) => Outcome::Open(key.clone()),
         None if !O::is_exact(history, newest) => Outcome::Bounded,
@@ -143,13 +139,11 @@ impl Checker for Eventual {
         }
         let strongest = Linearizability { initial: self.initial.clone(), kind: self.kind };
         let allowed = super::not_linearizable(&strongest, record, budget).saturating_sub(violations.len() as u64);
-        let mut result = CheckResult::of(violations, [("keys", keys), ("keys_unknown", open)], || {
+        let result = CheckResult::of(violations, [("keys", keys), ("keys_unknown", open)], || {
             format!("nothing was invented or lost, and the last answers agree ({keys} keys){limit}")
         });
-        if result.verdict == Verdict::Valid && open > 0 {
-            result.verdict = Verdict::Unknown;
-            result.summary = format!("{open} of {keys} keys were not read at the end, or not until the nodes agreed");
-        }
+        let reason = format!("{open} of {keys} keys were not read at the end, or not until the nodes agreed");
+        let result = result.unknown_if(open > 0, reason);
         result.not_judged_unless(record.shows_data(), "nothing was read").allowing([(super::NOT_LINEARIZABLE, allowed)])
     }
 

@@ -5,6 +5,7 @@ use crate::{
     history::Fault,
     test::{Equipment, Test},
 };
+use std::collections::BTreeSet;
 
 /// A group of kinds of faults that affect the same part of the system.
 #[derive(Debug)]
@@ -37,9 +38,8 @@ pub fn aiming_at_processes() -> impl Iterator<Item = &'static Family> {
 }
 
 /// Returns what the cluster of a test needs for its nemeses.
-pub fn equipment(test: &Test) -> Vec<Equipment> {
-    let is_needed = |equipment: &Equipment| Family::all_of(test).any(|family| family.uses(*equipment));
-    Equipment::ALL.into_iter().filter(is_needed).collect()
+pub fn equipment(test: &Test) -> BTreeSet<Equipment> {
+    Family::all_of(test).flat_map(|family| family.kinds).filter_map(|kind| kind.needs.equipment()).collect()
 }
 
 /// Returns a sentence for each thing that the faults of a run have not tested.
@@ -75,12 +75,7 @@ impl Family {
     }
 
     pub fn uses(&self, equipment: Equipment) -> bool {
-        match equipment {
-            Equipment::Disks => [Need::Disk, Need::Power, Need::ServedDisk].into_iter().any(|need| self.needs(need)),
-            Equipment::Clocks => self.needs(Need::Clock),
-            Equipment::ClientProxies => self.needs(Need::ClientLinks),
-            Equipment::SpareNode => self.needs(Need::Members),
-        }
+        self.kinds.iter().any(|kind| kind.needs.equipment() == Some(equipment))
     }
 
     pub(crate) fn fails_over(&self) -> bool {
@@ -100,7 +95,6 @@ impl Family {
 mod tests {
     use super::*;
     use crate::nemesis::{Domain, Purpose, ScheduledFault, Variation};
-    use std::collections::BTreeSet;
 
     fn kinds() -> impl Iterator<Item = &'static FaultKind> {
         FAMILIES.iter().flat_map(|family| family.kinds.iter().copied())
@@ -137,10 +131,12 @@ mod tests {
 
     #[test]
     fn a_test_of_an_earlier_version_has_the_equipment_that_its_nemeses_need() {
+        use Equipment::*;
         for name in "kill power disk file-crash file-damage clock clients membership".split(' ') {
             let earlier = Test { nemesis: vec![name.to_owned()], ..Test::example() };
-            let assumed = Equipment::ALL.into_iter().filter(|equipment| earlier.has(*equipment));
-            assert_eq!(Vec::from_iter(assumed), equipment(&earlier), "{name}");
+            let assumed =
+                [Disks, Clocks, ClientProxies, SpareNode].into_iter().filter(|equipment| earlier.has(*equipment));
+            assert_eq!(BTreeSet::from_iter(assumed), equipment(&earlier), "{name}");
         }
     }
 

@@ -6,7 +6,7 @@ use crate::{
     clock,
     net::grudge::Shape,
     system::{InnerFaults, NodePart, Profile, System},
-    test::{NetworkKind, Test},
+    test::{Equipment, NetworkKind, Test},
 };
 
 /// The requirement of a kind of faults.
@@ -52,6 +52,16 @@ impl Need {
             }
             Need::DataFiles => "a system whose data files are known",
             Need::UnknownFiles => "another system than `raft`, whose files `disk` damages; try `raft-black-box`",
+        }
+    }
+
+    pub(super) fn equipment(self) -> Option<Equipment> {
+        match self {
+            Need::Disk | Need::Power | Need::ServedDisk => Some(Equipment::Disks),
+            Need::Clock => Some(Equipment::Clocks),
+            Need::ClientLinks => Some(Equipment::ClientProxies),
+            Need::Members => Some(Equipment::SpareNode),
+            _ => None,
         }
     }
 

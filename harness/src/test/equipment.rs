@@ -4,7 +4,7 @@ use super::Test;
 use crate::disk;
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Equipment {
     /// Disks that the harness serves, unless the nodes inject such faults themselves.
@@ -15,10 +15,6 @@ pub enum Equipment {
     ClientProxies,
     /// A node that may be added to the members.
     SpareNode,
-}
-
-impl Equipment {
-    pub(crate) const ALL: [Equipment; 4] = [Self::Disks, Self::Clocks, Self::ClientProxies, Self::SpareNode];
 }
 
 impl Test {

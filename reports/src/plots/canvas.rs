@@ -1,7 +1,7 @@
 //! An image in memory with the drawing functions that the charts need. Lengths are in points of two pixels each, so
 //! that the images are sharp on high-resolution screens and in print.
 
-use super::PictureError;
+use super::{Drawn, PictureError};
 use crate::{
     palette::{Color, PAPER},
     write,
@@ -55,8 +55,6 @@ impl Marker {
 pub struct Canvas<'a> {
     area: DrawingArea<BitMapBackend<'a>, Shift>,
 }
-
-type Drawn = Result<(), PictureError>;
 
 /// Draws an image of `width` × `height` points and writes it to `path` as a PNG.
 pub fn paint(path: &Path, width: u32, height: u32, draw: impl FnOnce(&Canvas) -> Drawn) -> Drawn {

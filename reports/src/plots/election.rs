@@ -2,7 +2,7 @@
 //! chart does not belong to a run.
 
 use super::{
-    PictureError,
+    Drawn, PictureError,
     canvas::{Align, Canvas, paint},
 };
 use crate::palette::{Color, GRID, INK, MUTED, PAPER};
@@ -26,8 +26,6 @@ const COLORS: [Color; 6] = [
     Color(0x00, 0x9e, 0x73),
     Color(0x00, 0x72, 0xb2),
 ];
-
-type Drawn = Result<(), PictureError>;
 
 /// A diagram with several curves.
 #[derive(Clone, Debug)]

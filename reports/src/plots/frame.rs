@@ -1,7 +1,7 @@
 //! The common parts of all charts: the header, the legend, the faults and the time axis.
 
 use super::{
-    PictureError,
+    Drawn,
     canvas::{Align, Canvas, Marker},
 };
 use crate::{
@@ -21,8 +21,6 @@ pub const RIGHT: f64 = 1076.0;
 const FAULT_ROW: f64 = 18.0;
 const HEADER: f64 = 92.0;
 const SMALL: f64 = 11.0;
-
-type Drawn = Result<(), PictureError>;
 
 /// The symbol of an entry in a legend.
 pub enum Key {

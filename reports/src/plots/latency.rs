@@ -1,7 +1,7 @@
 //! `latency.png`: a chart with a data point for each operation, by the time of its invocation and its latency.
 
 use super::{
-    PictureError,
+    Drawn, PictureError,
     canvas::{Align, Canvas, Marker, paint},
     frame::{Frame, Key, LEFT, RIGHT, WIDTH},
 };
@@ -80,13 +80,7 @@ impl Levels {
 }
 
 /// Draws the operations. Failures and unknown outcomes are drawn last and larger, because they are rare and important.
-fn points(
-    canvas: &Canvas,
-    run: &Run,
-    frame: &Frame,
-    levels: &Levels,
-    functions: &Functions,
-) -> Result<(), PictureError> {
+fn points(canvas: &Canvas, run: &Run, frame: &Frame, levels: &Levels, functions: &Functions) -> Drawn {
     let crowd = run.operations.len();
     let (radius, alpha) = match crowd {
         0..2_000 => (2.5, 0.7),

@@ -27,6 +27,8 @@ pub enum PictureError {
     },
 }
 
+type Drawn = Result<(), PictureError>;
+
 impl PictureError {
     fn draw(error: impl std::fmt::Display) -> PictureError {
         PictureError::Draw(error.to_string())

@@ -1,7 +1,7 @@
 //! `roles.png`: a chart of the roles of the nodes, with a lane for each node.
 
 use super::{
-    PictureError,
+    Drawn, PictureError,
     canvas::{Align, Canvas, paint},
     frame::{Frame, Key, LEFT, RIGHT, WIDTH},
 };
@@ -49,7 +49,7 @@ fn legend(run: &Run) -> Vec<(Key, String)> {
     legend
 }
 
-fn bars(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Result<(), PictureError> {
+fn bars(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Drawn {
     // Elections are short, so they are drawn over the other states.
     let mut spans: Vec<_> = lane.spans.iter().collect();
     spans.sort_by_key(|span| matches!(span.state, State::PreCandidate | State::Candidate));
@@ -67,7 +67,7 @@ fn bars(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Result<(), Pic
 }
 
 /// Writes each term where a node enters it, if there is enough room. The terms of leaders have priority.
-fn terms(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Result<(), PictureError> {
+fn terms(canvas: &Canvas, frame: &Frame, lane: &Lane, top: f64) -> Drawn {
     let mut written: Vec<(f64, f64)> = Vec::new();
     let mut write = |x: f64, room: f64, term: u64, long: bool, dark: bool| -> Result<bool, PictureError> {
         let full = format!("term {term}");

@@ -2,7 +2,7 @@
 //! served.
 
 use super::{
-    PictureError,
+    Drawn, PictureError,
     canvas::{Align, Canvas, paint},
     frame::{Frame, Key, LEFT, RIGHT, WIDTH},
 };
@@ -58,13 +58,7 @@ fn legend() -> Vec<(Key, String)> {
     ]
 }
 
-fn areas(
-    canvas: &Canvas,
-    frame: &Frame,
-    buckets: &Buckets,
-    bottom: f64,
-    y: impl Fn(f64) -> f64,
-) -> Result<(), PictureError> {
+fn areas(canvas: &Canvas, frame: &Frame, buckets: &Buckets, bottom: f64, y: impl Fn(f64) -> f64) -> Drawn {
     for outcome in [Outcome::Ok, Outcome::Fail, Outcome::Info] {
         let value = |bucket: &Bucket| match outcome {
             Outcome::Ok => bucket.ok,
@@ -100,7 +94,7 @@ fn runs(buckets: &[Bucket], holds: impl Fn(&Bucket) -> bool) -> Vec<Range<usize>
 }
 
 /// Draws a strip that shows when clients were served.
-fn availability(canvas: &Canvas, run: &Run, frame: &Frame, top: f64) -> Result<(), PictureError> {
+fn availability(canvas: &Canvas, run: &Run, frame: &Frame, top: f64) -> Drawn {
     canvas.text("availability", (LEFT - 8.0, top + STRIP / 2.0), 11.0, INK, Align::Right)?;
     let mut short = Vec::new();
     for stretch in service::stretches(run) {

@@ -2,7 +2,7 @@
 //! each process.
 
 use super::{
-    PictureError,
+    Drawn, PictureError,
     canvas::{Align, Canvas, paint},
     frame::{Frame, Key, LEFT, RIGHT, WIDTH},
 };
@@ -65,7 +65,7 @@ fn title(violation: &Violation, evidence: Evidence) -> String {
     format!("{} violated: {} {ending}", violation.property, evidence.counted())
 }
 
-fn caption(canvas: &Canvas, violation: &Violation, top: f64, start: &str) -> Result<(), PictureError> {
+fn caption(canvas: &Canvas, violation: &Violation, top: f64, start: &str) -> Drawn {
     let summary = canvas.fitting(&violation.summary, 12.0, RIGHT - LEFT - 8.0).unwrap_or_default();
     canvas.text(&summary, (LEFT + 4.0, top + 12.0), 12.0, INK, Align::Left)?;
     canvas.text(start, (LEFT + 4.0, top + 29.0), 11.0, MUTED, Align::Left)
@@ -111,7 +111,7 @@ fn legend(timeline: &Timeline) -> Vec<(Key, String)> {
     legend
 }
 
-fn lanes(canvas: &Canvas, timeline: &Timeline, top: f64) -> Result<(), PictureError> {
+fn lanes(canvas: &Canvas, timeline: &Timeline, top: f64) -> Drawn {
     for lane in &timeline.lanes {
         let upper = top + lane.top;
         canvas.line(&[(24.0, upper), (RIGHT, upper)], GRID, 0.5)?;
@@ -126,7 +126,7 @@ fn lanes(canvas: &Canvas, timeline: &Timeline, top: f64) -> Result<(), PictureEr
     Ok(())
 }
 
-fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Result<(), PictureError> {
+fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Drawn {
     let outcome = match bar.operation.outcome.as_str() {
         "ok" => Outcome::Ok,
         "fail" => Outcome::Fail,
@@ -156,7 +156,7 @@ fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Result<(), PictureErr
     Ok(())
 }
 
-fn draw_arrow(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Result<(), PictureError> {
+fn draw_arrow(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Drawn {
     let down = |points: &[(f64, f64)]| points.iter().map(|(x, y)| (*x, lanes_top + y)).collect::<Vec<_>>();
     let (color, dashes) = palette::precedence(arrow.by);
     match dashes {
@@ -167,7 +167,7 @@ fn draw_arrow(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Result<(), Pict
 }
 
 /// Draws the label of an arrow on a patch in the background colour, because the arrow passes through it.
-fn draw_words(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Result<(), PictureError> {
+fn draw_words(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Drawn {
     let Some(words) = &arrow.label else { return Ok(()) };
     let (middle, width) = (lanes_top + words.middle, canvas.text_width(&words.text, LABEL));
     canvas.rect((words.left - 3.0, middle - 8.0), (words.left + width + 3.0, middle + 8.0), PAPER, 0.9)?;
@@ -176,7 +176,7 @@ fn draw_words(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Result<(), Pict
 }
 
 /// Draws a bar that fades and ends in an arrow, because the operation may take effect at any later time.
-fn open_bar(canvas: &Canvas, bar: &Bar, (top, bottom): (f64, f64), color: Color) -> Result<(), PictureError> {
+fn open_bar(canvas: &Canvas, bar: &Bar, (top, bottom): (f64, f64), color: Color) -> Drawn {
     let head = bar.right - 9.0;
     let steps = 48;
     for step in 0..steps {

@@ -12,7 +12,7 @@ mod log;
 mod rules;
 
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Verdict, Violation, history::Invocation, promise::Ending,
+    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, history::Invocation, promise::Ending,
     remark::Survivor,
 };
 use log::{COMMIT, LIST, SEND};
@@ -74,15 +74,13 @@ impl Checker for MessageLog {
             Ok(judgement) => judgement,
             Err(reason) => return CheckResult::unfit(reason),
         };
-        let mut result = CheckResult::of(violations, [("keys", keys), ("messages", messages)], || {
+        let result = CheckResult::of(violations, [("keys", keys), ("messages", messages)], || {
             format!(
                 "no message was lost, doubled or skipped, and the committed offsets fit ({messages} in {keys} logs)"
             )
         });
-        if result.verdict == Verdict::Valid && !needed.is_empty() {
-            result.verdict = Verdict::Unknown;
-            result.summary = format!("{} messages or committed offsets were not read at the end", needed.len());
-        }
+        let reason = format!("{} messages or committed offsets were not read at the end", needed.len());
+        let result = result.unknown_if(!needed.is_empty(), reason);
         result.not_judged_unless(messages > 0, "no message was sent")
     }
 

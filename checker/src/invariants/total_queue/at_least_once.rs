@@ -6,7 +6,7 @@
 
 use super::{Element, Queue, lost, queues, unexpected};
 use crate::{
-    Budget, CheckResult, Checker, FifoQueue, Record, Rounds, Verdict, Violation, Witness, WitnessOperation,
+    Budget, CheckResult, Checker, FifoQueue, Record, Rounds, Violation, Witness, WitnessOperation,
     history::{Invocation, Operation},
     impossible::impossible_value,
     promise::Ending,
@@ -122,24 +122,18 @@ impl Checker for AtLeastOnce {
             ("excused", excused),
             ("waiting", waiting),
         ];
-        let mut result = CheckResult::of(
-            violations,
-            counts.map(|(name, count)| (name, count as u64)),
-            || match excused {
-                0 => format!("all {acknowledged} acknowledged elements came out, and none was invented"),
-                _ => format!(
-                    "of {acknowledged} acknowledged elements, all came out but {excused}, which dequeues of unknown outcome \
+        let result = CheckResult::of(violations, counts.map(|(name, count)| (name, count as u64)), || match excused {
+            0 => format!("all {acknowledged} acknowledged elements came out, and none was invented"),
+            _ => format!(
+                "of {acknowledged} acknowledged elements, all came out but {excused}, which dequeues of unknown outcome \
                  may have taken; none was invented"
-                ),
-            },
-        );
-        if result.verdict == Verdict::Valid && waiting > 0 {
-            result.verdict = Verdict::Unknown;
-            result.summary = format!(
-                "{waiting} of {acknowledged} acknowledged elements have not come out, but their queues were not found \
+            ),
+        });
+        let reason = format!(
+            "{waiting} of {acknowledged} acknowledged elements have not come out, but their queues were not found \
                  empty after the time for recovery"
-            );
-        }
+        );
+        let result = result.unknown_if(waiting > 0, reason);
         let reordered = FifoQueue.check(record, budget).counts.get("out_of_order").copied().unwrap_or_default();
         let result = result.not_judged_unless(taken > 0, "no element was taken");
         result.allowing([("duplicates", duplicates as u64), ("out_of_order", reordered)])

@@ -37,13 +37,7 @@ pub fn decide(list: &AppendList, entries: &[Entry<ListOp>]) -> Option<Answer> {
     // Accuses these reads, together with the appends of the elements in `about`.
     let accuse = |reads: &[u32], about: &[u32]| {
         let appended = about.iter().filter_map(|element| appends.get(element));
-        let mut suspects: Vec<usize> = appended.chain(reads).map(|&id| id as usize).collect();
-        suspects.sort_unstable();
-        suspects.dedup();
-        let mut elements = [about, &first].concat();
-        elements.sort_unstable();
-        elements.dedup();
-        Some(Answer::NothingOf { suspects, elements })
+        Some(Answer::nothing_of(appended.chain(reads).copied(), [about, &first].concat()))
     };
 
     let longest = reads.iter().map(|(&state, ids)| (list.len(state), ids[0], state)).max();

@@ -30,3 +30,15 @@ pub enum Answer {
         elements: Vec<u32>,
     },
 }
+
+impl Answer {
+    /// Accuses these operations because of these elements. Both may be in any order, and occur several times.
+    fn nothing_of(suspects: impl Iterator<Item = u32>, mut elements: Vec<u32>) -> Answer {
+        let mut suspects: Vec<usize> = suspects.map(|id| id as usize).collect();
+        suspects.sort_unstable();
+        suspects.dedup();
+        elements.sort_unstable();
+        elements.dedup();
+        Answer::NothingOf { suspects, elements }
+    }
+}

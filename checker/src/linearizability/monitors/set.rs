@@ -45,14 +45,7 @@ pub fn decide(set: &Set, entries: &[Entry<SetOp>]) -> Option<Answer> {
     let adder = |element: &u32| adders.get(element).copied();
     // Accuses these reads, together with the additions of the elements in `about`.
     let accuse = |reads: &[u32], about: &[u32]| {
-        let mut suspects: Vec<usize> =
-            about.iter().filter_map(adder).chain(reads.iter().copied()).map(|id| id as usize).collect();
-        suspects.sort_unstable();
-        suspects.dedup();
-        let mut elements = [about, &*first].concat();
-        elements.sort_unstable();
-        elements.dedup();
-        Some(Answer::NothingOf { suspects, elements })
+        Some(Answer::nothing_of(about.iter().filter_map(adder).chain(reads.iter().copied()), [about, &*first].concat()))
     };
     let mut levels: Vec<Vec<u32>> = Vec::new();
     let mut left: BTreeMap<u32, u32> = crate::sort::tree(adders.iter().map(|(element, id)| (*id, *element)));

@@ -55,8 +55,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     join_all(nodes.iter().map(|node| cluster.wait_answering(node, cluster.test().fail_over()))).await;
 
     let started = context.now();
-    (fault.started, fault.evidence.effect) = (Some(started), Effect::Indeterminate);
-    context.tell(fault);
+    context.begin(fault, "");
     let acts = join_all(nodes.iter().map(|node| cluster.system().act(&action.name, cluster.spec(node))));
     let outcomes = tokio::select! {
         outcomes = acts => outcomes,

@@ -5,7 +5,6 @@
 //! leader may also change at any time. While such a fault is in force, no service is therefore demanded of any node.
 
 use super::*;
-use crate::world::ProcessState;
 
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "clients",
@@ -22,8 +21,8 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 }]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let (cluster, links) = (context.cluster, context.cluster.links());
-    let lives = |node: &str| matches!(cluster.state(node), ProcessState::Running | ProcessState::Stopped);
+    let links = context.cluster.links();
+    let lives = |node: &str| context.lives(node);
     let mut notes = Vec::new();
     let Some((planned, nodes)) = &context.choose_awaited("lived", lives, planned, fault, &mut notes).await else {
         return;

@@ -20,6 +20,12 @@ const UNTRACED: &str = "not traced";
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
+const BY: Parameter = Parameter {
+    name: "by",
+    summary: "how far",
+    allowed: Domain::Time(MS, HOUR),
+    drawn: Domain::Time(Duration::from_millis(20), Duration::from_secs(5)),
+};
 
 pub(super) const FAMILY: Family = Family {
     name: "clock",
@@ -32,12 +38,7 @@ const JUMP: FaultKind = FaultKind {
     summary: "the clocks of nodes jump ahead or back",
     needs: Need::Clock,
     parameters: &[
-        Parameter {
-            name: "by",
-            summary: "how far",
-            allowed: Domain::Time(MS, HOUR),
-            drawn: Domain::Time(Duration::from_millis(20), Duration::from_secs(5)),
-        },
+        BY,
         Parameter {
             name: "direction",
             summary: "which way",
@@ -70,12 +71,7 @@ const STROBE: FaultKind = FaultKind {
     name: "strobe",
     summary: "the clocks of nodes jump ahead and back all the time",
     parameters: &[
-        Parameter {
-            name: "by",
-            summary: "how far",
-            allowed: Domain::Time(MS, HOUR),
-            drawn: Domain::Time(Duration::from_millis(20), SECOND),
-        },
+        Parameter { drawn: Domain::Time(Duration::from_millis(20), SECOND), ..BY },
         Parameter {
             name: "period",
             summary: "the time between two jumps",

@@ -28,12 +28,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "corrupt",
     summary: "flip one bit in messages; the receivers have to reject them",
     needs: Need::Links,
-    parameters: &[Parameter {
-        name: "probability",
-        summary: "the probability for each message",
-        allowed: Domain::Number(0.0, 1.0),
-        drawn: Domain::Number(0.005, 0.1),
-    }],
+    parameters: &[rule::probability(0.005, 0.1)],
     aims: Aims::Links(SHAPES),
     processes: Processes::Untouched,
     purposes: &[(Any, 1.0)],

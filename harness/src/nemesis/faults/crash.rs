@@ -48,11 +48,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.summary += &format!(" at {point}");
     let crash = InnerFault::Crash { step: point.to_owned(), passing };
     let armed = context.now();
-    // Reserve the nodes while they still live, so that no other fault that ends processes chooses them as well.
-    for node in &nodes {
-        context.reservations.take(node, Reservation::Killed);
-        cluster.expect(node, OwnEnd::Killed);
-    }
+    context.expect_deaths(&nodes);
     let living = nodes.iter().filter_map(|node| Some(Victim { node: node.clone(), pid: cluster.pid(node)? }));
     let living: Vec<Victim> = living.collect();
     let mut victims = context.inject_inside(&nodes, &crash, &mut notes).await;

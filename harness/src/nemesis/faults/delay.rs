@@ -47,19 +47,17 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
         varies: Some(("delay", Variation::Delay)),
         ..Traits::NONE
     },
-    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+    inject: |context, planned, fault| Box::pin(rule::inject(context, planned, fault, effect)),
 }]);
 
-async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let given = &planned.parameters;
-    let (delay, jitter, name) = (given.time("delay"), given.time("jitter"), given.word("distribution"));
+fn effect(parameters: &Parameters, test: &Test) -> LinkEffect {
+    let (delay, jitter, name) = (parameters.time("delay"), parameters.time("jitter"), parameters.word("distribution"));
     let distribution = Distribution::ALL.into_iter().find(|distribution| distribution.name() == name);
     let distribution = distribution.unwrap_or(Distribution::Uniform);
-    let ruling = LinkEffect {
+    LinkEffect {
         rule: Rule::Delay { delay, jitter, distribution },
         phrase: format!("delay {} ± {} {name}", Span(delay), Span(jitter)),
         felt: LinkEvidence { what: "messages", how: "delayed", count: |link| link.messages_delayed },
-        impairs: rule::is_late(context, delay + jitter * distribution.jitters_max()),
-    };
-    rule::inject(context, planned, fault, ruling).await;
+        impairs: rule::is_late(test, delay + jitter * distribution.jitters_max()),
+    }
 }

@@ -62,10 +62,8 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.summary += &format!(" of {file}");
     let (step, armed) = (DiskStep { action, file, passing }, context.now());
     let mut victims = Vec::new();
+    context.expect_deaths(&nodes);
     for node in &nodes {
-        // Reserve the node while it still lives, so that no other fault that ends processes chooses it as well.
-        context.reservations.take(node, Reservation::Killed);
-        cluster.expect(node, OwnEnd::Killed);
         if let (Some(pid), Some(disk)) = (cluster.pid(node), cluster.disk(node)) {
             disk.kill_at(step.clone());
             victims.push(Victim { node: node.clone(), pid });

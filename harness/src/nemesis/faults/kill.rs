@@ -37,7 +37,7 @@ pub(super) enum Return {
     /// The node stays as it is at the end of the run. Contains a note on that.
     Left(String),
     /// The node did not start or does not answer.
-    Failed(WorldError),
+    Failed(String),
 }
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
@@ -87,13 +87,9 @@ pub(super) async fn bring_all_back(
                 fault.evidence.numbers.insert(format!("{node} {ANSWERING_AFTER}"), after.as_millis() as u64);
             }
             Return::Held(why) => notes.push(why),
-            Return::Left(why) => {
+            Return::Left(why) | Return::Failed(why) => {
                 is_healed = false;
                 notes.push(why);
-            }
-            Return::Failed(error) => {
-                is_healed = false;
-                notes.push(error.to_string());
             }
         }
     }
@@ -136,13 +132,13 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
     }
     let (start, mut is_started) = (cluster.now(), false);
     if let Err(error) = cluster.restart_processes(node) {
-        return Return::Failed(error);
+        return Return::Failed(error.to_string());
     }
     loop {
         // A program may take a moment to end after an error of its disk.
         if !is_started && cluster.state(node) == ProcessState::Dead {
             if let Err(error) = cluster.restart(node) {
-                return Return::Failed(error);
+                return Return::Failed(error.to_string());
             }
             is_started = true;
         }
@@ -154,12 +150,12 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
             return Return::Held(format!("{node} was hit by another fault before it answered"));
         }
         match answer {
-            Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error),
+            Err(error @ WorldError::Ended { .. }) if is_started => return Return::Failed(error.to_string()),
             Err(mut error) if cluster.now() - start >= cluster.restart_limit() => {
                 if let WorldError::NotAnswering { limit, .. } | WorldError::NotReady { limit, .. } = &mut error {
                     *limit = cluster.restart_limit();
                 }
-                return Return::Failed(error);
+                return Return::Failed(error.to_string());
             }
             _ => {}
         }

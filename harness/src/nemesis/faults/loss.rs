@@ -13,12 +13,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "loss",
     summary: "drop single messages",
     needs: Need::Links,
-    parameters: &[Parameter {
-        name: "probability",
-        summary: "the probability for each message",
-        allowed: Domain::Number(0.0, 1.0),
-        drawn: Domain::Number(0.01, 0.5),
-    }],
+    parameters: &[rule::probability(0.01, 0.5)],
     aims: Aims::Links(SHAPES),
     processes: Processes::Untouched,
     purposes: &[(Any, 1.0), (Slowing, 4.0)],
@@ -27,16 +22,15 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
         varies: Some(("probability", Variation::Share)),
         ..Traits::NONE
     },
-    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+    inject: |context, planned, fault| Box::pin(rule::inject(context, planned, fault, effect)),
 }]);
 
-async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let probability = planned.parameters.number("probability");
-    let ruling = LinkEffect {
+fn effect(parameters: &Parameters, _: &Test) -> LinkEffect {
+    let probability = parameters.number("probability");
+    LinkEffect {
         rule: Rule::Loss { probability },
         phrase: format!("loss {}", rule::percent(probability)),
         felt: LinkEvidence { what: "messages", how: "lost", count: |link| link.messages_lost },
         impairs: probability > IMPAIRS_ABOVE,
-    };
-    rule::inject(context, planned, fault, ruling).await;
+    }
 }

@@ -59,6 +59,7 @@ use crate::{
     cluster::reservation::Reservation,
     future::join_all,
     history::{Effect, Fault, Processes},
+    test::Test,
 };
 use std::time::Duration;
 

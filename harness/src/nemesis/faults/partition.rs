@@ -25,13 +25,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let network = context.cluster.links();
-    let (chosen, planned) = match context.choose_links(planned, fault).await {
-        Ok(chosen) => chosen,
-        Err(why) => {
-            fault.evidence.note = why.to_owned();
-            return;
-        }
-    };
+    let Some((chosen, planned)) = context.choose_links(planned, fault).await else { return };
     fault.kind = chosen.shape.to_owned();
 
     let before = network.counters();

@@ -75,10 +75,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
     let cluster = context.cluster;
     fault.started = Some(context.now());
-    for node in &nodes {
-        context.reservations.take(node, Reservation::Killed);
-        cluster.expect(node, OwnEnd::Killed);
-    }
+    context.expect_deaths(&nodes);
     let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
     let (victims, patience) = match planned.parameters.count("sync") {
         0 => (nodes.iter().filter_map(victim).collect(), Duration::ZERO),

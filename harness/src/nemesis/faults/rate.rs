@@ -25,16 +25,15 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     processes: Processes::Untouched,
     purposes: &[(Any, 1.0), (Slowing, 0.4)],
     traits: Traits { may_act_as: Some(partition::FAMILY.name), ..Traits::NONE },
-    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+    inject: |context, planned, fault| Box::pin(rule::inject(context, planned, fault, effect)),
 }]);
 
-async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let limit = planned.parameters.count("bytes_per_second");
-    let ruling = LinkEffect {
+fn effect(parameters: &Parameters, _: &Test) -> LinkEffect {
+    let limit = parameters.count("bytes_per_second");
+    LinkEffect {
         rule: Rule::Rate { bytes_per_second: NonZeroU64::new(limit).unwrap_or(NonZeroU64::MIN) },
         phrase: format!("rate {limit} bytes/s"),
         felt: LinkEvidence { what: "messages", how: "throttled", count: |link| link.messages_throttled },
         impairs: limit < IMPAIRS_BELOW,
-    };
-    rule::inject(context, planned, fault, ruling).await;
+    }
 }

@@ -105,7 +105,7 @@ impl<'a> Rejoiner<'a> {
     /// Starts a node that is to join, unless it runs.
     async fn keep_running(&self, node: &str) -> Result<(), String> {
         let cluster = self.context.cluster;
-        if matches!(cluster.state(node), ProcessState::Running | ProcessState::Stopped) {
+        if self.context.lives(node) {
             return Ok(());
         }
         // A node that gave up by itself may have stored an outdated view of the members.
@@ -149,9 +149,7 @@ impl<'a> Patience<'a> {
     async fn wait(&mut self) -> bool {
         let (context, cluster) = (self.context, self.context.cluster);
         cluster.sleep(PAUSE).await;
-        let is_held = |node: &&String| {
-            [Reservation::Killed, Reservation::Paused].into_iter().any(|kind| context.reservations.is_held(node, kind))
-        };
+        let is_held = |node: &&String| context.is_held_down(node);
         let is_one_down =
             cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_excused(node));
         let is_hindered = !context.is_over() && (is_one_down || !cluster.links().links_cut().is_empty());

@@ -10,12 +10,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     summary: "hold messages back, so that later ones arrive first",
     needs: Need::Links,
     parameters: &[
-        Parameter {
-            name: "probability",
-            summary: "the probability for each message",
-            allowed: Domain::Number(0.0, 1.0),
-            drawn: Domain::Number(0.05, 0.5),
-        },
+        rule::probability(0.05, 0.5),
         Parameter {
             name: "within",
             summary: "the longest time that a message is held back",
@@ -27,17 +22,16 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     processes: Processes::Untouched,
     purposes: &[(Any, 1.0), (Slowing, 2.0)],
     traits: Traits { varies: Some(("within", Variation::Spread)), ..Traits::NONE },
-    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+    inject: |context, planned, fault| Box::pin(rule::inject(context, planned, fault, effect)),
 }]);
 
-async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let probability = planned.parameters.number("probability");
-    let within = planned.parameters.time("within");
-    let ruling = LinkEffect {
+fn effect(parameters: &Parameters, test: &Test) -> LinkEffect {
+    let probability = parameters.number("probability");
+    let within = parameters.time("within");
+    LinkEffect {
         rule: Rule::Reorder { probability, within },
         phrase: format!("reorder {} within {}", rule::percent(probability), Span(within)),
         felt: LinkEvidence { what: "messages", how: "reordered", count: |link| link.messages_reordered },
-        impairs: rule::is_late(context, within),
-    };
-    rule::inject(context, planned, fault, ruling).await;
+        impairs: rule::is_late(test, within),
+    }
 }

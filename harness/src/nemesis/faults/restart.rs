@@ -7,7 +7,6 @@ use super::{
     kill::{Return, bring_back},
     *,
 };
-use crate::world::ProcessState;
 use std::os::unix::process::ExitStatusExt;
 
 const MS: Duration = Duration::from_millis(1);
@@ -72,10 +71,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     // Which of the nodes are down changes all the time, so `nodes_down` stays empty. No service is then demanded of any
     // of the chosen nodes.
-    fault.started = Some(context.now());
-    fault.evidence.effect = Effect::Indeterminate;
-    fault.evidence.note = "under way".to_owned();
-    context.tell(fault);
+    context.begin(fault, "under way");
     if is_in_turn {
         tally.add(restart_in_turn(context, planned, &nodes).await);
     } else {
@@ -102,7 +98,7 @@ async fn restart_in_turn(context: &NemesisContext<'_>, planned: &PlannedFault, n
     let mut tally = Tally::default();
     for node in nodes.iter().cycle() {
         // A node that another fault keeps down is skipped until its next turn.
-        if matches!(cluster.state(node), ProcessState::Running | ProcessState::Stopped) {
+        if context.lives(node) {
             context.reservations.take(node, Reservation::Killed);
             match cluster.kill(node).await {
                 Ok(ended) if ended.status.signal() == Some(9) => tally.killed += 1,
@@ -113,14 +109,9 @@ async fn restart_in_turn(context: &NemesisContext<'_>, planned: &PlannedFault, n
             match bring_back(context, node).await {
                 Return::Answering { .. } => tally.answering += 1,
                 Return::Held(why) => tally.notes.push(why),
-                Return::Left(why) => {
+                Return::Left(why) | Return::Failed(why) => {
                     tally.has_failed = true;
                     tally.notes.push(why);
-                    return tally;
-                }
-                Return::Failed(error) => {
-                    tally.has_failed = true;
-                    tally.notes.push(error.to_string());
                     return tally;
                 }
             }

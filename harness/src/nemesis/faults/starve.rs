@@ -42,10 +42,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let mut notes = Vec::new();
     let Some((planned, nodes)) = &context.choose_living(planned, fault, &mut notes).await else { return };
 
-    fault.started = Some(context.now());
-    fault.evidence.effect = Effect::Indeterminate;
-    fault.evidence.note = "under way".to_owned();
-    context.tell(fault);
+    context.begin(fault, "under way");
     let starved = join_all(nodes.iter().map(|node| starve(context, planned, node))).await;
 
     let (mut stops, mut shares, mut is_felt, mut is_healed) = (0, Vec::new(), false, true);

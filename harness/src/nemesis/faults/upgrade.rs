@@ -8,7 +8,6 @@ use super::{
     kill::{ANSWER_STEP, ANSWERING_AFTER, Return, bring_back},
     *,
 };
-use crate::world::WorldError;
 
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "upgrade",
@@ -33,10 +32,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         return;
     }
     // Which node is down changes all the time, so `nodes_down` stays empty, as for repeated restarts.
-    fault.started = Some(context.now());
-    fault.evidence.effect = Effect::Indeterminate;
-    fault.evidence.note = "under way".to_owned();
-    context.tell(fault);
+    context.begin(fault, "under way");
 
     // The restarts are spread over the planned time, and take longer if the nodes do.
     let step = planned.end_ns.saturating_sub(planned.start_ns) / nodes.len() as u64;
@@ -51,7 +47,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             Ok(false) => {}
             Err(error) => {
                 has_failed = true;
-                notes.push(error.to_string());
+                notes.push(error);
                 break;
             }
         }
@@ -77,7 +73,7 @@ async fn upgrade(
     node: &str,
     fault: &mut Fault,
     notes: &mut Vec<String>,
-) -> Result<bool, WorldError> {
+) -> Result<bool, String> {
     context.reservations.take(node, Reservation::Killed);
     // Databases hand over their role and complete their files first.
     let test = context.cluster.test();

@@ -7,7 +7,7 @@
 //! corrupted messages have to be counted. Membership changes stay, and the core is a majority of the nodes that vote by
 //! then.
 
-use super::{Reservation, run::NemesisContext};
+use super::run::NemesisContext;
 use crate::{history::Link, seed};
 use rand::seq::SliceRandom;
 use std::{collections::BTreeSet, sync::PoisonError};
@@ -36,10 +36,8 @@ impl NemesisContext<'_> {
         self.core.get_or_init(|| {
             let cut = self.cluster.links().links_cut();
             let harm = |node: &str| {
-                let is_down = [Reservation::Killed, Reservation::Paused]
-                    .into_iter()
-                    .any(|grip| self.reservations.is_held(node, grip));
-                u32::from(is_down) * 100 + cut.iter().filter(|link| link.from == node || link.to == node).count() as u32
+                u32::from(self.is_held_down(node)) * 100
+                    + cut.iter().filter(|link| link.from == node || link.to == node).count() as u32
             };
             let test = self.cluster.test();
             let nodes: Vec<String> = self.cluster.nodes().iter().chain(self.cluster.spares()).cloned().collect();

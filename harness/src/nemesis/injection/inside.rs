@@ -23,11 +23,14 @@ pub(crate) struct Victim {
 }
 
 impl NemesisContext<'_> {
+    /// Returns whether a fault keeps a node dead or stopped, or is about to.
+    pub fn is_held_down(&self, node: &str) -> bool {
+        [Reservation::Killed, Reservation::Paused].into_iter().any(|kind| self.reservations.is_held(node, kind))
+    }
+
     /// Returns whether a node can receive commands: it runs, and no other fault is about to kill or stop it.
     pub fn listens(&self, node: &str) -> bool {
-        let is_held =
-            [Reservation::Killed, Reservation::Paused].into_iter().any(|grip| self.reservations.is_held(node, grip));
-        self.cluster.state(node) == ProcessState::Running && !is_held
+        self.cluster.state(node) == ProcessState::Running && !self.is_held_down(node)
     }
 
     /// Chooses nodes as [`NemesisContext::choose_awaited`] does, among those that can receive commands.

@@ -25,16 +25,9 @@ pub(crate) struct Chosen {
 impl NemesisContext<'_> {
     /// Returns the links to hit, and records them in the fault. If the plan does not name them, they are chosen now.
     /// Waits until a node lives before that: without a sender, nothing would show the effect on a link. The end of the
-    /// returned plan is updated.
-    ///
-    /// # Errors
-    /// Returns the reason why there are no links to hit.
-    pub async fn choose_links(
-        &self,
-        planned: &PlannedFault,
-        fault: &mut Fault,
-    ) -> Result<(Chosen, PlannedFault), &'static str> {
-        let planned = self.await_victim(planned, |node| self.lives(node)).await.ok_or("no node lived until the end")?;
+    /// returned plan is updated. If there are no links to hit, the fault gets a note that says why.
+    pub async fn choose_links(&self, planned: &PlannedFault, fault: &mut Fault) -> Option<(Chosen, PlannedFault)> {
+        let planned = self.await_victim("lived", |node| self.lives(node), planned, fault).await?;
         let shape = match planned.aim {
             Aim::Links(shape) => Some(shape),
             Aim::Nodes(_) | Aim::Named => None,
@@ -45,10 +38,14 @@ impl NemesisContext<'_> {
         };
         fault.summary.clone_from(&chosen.phrase);
         fault.links.clone_from(&chosen.links);
-        if chosen.links.is_empty() { Err("there is no link between nodes") } else { Ok((chosen, planned)) }
+        if chosen.links.is_empty() {
+            fault.evidence.note = "there is no link between nodes".to_owned();
+            return None;
+        }
+        Some((chosen, planned))
     }
 
-    fn lives(&self, node: &str) -> bool {
+    pub fn lives(&self, node: &str) -> bool {
         matches!(self.cluster.state(node), ProcessState::Running | ProcessState::Stopped)
     }
 

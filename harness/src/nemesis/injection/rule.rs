@@ -8,13 +8,26 @@
 use super::{PlannedFault, run::NemesisContext};
 use crate::{
     history::{Effect, Fault, Link},
+    nemesis::{Domain, Parameter, Parameters},
     net::{LinkCounters, Rule, grudge::Shape},
+    test::Test,
 };
 use std::{collections::BTreeMap, time::Duration};
 
 /// The shapes of all faults of links except partitions. All links, and the links of the leader, are drawn most often.
 pub(crate) const SHAPES: &[Shape] =
     &[Shape::All, Shape::All, Shape::Leader, Shape::Leader, Shape::One, Shape::Halves, Shape::OneWay];
+
+/// Returns the parameter of a fault that hits single messages, with the range from which it is drawn.
+pub(crate) const fn probability(mild: f64, severe: f64) -> Parameter {
+    let drawn = Domain::Number(mild, severe);
+    Parameter {
+        name: "probability",
+        summary: "the probability for each message",
+        allowed: Domain::Number(0.0, 1.0),
+        drawn,
+    }
+}
 
 /// The effect of a fault on its links.
 pub(crate) struct LinkEffect {
@@ -46,16 +59,17 @@ pub(crate) fn percent(probability: f64) -> String {
 /// Returns whether messages that are late by `time` can cause elections, which is assumed above a quarter of the
 /// shortest election timeout. At that delay, a round trip takes half of the timeout. Heartbeats are sent every third of
 /// the timeout, so they still arrive little more than half of it apart.
-pub(crate) fn is_late(context: &NemesisContext<'_>, time: Duration) -> bool {
-    time > Duration::from_millis(context.cluster.test().election_timeout_ms_min) / 4
+pub(crate) fn is_late(test: &Test, time: Duration) -> bool {
+    time > Duration::from_millis(test.election_timeout_ms_min) / 4
 }
 
 pub(crate) async fn inject(
     context: &NemesisContext<'_>,
     planned: &PlannedFault,
     fault: &mut Fault,
-    ruling: LinkEffect,
+    effect: fn(&Parameters, &Test) -> LinkEffect,
 ) {
+    let ruling = effect(&planned.parameters, context.cluster.test());
     let network = context.cluster.links();
     let Some((note, planned)) = begin(context, planned, fault, &ruling.phrase, ruling.impairs).await else { return };
     let before = network.counters();
@@ -83,13 +97,7 @@ pub(crate) async fn begin(
     phrase: &str,
     impairs: bool,
 ) -> Option<(String, PlannedFault)> {
-    let (chosen, planned) = match context.choose_links(planned, fault).await {
-        Ok(chosen) => chosen,
-        Err(why) => {
-            fault.evidence.note = why.to_owned();
-            return None;
-        }
-    };
+    let (chosen, planned) = context.choose_links(planned, fault).await?;
     fault.summary = format!("{phrase} on {}", chosen.phrase);
     if impairs {
         fault.links_impaired.clone_from(&chosen.links);

@@ -7,7 +7,12 @@ use super::{
     role::{self, ROLE},
     wait::Stage,
 };
-use crate::{cluster::Cluster, future::join_all, history::Fault, world::ProcessState};
+use crate::{
+    cluster::Cluster,
+    future::join_all,
+    history::{Effect, Fault},
+    world::OwnEnd,
+};
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,13 +34,9 @@ pub trait Sink: Send + Sync {
     /// Reports that a fault is over. It was undone, or its note says why it could not be. Its evidence is complete.
     fn healed(&self, fault: &Fault);
     /// Reports that a fault never came into force. Its note gives the reason.
-    fn skipped(&self, fault: &Fault) {
-        let _ = fault;
-    }
+    fn skipped(&self, _fault: &Fault) {}
     /// Reports the core: the nodes that are healed at the end of the run, because not all are.
-    fn core_chosen(&self, core: &[String]) {
-        let _ = core;
-    }
+    fn core_chosen(&self, _core: &[String]) {}
 }
 
 /// Injects the faults of a plan, and undoes each of them when its time is over. All of them are undone at once as soon
@@ -239,10 +240,7 @@ impl NemesisContext<'_> {
         fault: &mut Fault,
         notes: &mut Vec<String>,
     ) -> Option<(PlannedFault, Vec<String>)> {
-        let Some(planned) = self.await_victim(planned, &is_eligible).await else {
-            fault.evidence.note = format!("no node {lived} until the end");
-            return None;
-        };
+        let planned = self.await_victim(lived, &is_eligible, planned, fault).await?;
         let nodes = self.choose(&is_eligible, &planned, fault, notes).await;
         if nodes.is_empty() {
             fault.evidence.note = format!("the last node that {lived} was hit by another fault at that moment");
@@ -258,11 +256,7 @@ impl NemesisContext<'_> {
         fault: &mut Fault,
         notes: &mut Vec<String>,
     ) -> Option<(PlannedFault, Vec<String>)> {
-        let is_alive = |node: &str| {
-            let state = self.cluster.state(node);
-            matches!(state, ProcessState::Running | ProcessState::Stopped)
-                && !self.reservations.is_held(node, Reservation::Killed)
-        };
+        let is_alive = |node: &str| self.lives(node) && !self.reservations.is_held(node, Reservation::Killed);
         self.choose_awaited("lived", is_alive, planned, fault, notes).await
     }
 
@@ -290,6 +284,22 @@ impl NemesisContext<'_> {
         self.now() < planned.end_ns.saturating_add(overtime)
     }
 
+    /// Records and reports that a fault begins now, whose effect is measured later.
+    pub fn begin(&self, fault: &mut Fault, note: &str) {
+        fault.started = Some(self.now());
+        fault.evidence.effect = Effect::Indeterminate;
+        fault.evidence.note = note.to_owned();
+        self.tell(fault);
+    }
+
+    /// Reserves nodes that are about to die, so that no other fault that ends processes chooses them as well.
+    pub fn expect_deaths(&self, nodes: &[String]) {
+        for node in nodes {
+            self.reservations.take(node, Reservation::Killed);
+            self.cluster.expect(node, OwnEnd::Killed);
+        }
+    }
+
     /// Reports that a fault is in force.
     pub fn tell(&self, fault: &Fault) {
         self.sink.started(fault);
@@ -298,11 +308,18 @@ impl NemesisContext<'_> {
 
     /// Waits until there is a node that a fault can affect. If other faults have killed all nodes, this fault begins
     /// when the first node is back, and keeps its duration. Returns `None` if the run was stopped before.
-    pub async fn await_victim(&self, planned: &PlannedFault, is_victim: impl Fn(&str) -> bool) -> Option<PlannedFault> {
+    pub(super) async fn await_victim(
+        &self,
+        lived: &str,
+        is_victim: impl Fn(&str) -> bool,
+        planned: &PlannedFault,
+        fault: &mut Fault,
+    ) -> Option<PlannedFault> {
         let mut planned = planned.clone();
         let length = planned.end_ns.saturating_sub(planned.start_ns);
         while !self.cluster.nodes().iter().any(|node| is_victim(node)) {
             if !self.wait_until(self.now() + POLL_NS).await {
+                fault.evidence.note = format!("no node {lived} until the end");
                 return None;
             }
             planned.end_ns = self.now() + length;
