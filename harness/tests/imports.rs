@@ -1,6 +1,7 @@
 //! Holds the structure of the sources: which module may import which, and where the knowledge of one protocol and of one
 //! system may stand. Only code is read, not comments and not tests.
 
+use harness::nemesis::FAMILIES;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -93,6 +94,10 @@ const OWN_TEXTS: &[&str] = &[
 ];
 const OWN_TEXTS_ALLOWED_IN: &[&str] =
     &["harness/src/client/resp", "harness/src/system/raft", "harness/src/system/redis_sentinel"];
+
+/// The sources of all crates but the node.
+const CRATES: [&str; 7] =
+    ["bench/src", "checker/src", "harness/src", "plan/src", "reports/src", "src", "workloads/src"];
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").to_owned()
@@ -327,9 +332,8 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
 #[test]
 fn only_its_own_folder_and_the_registry_know_which_system_a_test_has() {
     let (workspace, identities) = (workspace(), identities());
-    let folders = ["bench/src", "checker/src", "harness/src", "plan/src", "reports/src", "src", "workloads/src"];
     let mut offences = Vec::new();
-    for (path, code) in folders.iter().flat_map(|folder| sources(&workspace.join(folder))) {
+    for (path, code) in CRATES.iter().flat_map(|folder| sources(&workspace.join(folder))) {
         let path = path.strip_prefix(&workspace).expect("a path inside");
         let found = asks_for_identity(path, &code, &identities);
         offences.extend(found.iter().map(|word| format!("{}: {word}", path.display())));
@@ -358,4 +362,102 @@ fn each_way_to_ask_for_a_system_is_noticed() {
         assert!(!asks("harness/src/runner/mod.rs", code), "{code}");
     }
     assert!(!asks("harness/src/system/nats/client.rs", "NatsSystem.name() == \"nats\""));
+}
+
+/// The places that may name any nemesis.
+const NAME_NEMESES: &[&str] = &[
+    "harness/src/nemesis/faults",
+    "plan/src/registry.rs",
+    // Help has examples.
+    "src/program/help.rs",
+];
+
+/// The public constants that stand for nemeses. All others are private to their folder, so the compiler refuses them.
+const NEMESIS_CONSTANTS: [&str; 2] = ["UPGRADE", "NEMESES"];
+
+/// Other files, each with the names that it may contain.
+const NAMES_ALLOWED: &[(&str, &str)] = &[
+    // Stored runs and programs of others may lack the fields that replace these names.
+    ("checker/src/history/processes.rs", "disk membership pause restart transfer upgrade"),
+    ("harness/src/test/equipment.rs", "NEMESES clients clock membership"),
+    ("harness/src/disk/mod.rs", "NEMESES disk file-crash power"),
+    // The challenges prescribe their faults.
+    ("plan/src/maelstrom/challenge.rs", "partition"),
+    // An operation of the bank.
+    ("checker/src/durability/bank.rs", "transfer"),
+    ("checker/src/invariants/bank.rs", "transfer"),
+    ("checker/src/visibility.rs", "transfer"),
+    ("harness/src/client", "transfer"),
+    ("harness/src/doctor/operations.rs", "transfer"),
+    ("plan/src/check/fitting.rs", "transfer"),
+    ("workloads/src/bank.rs", "transfer"),
+    // The setting for operations per second.
+    ("harness/src/search/space.rs", "rate"),
+    ("plan/src/reproduce.rs", "rate"),
+    // The clients, as an end of links or as a column.
+    ("harness/src/net/switch/mod.rs", "clients"),
+    ("reports/src/html/messages.rs", "clients"),
+    ("bench/src/experiment", "clients"),
+    // The action that has failed, in a message.
+    ("harness/src/world/processes", "kill pause"),
+    ("harness/src/doctor/system.rs", "restart"),
+    // A function that only unit tests have.
+    ("harness/src/shrink/mod.rs", "kill"),
+    // An operation on a file or on a log.
+    ("harness/src/nemesis/plan/event.rs", "truncate"),
+    ("checker/src/history/trace/line.rs", "truncate"),
+    // A thread, the extension of a folder, a word of a program's output, a button, and an option.
+    ("harness/src/clock/node_clock.rs", "clock"),
+    ("harness/src/disk/node_disk.rs", "disk"),
+    ("harness/src/system/described/verdict.rs", "corrupt"),
+    ("reports/src/html/history.rs", "reset"),
+    ("src/cli.rs", "partition"),
+];
+
+/// Returns the names of nemeses and of kinds of faults that some code uses: as a text, in a list such as `"kill,pause"`,
+/// after the word `nemesis` in a longer text, or through a constant.
+fn named_faults(code: &str) -> BTreeSet<&'static str> {
+    let words = words(code);
+    let texts = words.iter().filter_map(|(word, _)| word.strip_prefix('"')?.strip_suffix('"'));
+    let options = code.split("nemesis ").skip(1).filter_map(|rest| rest.split([' ', '"', '`']).next());
+    let used: BTreeSet<&str> = texts.chain(options).flat_map(|text| text.split([',', '+'])).collect();
+    let names = FAMILIES.iter().flat_map(|family| family.kinds.iter().map(|kind| kind.name).chain([family.name]));
+    let constants = NEMESIS_CONSTANTS.into_iter().filter(|constant| words.iter().any(|(word, _)| word == constant));
+    names.filter(|name| used.contains(name)).chain(constants).collect()
+}
+
+#[test]
+fn only_its_own_folder_and_the_registry_name_a_nemesis() {
+    let workspace = workspace();
+    let allowed = NAMES_ALLOWED.iter().flat_map(|(place, names)| names.split(' ').map(move |name| (*place, name)));
+    let mut unused: BTreeSet<_> = allowed.clone().collect();
+    let mut offences = Vec::new();
+    for (path, code) in CRATES.iter().flat_map(|folder| sources(&workspace.join(folder))) {
+        let path = path.strip_prefix(&workspace).expect("a path inside");
+        if NAME_NEMESES.iter().any(|place| path.starts_with(place)) {
+            continue;
+        }
+        for name in named_faults(&code) {
+            match allowed.clone().find(|(place, allowed)| path.starts_with(place) && *allowed == name) {
+                Some(allowance) => _ = unused.remove(&allowance),
+                None => offences.push(format!("{}: {name}", path.display())),
+            }
+        }
+    }
+    assert!(offences.is_empty(), "these files have to ask the `FaultKind` instead:\n{}", offences.join("\n"));
+    assert!(unused.is_empty(), "remove these from `NAMES_ALLOWED`: {unused:?}");
+}
+
+#[test]
+fn each_way_to_name_a_nemesis_is_noticed() {
+    for (code, names) in [
+        ("fault.nemesis == \"file-crash\"", "file-crash"),
+        ("match kind.name { \"torn\" | \"slow-sync\" => 1 }", "slow-sync torn"),
+        ("json!({\"nemesis\": \"kill\"})", "kill"),
+        ("parse(\"--nodes 3 --nemesis flap,loss\")", "flap loss"),
+        ("kind == &nemesis::UPGRADE", "UPGRADE"),
+        ("let delay = cluster.kill(node); say(\"the disk is full\")", ""),
+    ] {
+        assert_eq!(Vec::from_iter(named_faults(code)).join(" "), names, "{code}");
+    }
 }
