@@ -31,8 +31,10 @@ pub fn cuts(faults: &[PlannedFault]) -> Vec<Cut> {
     let all = faults.len();
     let episodes = episodes(faults);
     let count = episodes.last().map_or(0, |last| last + 1);
+    // Halving also removes episodes sooner if most of them are single faults.
+    let are_tried = count <= FEW_FAULTS || count <= EPISODES_MAX && 2 * all >= 3 * count;
     // The cause is mostly among the last faults before the violation.
-    let last_first = || (0..count).rev().filter(|_| count <= EPISODES_MAX);
+    let last_first = || (0..count).rev().filter(|_| are_tried);
     let mut cuts = Vec::from_iter(only(faults).filter(|_| causes(faults).len() <= FEW_CAUSES));
     cuts.extend(
         last_first().map(|one| Cut::new(format!("with episode {} alone", one + 1), faults, |it| episodes[it] == one)),

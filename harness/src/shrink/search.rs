@@ -258,7 +258,7 @@ impl<R: TrialRunner> Search<'_, R> {
         }
     }
 
-    /// Removes as many faults as possible. A part of a rejected candidate is not tried in the same pass.
+    /// Removes as many faults as possible. The parts of a rejected candidate are tried last.
     ///
     /// In the first pass, the idle time that a removed fault leaves behind is removed too. A fault may then seem
     /// necessary only because of the time that it takes. So in a second pass, all other faults keep their times.
@@ -266,11 +266,18 @@ impl<R: TrialRunner> Search<'_, R> {
         let whole = self.current().clone();
         let mut left = Vec::from_iter(0..whole.faults.len());
         let mut rejected = Vec::<Vec<usize>>::new();
+        let is_within = |part: &[usize], other: &[usize]| part.iter().all(|place| other.contains(place));
         while !self.is_over() {
             let parts = cuts(&whole.keeping(|place| left.contains(&place)).faults).into_iter();
             let mut parts = parts.map(|cut| Cut { kept: cut.kept.iter().map(|place| left[*place]).collect(), ..cut });
-            let is_open = |cut: &Cut| !rejected.iter().any(|other| cut.kept.iter().all(|place| other.contains(place)));
-            let Some(Cut { change, kept }) = parts.find(is_open) else { break };
+            let is_open = |cut: &Cut| !rejected.iter().any(|other| is_within(&cut.kept, other));
+            let Some(Cut { change, kept }) = parts.find(is_open) else {
+                // A rejection may have been bad luck. Those of larger scenarios are no proof for this one.
+                if rejected.extract_if(.., |other| !is_within(other, &left)).count() == 0 {
+                    break;
+                }
+                continue;
+            };
             let part = whole.keeping(|place| kept.contains(&place));
             match self.attempt(&change, if keeps_times { part } else { self.tempo.tightened(&part) })? {
                 true => left = kept,
