@@ -13,7 +13,7 @@ use harness::{
 use serde::{Deserialize, de::IgnoredAny};
 use std::{
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
 };
 
 /// Returns the system that the user has chosen, and its file unless it is built in. A value that ends in `.toml` or
@@ -76,19 +76,34 @@ struct MaelstromFile {
     _test: IgnoredAny,
 }
 
+/// Makes a system for one test. Tests cannot share one, because it knows their nodes.
+type Constructor = Box<dyn Fn() -> Result<Arc<dyn System>, String> + Send>;
+
+/// The last file that was parsed. The tests of a series all have the same one.
+static PARSED: Mutex<Option<(SystemFile, Constructor)>> = Mutex::new(None);
+
 fn of_file(file: &SystemFile) -> Result<Arc<dyn System>, String> {
-    let name = file.path.file_stem().unwrap_or_default().to_string_lossy();
-    let folder = file.path.parent().unwrap_or(Path::new("/"));
+    match &mut *PARSED.lock().unwrap_or_else(PoisonError::into_inner) {
+        Some((known, construct)) if known == file => construct(),
+        last => last.insert((file.clone(), parse(file)?)).1(),
+    }
+}
+
+fn parse(file: &SystemFile) -> Result<Constructor, String> {
+    let name = file.path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let folder = file.path.parent().unwrap_or(Path::new("/")).to_owned();
     if toml_text::parse::<toml::Table>(&file.text)?.contains_key("maelstrom") {
         let MaelstromFile { maelstrom, .. } = toml_text::parse(&file.text)?;
         SystemDefaults::of(Some(file))?;
-        let system = MaelstromSystem::new(name, maelstrom, folder);
-        return system.obstacle().map_or(Ok(Arc::new(system)), Err);
+        return Ok(Box::new(move || {
+            let system = MaelstromSystem::new(&name, maelstrom.clone(), &folder);
+            system.obstacle().map_or(Ok(Arc::new(system)), Err)
+        }));
     }
     let description: Description = toml_text::parse(&file.text)?;
     description.check().map_err(|mistake| toml_text::at(&file.text, &mistake.path, &mistake.sentence))?;
     SystemDefaults::of(Some(file))?;
-    Ok(Arc::new(DescribedSystem::new(name, description, folder)))
+    Ok(Box::new(move || Ok(Arc::new(DescribedSystem::new(&name, description.clone(), &folder)))))
 }
 
 #[cfg(test)]
