@@ -203,10 +203,6 @@ impl<'a> Search<'a> {
             || self.variants.first().usual.fail_fast && self.has_finding()
     }
 
-    pub(super) fn is_over(&self) -> bool {
-        self.is_ended() || self.left().is_zero()
-    }
-
     pub(super) fn left(&self) -> Duration {
         self.budget.saturating_sub(self.start.elapsed())
     }

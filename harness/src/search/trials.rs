@@ -141,7 +141,7 @@ impl Search<'_> {
     }
 
     fn next(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
-        if self.is_over() {
+        if self.is_ended() || self.left().is_zero() {
             return Ok(None);
         }
         if self.state.profile.is_none() {

@@ -3,6 +3,7 @@
 use super::{
     Tempo,
     cut::{beginning_before, retained},
+    tempo::LEAD,
 };
 use crate::{
     nemesis::{PlannedFault, Wait, earliest},
@@ -115,7 +116,7 @@ impl Scenario {
 
     /// Returns the scenario with the time before the first fault reduced to a short pause.
     pub fn moved_up(&self) -> Scenario {
-        Tempo::default().moved_up(self)
+        self.without_idleness(LEAD.as_nanos() as u64, u64::MAX)
     }
 
     /// Returns the scenario with each period without an active fault reduced to a short pause.

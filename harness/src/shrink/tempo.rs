@@ -12,7 +12,7 @@ const MARGIN: Duration = Duration::from_millis(500);
 /// The maximum length to which a fault is extended.
 const PROLONGED_MAX: Duration = Duration::from_secs(2);
 /// The time before the first fault in which a healthy cluster is left alone.
-const LEAD: Duration = Duration::from_millis(300);
+pub(super) const LEAD: Duration = Duration::from_millis(300);
 /// The time between two faults that do not overlap, in which the cluster is left alone.
 const GAP: Duration = Duration::from_millis(400);
 
@@ -61,10 +61,6 @@ impl Tempo {
         let length = fault.end_ns - fault.start_ns;
         alone.time_limit_ns = earliest(&alone.faults)[0] + length + self.ns(MARGIN);
         Some(self.tightened(&alone))
-    }
-
-    pub(super) fn moved_up(self, scenario: &Scenario) -> Scenario {
-        scenario.without_idleness(self.ns(LEAD), u64::MAX)
     }
 
     pub(super) fn tightened(self, scenario: &Scenario) -> Scenario {
