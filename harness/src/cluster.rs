@@ -14,7 +14,7 @@ pub(crate) use tail::Tail;
 use crate::{
     client::Endpoint,
     disk::{NodeDisk, Wound},
-    machine,
+    lock, machine,
     net::{Pipes, Post, ProxyThread},
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, System},
@@ -32,7 +32,7 @@ use std::{
     net::SocketAddr,
     ops::Deref,
     process::Command,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
 use tokio::time::timeout;
@@ -90,10 +90,10 @@ impl Cluster {
                 let pipes = Pipes::of(test).map_err(WorldError::Pipes)?;
                 let post = pipes.post().clone();
                 system.use_pipes(post.clone());
-                return Cluster::start_with(piped::open(pipes, test, run)?, Some(post), system, test).await;
+                return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test).await;
             }
         };
-        Cluster::start_in(world, system, test).await
+        Cluster::start_in(world, None, system, test).await
     }
 
     /// Starts a cluster behind proxies that run on a separate thread. The nodes write no traces.
@@ -106,7 +106,7 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::UntracedProxies(proxies), test, run).await?, system, test).await
+        Cluster::start_in(local::open(Wiring::UntracedProxies(proxies), test, run).await?, None, system, test).await
     }
 
     /// Starts a cluster whose nodes connect to each other directly, and write no traces.
@@ -114,7 +114,7 @@ impl Cluster {
     /// # Errors
     /// As for [`Cluster::start`].
     pub async fn start_direct(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, system, test).await
+        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test).await
     }
 
     /// Starts a cluster in a sandbox, whatever network and faults the test names. If `has_bridge`, a kernel bridge replaces
@@ -129,14 +129,10 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, system, test).await
+        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test).await
     }
 
-    async fn start_in(world: ProcessWorld, system: Arc<dyn System>, test: &Test) -> Result<Cluster, WorldError> {
-        Cluster::start_with(world, None, system, test).await
-    }
-
-    async fn start_with(
+    async fn start_in(
         world: ProcessWorld,
         post: Option<Post>,
         system: Arc<dyn System>,
@@ -292,11 +288,11 @@ impl Cluster {
 
     /// Makes a node run the programs of [`Test::upgrade_to`] from its next start on.
     pub fn upgrade(&self, node: &str) {
-        self.upgraded.lock().unwrap_or_else(PoisonError::into_inner).insert(node.to_owned());
+        lock(&self.upgraded).insert(node.to_owned());
     }
 
     pub fn is_upgraded(&self, node: &str) -> bool {
-        self.upgraded.lock().unwrap_or_else(PoisonError::into_inner).contains(node)
+        lock(&self.upgraded).contains(node)
     }
 
     fn start_as(&self, spec: &NodeSpec, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
@@ -391,7 +387,7 @@ impl Cluster {
             };
             statuses.push((node.clone(), status));
         }
-        self.known_leaders().note(self.now(), &statuses);
+        lock(&self.leaders).note(self.now(), &statuses);
         statuses
     }
 
@@ -403,11 +399,7 @@ impl Cluster {
 
     /// Returns each leader that the statuses have shown, with the time at which it was first seen.
     pub(crate) fn leaders(&self) -> Vec<(Instant, String)> {
-        self.known_leaders().seen.clone()
-    }
-
-    fn known_leaders(&self) -> MutexGuard<'_, leaders::Leaders> {
-        self.leaders.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.leaders).seen.clone()
     }
 
     /// Returns the node that reports that it leads, and its status. If there are several, this is the one with the
@@ -415,7 +407,7 @@ impl Cluster {
     pub async fn leader_status(&self) -> Option<(String, NodeStatus)> {
         let answers = self.statuses().await.into_iter().filter_map(|(node, status)| Some((node, status.ok()?)));
         let claims = answers.filter(|(_, status)| status.role == "leader");
-        claims.max_by_key(|(node, status)| (status.term, self.known_leaders().recency(node)))
+        claims.max_by_key(|(node, status)| (status.term, lock(&self.leaders).recency(node)))
     }
 
     /// Returns the leader, as [`Cluster::leader_status`] does, and its term.

@@ -67,6 +67,7 @@ pub mod doctor;
 pub mod exit;
 pub mod future;
 pub mod generator;
+mod lock;
 pub mod machine;
 mod mask;
 mod nearest;
@@ -92,6 +93,7 @@ pub mod words;
 pub mod workload;
 pub mod world;
 
+use lock::lock;
 pub use nearest::nearest;
 pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
 

@@ -80,10 +80,7 @@ impl Generator for Additions {
         }
     }
 
-    /// Reads the keys that were used, and then all of them again: if the first read of a key is
-    /// wrong, the second one contradicts it.
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.for_final_reads();
-        keys.iter().chain(&keys).map(|key| Invocation::new(READ, json!([key, null]))).collect()
+        self.keys.read_twice()
     }
 }

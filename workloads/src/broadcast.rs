@@ -5,7 +5,7 @@ use harness::{
     checker::{self, Checker},
     client::DataType,
     generator::{Generator, Invocation, Next},
-    history::{Event, ProcessId},
+    history::ProcessId,
     seed::rng,
     test::Test,
     workload::Workload,
@@ -64,8 +64,6 @@ impl Generator for Elements {
         self.added += 1;
         Next::Invoke(Invocation::new(self.add, json!([KEY, self.added - 1])))
     }
-
-    fn complete(&mut self, _completion: &Event) {}
 
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         vec![read()]

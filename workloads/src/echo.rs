@@ -4,7 +4,7 @@ use harness::{
     checker::{Budget, CheckResult, Checker, Record, Violation, WitnessOperation},
     client::DataType,
     generator::{Generator, Invocation, Next},
-    history::{Event, Operation, Outcome, ProcessId},
+    history::{Operation, Outcome, ProcessId},
     test::Test,
     workload::Workload,
 };
@@ -60,6 +60,4 @@ impl Generator for Texts {
         self.0 += 1;
         Next::Invoke(Invocation::new(ECHO, format!("Text number {}", self.0).into()))
     }
-
-    fn complete(&mut self, _completion: &Event) {}
 }

@@ -66,11 +66,21 @@ struct Clients {
 }
 
 #[derive(Default)]
-struct Consumer {
+pub(crate) struct Consumer {
     /// The offset from which each of its logs is polled next.
-    positions: Map<String, Value>,
+    pub positions: Map<String, Value>,
     /// The highest offsets of the last poll, until they are committed.
-    uncommitted: Map<String, Value>,
+    pub uncommitted: Map<String, Value>,
+}
+
+impl Consumer {
+    /// Takes the messages that a poll has returned from a log. Returns the offset of the last one.
+    pub fn polled(&mut self, key: &str, messages: &Value) -> Option<i64> {
+        let last = messages.as_array()?.last()?[0].as_i64()?;
+        self.positions.insert(key.to_owned(), last.saturating_add(1).into());
+        self.uncommitted.insert(key.to_owned(), last.into());
+        Some(last)
+    }
 }
 
 fn number(key: &str) -> String {
@@ -108,10 +118,7 @@ impl Generator for Clients {
             consumer.positions = answer.iter().map(start).collect();
         }
         for (key, messages) in answer.iter().filter(|_| f == POLL) {
-            if let Some(last) = messages.as_array().and_then(|messages| messages.last()?[0].as_i64()) {
-                consumer.positions.insert(key.clone(), last.saturating_add(1).into());
-                consumer.uncommitted.insert(key.clone(), last.into());
-            }
+            consumer.polled(key, messages);
         }
     }
 

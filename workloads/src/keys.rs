@@ -1,7 +1,10 @@
 //! The keys in use: a window that slides over `k1`, `k2`, …, unless the conventions of the test have other names.
 
-use harness::test::{Conventions, Test};
-use serde_json::Value;
+use harness::{
+    generator::Invocation,
+    test::{Conventions, Test},
+};
+use serde_json::{Value, json};
 use std::collections::VecDeque;
 
 /// The number of operations after which a key is retired.
@@ -91,6 +94,13 @@ impl Keys {
         let Conventions { key_count, writes_per_key, .. } = test.conventions();
         let active = key_count.unwrap_or((test.concurrency / 3).max(2));
         Keys::of(test, active).retiring_after(writes_per_key.unwrap_or(OPERATIONS_MAX))
+    }
+
+    /// Returns reads of the keys that were used, and then of all of them again: if the first read of a key is wrong, the
+    /// second one contradicts it.
+    pub(crate) fn read_twice(&self) -> Vec<Invocation> {
+        let keys = self.for_final_reads();
+        keys.iter().chain(&keys).map(|key| Invocation::new("read", json!([key, null]))).collect()
     }
 
     /// Returns the name of the key at position `slot`.

@@ -123,8 +123,7 @@ impl Generator for LockGenerator {
 
     /// Reads twice what was written under the locks that were used.
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
-        let keys = self.keys.for_final_reads();
-        keys.iter().chain(&keys).map(|key| Invocation::new(READ, json!([key, null]))).collect()
+        self.keys.read_twice()
     }
 }
 

@@ -5,7 +5,7 @@ use harness::{
     checker::{Checker, objects::ObjectKind, promise::Eventual},
     client::DataType,
     generator::{Generator, Invocation, Next},
-    history::{Event, ProcessId},
+    history::ProcessId,
     seed::rng,
     test::Test,
     workload::Workload,
@@ -60,8 +60,6 @@ impl Generator for Deltas {
             false => read(),
         })
     }
-
-    fn complete(&mut self, _completion: &Event) {}
 
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         vec![read()]

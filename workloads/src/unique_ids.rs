@@ -7,7 +7,7 @@ use harness::{
     checker::{self, Checker},
     client::DataType,
     generator::{Generator, Invocation, Next},
-    history::{Event, ProcessId},
+    history::ProcessId,
     test::Test,
     workload::Workload,
 };
@@ -50,8 +50,6 @@ impl Generator for Ids {
     fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
         Next::Invoke(generate())
     }
-
-    fn complete(&mut self, _completion: &Event) {}
 
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         vec![generate(); FINAL]

@@ -69,16 +69,14 @@ impl<C: Connection> Client for ConnectionClient<C> {
         Box::pin(async move {
             let result = self.attempt(operation, Instant::now() + timeout).await;
             let node = self.connection.as_ref().map_or(self.home, C::node);
-            let is_unavailable = result.as_ref().is_err_and(CallError::is_unavailable);
-            if is_unavailable {
+            if result.as_ref().is_err_and(CallError::is_unavailable) {
                 self.home = (self.home + 1) % self.spec.homes;
             }
             if !matches!(result, Ok(_) | Err(CallError::Refused(_))) {
                 // A late reply to this request must not be taken for the reply to the next one.
                 self.connection = None;
             }
-            let completion = result.unwrap_or_else(|error| Completion::error(operation.value.clone(), &error));
-            Answer { node: self.spec.nodes[node].name.clone(), completion, is_unavailable }
+            Answer::of(result, operation, self.spec.nodes[node].name.clone())
         })
     }
 }

@@ -2,13 +2,13 @@
 
 use super::Cluster;
 use crate::{
+    lock,
     test::{NodeSpec, PeerSpec},
     world::WorldError,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
-    sync::{MutexGuard, PoisonError},
 };
 
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Cluster {
             Err(source) if source.kind() != io::ErrorKind::NotFound => {
                 return Err(WorldError::File { node: node.to_owned(), path: spec.data.clone(), source });
             }
-            _ => self.joiners().erased.insert(node.to_owned()),
+            _ => lock(&self.joiners).erased.insert(node.to_owned()),
         };
         self.disk(node).inspect(|disk| disk.sync_all());
         self.clear_memory(node);
@@ -54,20 +54,16 @@ impl Cluster {
         };
         let (peers, spares): (Vec<_>, Vec<_>) = spec.peers.iter().chain(&spec.spares).partition(is_kept);
         let (peers, spares) = (peers.into_iter().cloned().collect(), spares.into_iter().cloned().collect());
-        self.joiners().specs.insert(node.to_owned(), NodeSpec { joins: true, peers, spares, ..spec.clone() });
+        lock(&self.joiners).specs.insert(node.to_owned(), NodeSpec { joins: true, peers, spares, ..spec.clone() });
     }
 
     /// Returns the configuration for the next start of a node.
     pub(super) fn current_spec(&self, node: &str) -> NodeSpec {
-        self.joiners().specs.get(node).unwrap_or(self.spec(node)).clone()
+        lock(&self.joiners).specs.get(node).unwrap_or(self.spec(node)).clone()
     }
 
     /// Returns whether this is the first start of a node since its data was deleted.
     pub(super) fn take_erased(&self, node: &str) -> bool {
-        self.joiners().erased.remove(node)
-    }
-
-    fn joiners(&self) -> MutexGuard<'_, Joiners> {
-        self.joiners.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.joiners).erased.remove(node)
     }
 }

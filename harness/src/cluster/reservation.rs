@@ -1,10 +1,8 @@
 //! Reservations of nodes by faults that keep them down. Several faults can hold the same node. It is brought back when
 //! the last of them releases it.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard},
-};
+use crate::lock;
+use std::{collections::BTreeMap, sync::Mutex};
 
 /// The way in which a fault holds a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,23 +18,19 @@ pub(crate) struct Reservations(Mutex<BTreeMap<(String, Reservation), u32>>);
 impl Reservations {
     /// Reserves a node for a fault. Must be called before the node is touched, so that other faults know in time.
     pub fn take(&self, node: &str, kind: Reservation) {
-        *self.lock().entry((node.to_owned(), kind)).or_default() += 1;
+        *lock(&self.0).entry((node.to_owned(), kind)).or_default() += 1;
     }
 
     /// Releases a node. Returns whether this was the last reservation, so that the node is to be brought back.
     pub fn release(&self, node: &str, kind: Reservation) -> bool {
-        let mut reservations = self.lock();
+        let mut reservations = lock(&self.0);
         let count = reservations.entry((node.to_owned(), kind)).or_default();
         *count = count.saturating_sub(1);
         *count == 0
     }
 
     pub fn is_held(&self, node: &str, kind: Reservation) -> bool {
-        self.lock().get(&(node.to_owned(), kind)).is_some_and(|count| *count > 0)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, Reservation), u32>> {
-        self.0.lock().expect("no panic while they are counted")
+        lock(&self.0).get(&(node.to_owned(), kind)).is_some_and(|count| *count > 0)
     }
 }
 

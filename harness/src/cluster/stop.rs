@@ -5,6 +5,7 @@ use super::{Cluster, POLL, reservation::Reservation};
 use crate::{
     disk::{DiskError, Wound},
     future::join_all,
+    lock,
     system::LogRules,
     world::{ProcessState, UnexpectedExit},
 };
@@ -12,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     convert::Infallible,
     future::pending,
-    sync::{MutexGuard, PoisonError},
+    sync::MutexGuard,
     time::{Duration, Instant},
 };
 
@@ -164,7 +165,7 @@ impl Cluster {
 
     /// Returns the ends so far. It divides the new ones, so it has to run before an error or damage is forgotten.
     fn ends(&self) -> MutexGuard<'_, Ends> {
-        let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ends = lock(&self.ends);
         for exit in self.world.unexpected_exits() {
             let is_known = ends.crashes.contains(&exit) || ends.excused_ends.contains(&exit);
             if is_known || ends.stops.iter().any(|stop| stop.exit == exit) {

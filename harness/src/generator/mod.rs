@@ -18,7 +18,7 @@ pub trait Generator: Send {
 
     /// Informs the generator of a completion (`ok`, `fail` or `info`), so that later operations can depend on the
     /// result.
-    fn complete(&mut self, completion: &Event);
+    fn complete(&mut self, _completion: &Event) {}
 
     /// Returns the operations to run after the cluster has recovered. They observe whether operations of unknown
     /// outcome took effect.

@@ -2,24 +2,18 @@
 //! forwards bytes without interpreting them, so it cannot drop some of them and continue. A connection that was
 //! affected by a cut is therefore reset when the cut is over, and never resumed.
 
-use super::outlet::reset_on_close;
-use crate::machine;
+use super::{outlet::reset_on_close, proxy::OpenProxy};
+use crate::{lock, machine};
 use std::{
     collections::BTreeMap,
     io,
-    net::{Ipv4Addr, SocketAddr},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
-    },
-    time::Duration,
+    net::SocketAddr,
+    sync::{Arc, Mutex},
 };
 use tokio::{
     io::{AsyncReadExt, copy_bidirectional},
-    net::{TcpListener, TcpStream},
+    net::TcpStream,
     sync::watch,
-    task::{AbortHandle, JoinSet},
-    time::sleep,
 };
 
 /// The counts of the proxies of some nodes.
@@ -31,21 +25,28 @@ pub struct ClientProxyCounters {
     pub bytes_dropped: u64,
 }
 
+impl ClientProxyCounters {
+    pub(super) fn total(parts: impl Iterator<Item = ClientProxyCounters>) -> ClientProxyCounters {
+        parts.fold(ClientProxyCounters::default(), |sum, part| ClientProxyCounters {
+            connections_cut: sum.connections_cut + part.connections_cut,
+            bytes_dropped: sum.bytes_dropped + part.bytes_dropped,
+        })
+    }
+}
+
 /// The proxies in front of some nodes. Dropping them closes every connection.
 #[derive(Default)]
 pub struct ClientProxies(BTreeMap<String, ClientProxy>);
 
 struct ClientProxy {
-    address: SocketAddr,
+    open: OpenProxy,
     shared: Arc<Shared>,
-    task: AbortHandle,
 }
 
 struct Shared {
     node: SocketAddr,
     state: watch::Sender<State>,
-    connections_cut: AtomicU64,
-    bytes_dropped: AtomicU64,
+    counters: Mutex<ClientProxyCounters>,
 }
 
 /// The number of cuts in force, and the number of cuts ever made. The latter reveals a cut that was over before a
@@ -64,20 +65,17 @@ impl ClientProxies {
     pub async fn open(nodes: Vec<(String, SocketAddr)>) -> io::Result<ClientProxies> {
         let mut proxies = BTreeMap::new();
         for (name, node) in nodes {
-            let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-            let address = listener.local_addr()?;
-            let (connections_cut, bytes_dropped) = (AtomicU64::default(), AtomicU64::default());
-            let state = watch::Sender::new(State::default());
-            let shared = Arc::new(Shared { node, state, connections_cut, bytes_dropped });
-            let task = tokio::spawn(accept(listener, shared.clone())).abort_handle();
-            proxies.insert(name, ClientProxy { address, shared, task });
+            let shared = Arc::new(Shared { node, state: watch::Sender::default(), counters: Mutex::default() });
+            let of_relays = shared.clone();
+            let open = OpenProxy::listen(move |client| relay(of_relays.clone(), client)).await?;
+            proxies.insert(name, ClientProxy { open, shared });
         }
         Ok(ClientProxies(proxies))
     }
 
     /// Returns the address at which clients reach a node, or `None` if it has no proxy.
     pub fn address(&self, node: &str) -> Option<SocketAddr> {
-        self.0.get(node).map(|proxy| proxy.address)
+        self.0.get(node).map(|proxy| proxy.open.address)
     }
 
     /// Cuts clients off from these nodes immediately, including existing connections. Cuts are counted, as in
@@ -96,39 +94,13 @@ impl ClientProxies {
 
     /// Returns the total counts of the proxies of these nodes.
     pub fn counters(&self, nodes: &[String]) -> ClientProxyCounters {
-        let proxies = || nodes.iter().filter_map(|node| self.0.get(node));
-        ClientProxyCounters {
-            connections_cut: proxies().map(|proxy| proxy.shared.connections_cut.load(Relaxed)).sum(),
-            bytes_dropped: proxies().map(|proxy| proxy.shared.bytes_dropped.load(Relaxed)).sum(),
-        }
+        ClientProxyCounters::total(nodes.iter().filter_map(|node| Some(*lock(&self.0.get(node)?.shared.counters))))
     }
 
     fn change(&self, nodes: &[String], change: impl Fn(&mut State)) {
         for proxy in nodes.iter().filter_map(|node| self.0.get(node)) {
             proxy.shared.state.send_modify(&change);
         }
-    }
-}
-
-impl Drop for ClientProxies {
-    fn drop(&mut self) {
-        self.0.values().for_each(|proxy| proxy.task.abort());
-    }
-}
-
-async fn accept(listener: TcpListener, shared: Arc<Shared>) {
-    // Dropped with this task, which ends every connection.
-    let mut relays = JoinSet::new();
-    loop {
-        match listener.accept().await {
-            Ok((client, _)) => drop(relays.spawn(relay(shared.clone(), client))),
-            // Most likely, there are too many open files, which is a temporary condition.
-            Err(error) => {
-                machine::note(&error);
-                sleep(Duration::from_millis(50)).await;
-            }
-        }
-        while relays.try_join_next().is_some() {}
     }
 }
 
@@ -143,7 +115,7 @@ async fn relay(shared: Arc<Shared>, mut client: TcpStream) {
         () = carry(&shared, &mut client, &mut node) => true,
     };
     if !is_over {
-        shared.connections_cut.fetch_add(1, Relaxed);
+        lock(&shared.counters).connections_cut += 1;
         drop_until_restored(&shared, &mut client, &mut state).await;
         reset_on_close(&client);
         node.iter().for_each(reset_on_close);
@@ -176,7 +148,7 @@ async fn drop_until_restored(shared: &Shared, client: &mut TcpStream, state: &mu
             biased;
             _ = state.wait_for(|now| now.cuts == 0) => return,
             read = client.read(&mut scratch), if is_open => match read {
-                Ok(count @ 1..) => drop(shared.bytes_dropped.fetch_add(count as u64, Relaxed)),
+                Ok(count @ 1..) => lock(&shared.counters).bytes_dropped += count as u64,
                 Ok(0) | Err(_) => is_open = false,
             },
         }
@@ -186,7 +158,9 @@ async fn drop_until_restored(shared: &Shared, client: &mut TcpStream, state: &mu
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
     use tokio::io::AsyncWriteExt;
+    use tokio::{net::TcpListener, time::sleep};
 
     async fn echo(listener: TcpListener) {
         while let Ok((mut stream, _)) = listener.accept().await {

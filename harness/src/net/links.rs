@@ -7,7 +7,9 @@ use std::ops::Deref;
 /// nodes.
 pub trait Links: Deref<Target = LinkTable> + Send + Sync {
     /// Returns whether clients can be cut off from this node.
-    fn can_cut_clients(&self, node: &str) -> bool;
+    fn can_cut_clients(&self, _node: &str) -> bool {
+        true
+    }
 
     /// Cuts clients off from these nodes, including existing connections. Cuts are counted, as in [`LinkTable::cut`].
     fn cut_clients(&self, nodes: &[String]);

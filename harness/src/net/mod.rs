@@ -40,6 +40,7 @@ pub(crate) use table::SetDirect;
 pub use thread::ProxyThread;
 
 use crate::{history::Link, machine::Mend};
+use proxy::OpenProxy;
 use std::{
     collections::BTreeMap,
     io,
@@ -47,7 +48,6 @@ use std::{
     ops::Deref,
     sync::{Arc, Mutex},
 };
-use tokio::task::AbortHandle;
 
 /// The reason why the network could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -69,11 +69,6 @@ pub struct Network {
     links: LinkTable,
     proxies: BTreeMap<Link, OpenProxy>,
     targets: BTreeMap<String, Target>,
-}
-
-struct OpenProxy {
-    address: SocketAddr,
-    task: AbortHandle,
 }
 
 impl Network {
@@ -115,14 +110,5 @@ impl Deref for Network {
 
     fn deref(&self) -> &LinkTable {
         &self.links
-    }
-}
-
-impl Drop for Network {
-    fn drop(&mut self) {
-        // The task of a proxy owns its listener and the tasks of its connections, so they all end with it.
-        for proxy in self.proxies.values() {
-            proxy.task.abort();
-        }
     }
 }

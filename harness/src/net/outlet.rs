@@ -62,7 +62,7 @@ impl Outlet {
                 Ok(stream) => self.stream = stream,
                 Err(error) => {
                     machine::note(&error);
-                    self.proxy.link.counters.undeliverable(ends.len());
+                    self.proxy.link.counters.lock().messages_undeliverable += ends.len() as u64;
                     return Err(End::Target);
                 }
             }
@@ -75,7 +75,7 @@ impl Outlet {
         let lost = ends.len() - forwarded;
         self.proxy.link.counters.forwarded(forwarded, bytes_forwarded);
         match result {
-            Err(End::Target) => self.proxy.link.counters.undeliverable(lost),
+            Err(End::Target) => self.proxy.link.counters.lock().messages_undeliverable += lost as u64,
             _ => self.proxy.link.counters.dropped(lost, bytes.len() - bytes_forwarded),
         }
         result.map(|()| forwarded)

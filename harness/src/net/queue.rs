@@ -90,16 +90,16 @@ impl Queue {
     /// there are any.
     pub fn admit(&mut self, message: &[u8], arrived: Instant, rules: &[ActiveRule], counters: &Counters) -> bool {
         let (copies, pushed) = (rules.iter().map(ActiveRule::copies).sum(), self.pushed);
-        counters.duplicated(copies);
+        counters.lock().messages_duplicated += copies as u64;
         for _ in 0..=copies {
             let mut fate = Fate::default();
             rules.iter().for_each(|rule| rule.decide(&mut fate));
             if fate.is_lost {
-                counters.lost(1);
+                counters.lock().messages_lost += 1;
                 continue;
             }
             let is_delayed = fate.holds.iter().any(|hold| !hold.is_overtaken && !hold.time.is_zero());
-            counters.delayed(usize::from(is_delayed));
+            counters.lock().messages_delayed += u64::from(is_delayed);
             self.push(message.to_vec(), arrived, fate);
         }
         self.pushed > pushed

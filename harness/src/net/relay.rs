@@ -48,10 +48,10 @@ pub(super) async fn run(proxy: Arc<Proxy>, source: TcpStream) {
     let (counters, waiting) = (&relay.proxy.link.counters, &relay.waiting);
     match end {
         End::Source => {}
-        End::Target => counters.undeliverable(waiting.len()),
-        End::Malformed => counters.malformed(),
+        End::Target => counters.lock().messages_undeliverable += waiting.len() as u64,
+        End::Malformed => counters.lock().malformed += 1,
         End::Reset => {
-            counters.reset();
+            counters.lock().resets += 1;
             counters.dropped(waiting.len(), waiting.bytes());
             relay.outlet.reset();
             reset_on_close(&relay.source);
@@ -164,14 +164,14 @@ impl Relay {
         }
         self.follow();
         let batch = self.waiting.take_due(Instant::now(), &self.state.borrow().rules, !self.has_corrupted);
-        self.proxy.link.counters.reordered(batch.reordered);
-        self.proxy.link.counters.throttled(batch.throttled);
+        self.proxy.link.counters.lock().messages_reordered += batch.reordered as u64;
+        self.proxy.link.counters.lock().messages_throttled += batch.throttled as u64;
         let delivered = self.outlet.deliver(&batch.bytes, &batch.ends).await;
         self.note(&batch.bytes, &batch.ends, delivered);
         let forwarded = delivered?;
         if batch.ends_corrupted && forwarded == batch.ends.len() {
             self.has_corrupted = true;
-            self.proxy.link.counters.corrupted(1);
+            self.proxy.link.counters.lock().messages_corrupted += 1;
         }
         Ok(())
     }
@@ -191,9 +191,7 @@ impl Relay {
     /// Applies the changes of the link to the waiting messages.
     fn follow(&mut self) {
         let (messages, bytes) = self.waiting.follow(&self.state.borrow());
-        if messages > 0 {
-            self.proxy.link.counters.dropped(messages, bytes);
-        }
+        self.proxy.link.counters.dropped(messages, bytes);
     }
 }
 

@@ -1,10 +1,11 @@
 //! Rules: what a link does to its messages besides forwarding them.
 
 use super::fate::{Fate, Flip, Hold};
+use crate::lock;
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 use std::{
     num::NonZeroU64,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{Mutex, MutexGuard},
     time::Duration,
 };
 use tokio::time::Instant;
@@ -172,7 +173,7 @@ impl ActiveRule {
 
     /// Returns until when the link is busy with the messages that it has carried, if this rule limits its rate.
     pub fn busy_until(&self) -> Option<Instant> {
-        matches!(self.rule, Rule::Rate { .. }).then(|| *self.busy_until.lock().unwrap_or_else(PoisonError::into_inner))
+        matches!(self.rule, Rule::Rate { .. }).then(|| *lock(&self.busy_until))
     }
 
     /// Records that the link carries this many bytes.
@@ -180,7 +181,7 @@ impl ActiveRule {
         let Rule::Rate { bytes_per_second } = self.rule else { return };
         let nanos = bytes as u128 * 1_000_000_000 / u128::from(bytes_per_second.get());
         let time = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));
-        let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut busy_until = lock(&self.busy_until);
         // Without the allowance, the timer would limit the rate of short messages, because its resolution is a
         // millisecond.
         let idle_since = now.checked_sub(RATE_ALLOWANCE).unwrap_or(now);
@@ -188,7 +189,7 @@ impl ActiveRule {
     }
 
     fn rng(&self) -> MutexGuard<'_, Xoshiro256PlusPlus> {
-        self.rng.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.rng)
     }
 }
 

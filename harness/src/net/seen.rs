@@ -1,11 +1,8 @@
 //! The last messages of a link, which show what the nodes told each other before a violation.
 
+use crate::lock;
 use serde::{Deserialize, Serialize};
-use std::{
-    collections::VecDeque,
-    sync::{Mutex, PoisonError},
-    time::Instant,
-};
+use std::{collections::VecDeque, sync::Mutex, time::Instant};
 
 /// The number of messages of a link that are kept. In a busy cluster, these are the messages of half a minute.
 const KEPT_MAX: usize = 16 << 10;
@@ -52,7 +49,7 @@ impl SeenMessages {
     pub fn add(&self, message: &[u8], passage: Passage) {
         let mut start = [0; BYTES_KEPT];
         start.iter_mut().zip(message).for_each(|(to, from)| *to = *from);
-        let mut seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = lock(&self.0);
         if seen.len() == KEPT_MAX {
             seen.pop_front();
         }
@@ -61,7 +58,7 @@ impl SeenMessages {
 
     /// Returns the messages of this period, in order.
     pub fn between(&self, start: Instant, end: Instant) -> Vec<SeenMessage> {
-        let seen = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let seen = lock(&self.0);
         seen.iter().filter(|message| (start..=end).contains(&message.moment)).cloned().collect()
     }
 }

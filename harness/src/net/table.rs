@@ -7,12 +7,12 @@ use super::{
     rule::{ActiveRule, Rule, RuleId},
     seen::{SeenMessage, SeenMessages},
 };
-use crate::{history::Link, seed};
+use crate::{history::Link, lock, seed};
 use std::{
     collections::BTreeMap,
     io,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
     time::Instant,
@@ -42,7 +42,7 @@ struct DirectWay {
 
 impl SharedLink {
     pub fn add_direct_way(&self, set: SetDirect) {
-        self.lock_direct().set = Some(set);
+        lock(&self.direct).set = Some(set);
         self.follow();
     }
 
@@ -53,16 +53,12 @@ impl SharedLink {
 
     /// Opens or closes the direct way, as the current faults demand.
     fn follow(&self) {
-        let mut direct = self.lock_direct();
+        let mut direct = lock(&self.direct);
         let shall_open = self.state.borrow().is_healthy();
         // If the way stays open by mistake, the counters show that the fault had no effect.
         if shall_open != direct.is_open && direct.set.as_ref().is_some_and(|set| set(shall_open).is_ok()) {
             direct.is_open = shall_open;
         }
-    }
-
-    fn lock_direct(&self) -> MutexGuard<'_, DirectWay> {
-        self.direct.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -182,7 +178,7 @@ impl LinkTable {
 
     /// Returns what each link has counted since the start.
     pub fn counters(&self) -> BTreeMap<Link, LinkCounters> {
-        self.links.iter().map(|(link, shared)| (link.clone(), shared.counters.read())).collect()
+        self.links.iter().map(|(link, shared)| (link.clone(), *shared.counters.lock())).collect()
     }
 
     /// Returns the messages that the links have seen in this period, as far as they are kept, in order of time.

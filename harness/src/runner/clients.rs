@@ -3,11 +3,12 @@
 //! A client leaves a node after an unknown outcome, and when the node is unavailable. So that no node is left without
 //! clients, one client stays at each node, if there are enough of them and the system does not redirect them anyway.
 
-use super::{Clock, watch::lock};
+use super::Clock;
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency},
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
+    lock,
     store::HistoryWriter,
     system::{Profile, System},
     test::ObservedClients,

@@ -18,7 +18,7 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
         if has_worked_before(&stop, cluster, facts) {
             facts.exits.push(stop.exit);
         } else {
-            prolong_cause(&stop, &mut facts.faults, facts.clock);
+            prolong_cause(&stop, &mut facts.progress.faults, facts.clock);
         }
     }
     facts.trouble = facts.trouble.take().or_else(|| harmful_refusal(cluster, facts));
@@ -87,7 +87,7 @@ fn harmful_refusal(cluster: &Cluster, facts: &Facts) -> Option<String> {
 /// programs do. A refusal during the first start has the time 0.
 fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
     let end = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
-    let (has_failed, end) = (end.is_some() || facts.not_recovered.is_some(), end.unwrap_or(u64::MAX));
+    let (has_failed, end) = (end.is_some() || facts.progress.not_recovered.is_some(), end.unwrap_or(u64::MAX));
     if end < refused {
         return false;
     }
@@ -98,7 +98,7 @@ fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts
         };
         return has_failed || writes(facts, refused, end).any(is_due);
     };
-    let downs = facts.faults.iter().filter(|fault| fault.nodes_down.contains(node));
+    let downs = facts.progress.faults.iter().filter(|fault| fault.nodes_down.contains(node));
     let has_lived_until_fault = downs.filter_map(|fault| fault.started).any(|time| (refused..end).contains(&time));
     has_failed && refused > 0 && !has_lived_until_fault && served < proof_time(cluster)
 }

@@ -1,11 +1,12 @@
 //! The final reads: after the faults, each node that answers reads is asked for all keys. A read that fails is repeated as a
 //! new operation, so that no key is left out in silence.
 
-use super::{Clients, clients::told, watch::lock};
+use super::{Clients, clients::told};
 use crate::{
     client::home,
     future::join_all,
     history::{EventType, Invocation, Operation, Outcome, ProcessId},
+    lock,
 };
 use serde_json::Value;
 use std::{

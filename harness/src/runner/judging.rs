@@ -6,6 +6,7 @@ use super::{
     fail_over::{self, Leaders},
     logs::{self, LOGS},
     overload::Load,
+    record::of_history,
     roles::ReportedElections,
     shown::{Service, untested, untested_operations},
     traces::Traces,
@@ -45,13 +46,27 @@ pub(super) struct Sources {
     pub(super) trace_end: u64,
 }
 
+/// The results of the phases that have been completed.
+#[derive(Default)]
+pub(super) struct Progress {
+    pub(super) faults: Vec<Fault>,
+    /// The end of the workload phase, in ns since its start.
+    pub(super) workload_end: Option<u64>,
+    pub(super) load: Load,
+    pub(super) not_recovered: Option<String>,
+    /// Sentences for the verdict line that do not change the exit code.
+    pub(super) remarks: Vec<String>,
+    pub(super) aftermath: Option<Aftermath>,
+    pub(super) own_check: Option<CheckResult>,
+}
+
 /// All data about a run other than its traces.
 pub(super) struct Facts {
     pub(super) sources: Sources,
     pub(super) recorded: Recorded,
     pub(super) checkers: Vec<Box<dyn Checker>>,
     pub(super) profile: Profile,
-    pub(super) faults: Vec<Fault>,
+    pub(super) progress: Progress,
     /// Whether the faults come from a schedule, and not from the test's nemeses.
     pub(super) are_scheduled: bool,
     /// Whether the user has named each nemesis.
@@ -60,15 +75,9 @@ pub(super) struct Facts {
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
     pub(super) log_rules: LogRules,
-    pub(super) own_check: Option<CheckResult>,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
-    pub(super) load: Load,
     pub(super) workload_end: u64,
-    pub(super) not_recovered: Option<String>,
-    /// Sentences for the verdict line that do not change the exit code.
-    pub(super) remarks: Vec<String>,
-    pub(super) aftermath: Option<Aftermath>,
     pub(super) proxies: Option<ProxyCost>,
     /// `None` if the nodes are not on pipes.
     pub(super) traffic: Option<Traffic>,
@@ -97,7 +106,14 @@ pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&R
 /// Judges a run. This can take long, so it must not be called on an async thread.
 pub(super) fn judge(mut facts: Facts) -> Results {
     let (traces, safety) = traces(&facts.sources, facts.profile.has_trace, &mut facts.warnings);
-    let mut record = gather(&mut facts, traces);
+    let mut record = Record {
+        defect: facts.recorded.error.as_ref().map(ToString::to_string),
+        faults: facts.progress.faults.clone(),
+        workload_end: facts.workload_end,
+        traces,
+        epoch: facts.sources.epoch,
+        ..of_history(&facts.sources.test, &mut facts.recorded)
+    };
     // A node that is only assumed can make a write seem to be seen at another node, but cannot hide that it was.
     let unseen = checker::unseen_writes(&record);
     if facts.sources.test.clients.is_some_and(|clients| clients.are_nodes_assumed) {
@@ -106,11 +122,11 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     }
     let mut results = checker::judge(&record, &facts.checkers, Budget::default()).1;
     if let Some(outages) = results.get_mut(AvailabilityRule.name()).filter(|_| !facts.sources.test.confirms_outages) {
-        facts.load.excuse(outages, &record);
+        facts.progress.load.excuse(outages, &record);
     }
     let (processes, network) = (
         processes(&facts.exits, facts.clock, facts.trouble.as_deref()),
-        network(facts.sources.test.network, &facts.faults, &facts.scans),
+        network(facts.sources.test.network, &facts.progress.faults, &facts.scans),
     );
     // If the record is not valid, no checker may report a violation based on it. Unexpected ends of nodes are reported
     // nevertheless.
@@ -121,7 +137,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let nodes = [&record.nodes[..], &record.spares].concat();
     let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, &mut facts.warnings);
     results.extend(logs.map(|result| (LOGS.to_owned(), result)));
-    results.extend(facts.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
+    results.extend(facts.progress.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
     results.insert(NETWORK.to_string(), network);
     if let Some(traffic) = &facts.traffic {
         let is_whole = !facts.interrupted && facts.trouble.is_none() && facts.exits.is_empty();
@@ -142,7 +158,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let mut untested = untested(&facts.sources.test.nemesis, needed, &record);
     if !demands_service {
         // Many such nodes need no messages to each other, or only a few of their links.
-        facts.remarks.append(&mut untested);
+        facts.progress.remarks.append(&mut untested);
     }
     let findings = Findings {
         checkers: &results,
@@ -150,7 +166,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         are_named,
         untested: &untested,
         served: record.operations.iter().any(|operation| operation.outcome == Outcome::Ok),
-        not_recovered: facts.not_recovered.as_deref(),
+        not_recovered: facts.progress.not_recovered.as_deref(),
         interrupted: facts.interrupted,
         trouble: facts.trouble.as_deref(),
     };
@@ -174,7 +190,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if facts.sources.test.beyond_contract {
         facts.warnings.push(format!("{BEYOND}; faults may have left no good copy of what was committed"));
     }
-    let is_broken = verdict == Verdict::Invalid || facts.not_recovered.is_some();
+    let is_broken = verdict == Verdict::Invalid || facts.progress.not_recovered.is_some();
     let reason = if facts.sources.test.beyond_contract && is_broken { format!("{BEYOND}. {reason}") } else { reason };
     let reason = match &facts.sources.test.consistency {
         Some(promise) => format!("as {promise}: {reason}"),
@@ -201,9 +217,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         availability: checker::availability(&record, AVAILABILITY_WINDOW),
         performance: Some(checker::performance(&record)),
         coverage,
-        faults: facts.faults,
+        faults: facts.progress.faults,
         proxies: facts.proxies,
-        aftermath: facts.aftermath,
+        aftermath: facts.progress.aftermath,
         warnings: facts.warnings,
         reproduce: facts.sources.test.reproduce,
         epoch: facts.sources.epoch,
@@ -223,7 +239,7 @@ fn qualify(
     }
     let mut gaps = untested_operations(record, &facts.sources.test);
     let remarks = nemesis::gaps(&record.faults, &record.nodes);
-    gaps.extend(remarks.chain(facts.remarks.drain(..)).map(|remark| (remark, false)));
+    gaps.extend(remarks.chain(facts.progress.remarks.drain(..)).map(|remark| (remark, false)));
     if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
         return (code, reason);
@@ -256,29 +272,6 @@ fn traces(sources: &Sources, are_expected: bool, warnings: &mut Vec<String>) -> 
         warnings.extend(traces.missing());
     }
     (traces.into_lines(sources.trace_end), safety)
-}
-
-/// Assembles the record for the checkers.
-fn gather(facts: &mut Facts, traces: Vec<NodeTrace>) -> Record {
-    let (recorded, test) = (&mut facts.recorded, &facts.sources.test);
-    Record {
-        operations: std::mem::take(&mut recorded.operations),
-        event_count: recorded.events,
-        end: recorded.end,
-        defect: recorded.error.as_ref().map(ToString::to_string),
-        faults: facts.faults.clone(),
-        workload_end: facts.workload_end,
-        traces,
-        nodes: test.node_names(),
-        spares: test.spare_names(),
-        quorums: test.quorums(),
-        stops: test.stops.clone(),
-        election_timeout: Duration::from_millis(test.election_timeout_ms_max),
-        fail_over: test.fail_over(),
-        operation_timeout: test.give_up_after(),
-        client_start: test.client_start(),
-        epoch: facts.sources.epoch,
-    }
 }
 
 /// Judges unexpected ends of nodes. A node that ends by itself is a violation, whatever else was correct. The exception

@@ -9,10 +9,9 @@ use super::{
     disks,
     fail_over::Leaders,
     folder::{Folders, deleted},
-    judging::{self, Facts, Sources},
+    judging::{self, Facts, Progress, Sources},
     messages,
     offered::offered,
-    overload::Load,
     recovery::{FORGOTTEN, wait_for_service},
     setup::{NotUp, await_cluster},
     watch::{FaultLog, Watchers},
@@ -24,7 +23,7 @@ use crate::{
     exit::Exit,
     future::join_all,
     generator::Generator,
-    history::{Fault, Outcome, ProcessId},
+    history::{Outcome, ProcessId},
     machine::{self, Mend},
     nemesis::{self, PlannedFault, Schedule},
     net::{ProxyCost, Traffic, measure_cost},
@@ -280,19 +279,6 @@ struct TestRun<'a> {
     interrupt: flag::Receiver<bool>,
 }
 
-/// The results of the phases that have been completed.
-#[derive(Default)]
-struct Progress {
-    faults: Vec<Fault>,
-    /// The end of the workload phase, in ns since its start.
-    workload_end: Option<u64>,
-    load: Load,
-    not_recovered: Option<String>,
-    remarks: Vec<String>,
-    aftermath: Option<Aftermath>,
-    own_check: Option<CheckResult>,
-}
-
 /// The state that the phases after the workload continue with.
 struct Worked {
     generator: Box<dyn Generator>,
@@ -371,28 +357,23 @@ impl TestRun<'_> {
             recorded: history.recorded(),
             checkers: judging::checkers(&*self.workload, self.test, (!profile.has_trace).then_some(self.run)),
             profile: profile.clone(),
-            faults: progress.faults,
             are_scheduled: plan != nemesis::plan_for(&**self.system, self.test),
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: profile.names_leader.then_some(leaders),
             exits,
             log_rules: self.system.log_rules(),
-            own_check: progress.own_check,
             clock,
             scans: self.watchers.scans(),
-            load: progress.load,
             workload_end: progress.workload_end.unwrap_or_else(|| clock.now()),
-            not_recovered: progress.not_recovered,
-            remarks: progress.remarks,
-            aftermath: progress.aftermath,
             proxies: self.proxies,
             traffic,
             interrupted: self.is_interrupted(),
             trouble,
             warnings: self.watchers.warnings(),
+            progress,
         };
         disks::weigh(self.cluster, &mut facts);
-        log.revise(&facts.faults);
+        log.revise(&facts.progress.faults);
         let mut results = spawn_blocking(|| judging::judge(facts)).await.map_err(RunError::Judging)?;
         disks::name_file_system(self.cluster, &mut results);
         for (name, result) in &results.checkers {

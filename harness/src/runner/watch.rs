@@ -4,6 +4,7 @@ use super::{Clock, Observer, Phase, Progress, RunEvent, clients::Counts, roles::
 use crate::{
     cluster::Cluster,
     history::{Fault, Link},
+    lock,
     nemesis::{PlannedFault, Schedule, Sink},
     store::{HistoryWriter, RunDir, replace_json},
     system::NodeStatus,
@@ -14,7 +15,7 @@ use std::{
     convert::Infallible,
     io,
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
 use tokio::time::{interval, sleep};
@@ -31,10 +32,6 @@ const ROLE_INTERVAL: Duration = Duration::from_millis(100);
 const SCAN_SHARE: u32 = 100;
 /// The maximum time that an event may stay in the history's buffer.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(100);
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// The observers of a run and the warnings so far.
 pub(super) struct Watchers<'a> {

@@ -3,6 +3,7 @@
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, System};
 use crate::{
     client::{Client, ClientSpec, DataType, program::PipedClient, resp::RespMapping},
+    lock,
     net::{Pipes, Post},
     shell::quote,
     store::RunDir,
@@ -16,7 +17,7 @@ use std::{
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::Command,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
@@ -62,7 +63,7 @@ impl MaelstromSystem {
     }
 
     fn post(&self) -> Option<Post> {
-        self.post.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        lock(&self.post).clone()
     }
 
     fn data(&self) -> DataType {
@@ -112,7 +113,7 @@ impl System for MaelstromSystem {
     }
 
     fn use_pipes(&self, post: Post) {
-        *self.post.lock().unwrap_or_else(PoisonError::into_inner) = Some(post);
+        *lock(&self.post) = Some(post);
     }
 
     /// All nodes run in one folder, as in Maelstrom. It is new in each run, so words that name files become absolute paths.

@@ -38,6 +38,16 @@ use crate::{
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
 
+/// Defines a method of [`System`] for each of these fields of its profile.
+macro_rules! fields_of_profile {
+    ($($name:ident: $type:ty,)*) => {$(
+        #[doc = concat!("See [`Profile::", stringify!($name), "`].")]
+        fn $name(&self) -> $type {
+            stated(self).$name
+        }
+    )*};
+}
+
 /// A system that can be tested.
 pub trait System: Send + Sync {
     /// Returns the name on the command line.
@@ -52,8 +62,7 @@ pub trait System: Send + Sync {
     fn command(&self, test: &Test, node: &NodeSpec) -> Command;
     /// Prepares the cluster for clients after all nodes have answered for the first time: for example, creates a
     /// table. It is repeated until it succeeds, or fails with [`io::ErrorKind::InvalidInput`].
-    fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let _ = nodes;
+    fn prepare(&self, _nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
     /// Asks a node for its status.
@@ -64,20 +73,17 @@ pub trait System: Send + Sync {
         Box::new(OperationClient::new(spec, mapping))
     }
     /// Returns whether clients can perform the operations with this function on this type of data.
-    fn offers(&self, data: DataType, function: &str) -> bool {
-        let _ = function;
+    fn offers(&self, data: DataType, _function: &str) -> bool {
         data.is_standard()
     }
     /// Takes the handle with which clients reach nodes on pipes, before the first one starts.
     fn use_pipes(&self, _post: Post) {}
     /// Returns the commands of a node's other processes, if it consists of several, each with a name.
-    fn other_commands(&self, test: &Test, node: &NodeSpec) -> Vec<(String, Command)> {
-        let _ = (test, node);
+    fn other_commands(&self, _test: &Test, _node: &NodeSpec) -> Vec<(String, Command)> {
         Vec::new()
     }
     /// Returns the names that [`System::other_commands`] gives for the nodes of a role, or of the first one.
-    fn process_names(&self, role: Option<&str>) -> Vec<String> {
-        let _ = role;
+    fn process_names(&self, _role: Option<&str>) -> Vec<String> {
         Vec::new()
     }
     /// Returns the roles, for [`Test::roles`].
@@ -89,8 +95,7 @@ pub trait System: Send + Sync {
         Vec::new()
     }
     /// Takes one of these actions at a node that runs, and waits for a limited time until the system confirms it.
-    fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
-        let _ = (action, node);
+    fn act(&self, _action: &str, _node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
     }
     /// Returns the meaning of lines in the output of the nodes.
@@ -98,13 +103,11 @@ pub trait System: Send + Sync {
         LogRules::default()
     }
     /// Returns whether a node has announced that it stops. `last_output` is that of its process that has ended.
-    fn has_announced_stop(&self, node: &str, last_output: &str) -> bool {
-        let _ = node;
+    fn has_announced_stop(&self, _node: &str, last_output: &str) -> bool {
         self.log_rules().announces_stop(last_output)
     }
     /// Returns a check of the running cluster and the history file after the final reads, if the system has one.
-    fn own_check(&self, first: &NodeSpec, history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
-        let _ = (first, history);
+    fn own_check(&self, _first: &NodeSpec, _history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
         None
     }
     /// Returns the programs that the nodes run, besides this one.
@@ -128,13 +131,11 @@ pub trait System: Send + Sync {
         None
     }
     /// Returns a description of a message between nodes, given its first bytes, if its encoding is known.
-    fn describe_message(&self, start: &[u8]) -> Option<String> {
-        let _ = start;
+    fn describe_message(&self, _start: &[u8]) -> Option<String> {
         None
     }
     /// Asks a node for the time that its wall clock shows, counted from the Unix epoch, if the nodes report it.
-    fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
-        let _ = client;
+    fn time(&self, _client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
         None
     }
     /// Returns a file that appears when the first command of a node has set it up, and goes on to start it. Returns `None`
@@ -145,30 +146,15 @@ pub trait System: Send + Sync {
 
     // The methods below are older than the profile, and only `Profile::of` calls them. They are the source of the
     // profile of a system that states none. For any other, they return what it states.
-
-    /// See [`Profile::has_links`].
-    fn has_links(&self) -> bool {
-        stated(self).has_links
-    }
-    /// See [`Profile::names_leader`].
-    fn names_leader(&self) -> bool {
-        stated(self).names_leader
-    }
-    /// See [`Profile::allows_tracing`].
-    fn allows_tracing(&self) -> bool {
-        stated(self).allows_tracing
-    }
-    /// See [`Profile::redirects_clients`].
-    fn redirects_clients(&self) -> bool {
-        stated(self).redirects_clients
-    }
-    /// See [`Profile::reads_at_every_node`].
-    fn reads_at_every_node(&self) -> bool {
-        stated(self).reads_at_every_node
-    }
-    /// See [`Profile::states_fail_over`].
-    fn states_fail_over(&self) -> bool {
-        stated(self).states_fail_over
+    fields_of_profile! {
+        has_links: bool,
+        names_leader: bool,
+        allows_tracing: bool,
+        redirects_clients: bool,
+        reads_at_every_node: bool,
+        states_fail_over: bool,
+        stated_start_limit: Option<Duration>,
+        first_start_interval: Duration,
     }
     /// See [`Profile::has_trace`]. The default is `true`.
     fn has_trace(&self) -> bool {
@@ -181,14 +167,6 @@ pub trait System: Send + Sync {
     /// See [`Profile::has_user_probes`].
     fn is_described(&self) -> bool {
         stated(self).has_user_probes
-    }
-    /// See [`Profile::stated_start_limit`].
-    fn stated_start_limit(&self) -> Option<Duration> {
-        stated(self).stated_start_limit
-    }
-    /// See [`Profile::first_start_interval`].
-    fn first_start_interval(&self) -> Duration {
-        stated(self).first_start_interval
     }
     /// See [`Profile::fail_over`].
     fn fail_over(&self, test: &Test) -> Duration {

@@ -92,9 +92,7 @@ pub trait World: Send + Sync {
     fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError>;
 
     /// Kills the processes that have outlived the main one of a node, and waits until they are gone.
-    fn end_remains(&self, node: &str) {
-        let _ = node;
-    }
+    fn end_remains(&self, _node: &str) {}
 
     /// Returns the state of a node's main process, as the kernel reports it.
     fn state(&self, node: &str) -> ProcessState;
@@ -127,8 +125,7 @@ pub trait World: Send + Sync {
     ///
     /// # Errors
     /// Returns an error if a process cannot be started.
-    fn start_killed(&self, node: &str, commands: &dyn Fn(bool) -> NodeCommands) -> Result<(), WorldError> {
-        let _ = (node, commands);
+    fn start_killed(&self, _node: &str, _commands: &dyn Fn(bool) -> NodeCommands) -> Result<(), WorldError> {
         Ok(())
     }
 

@@ -1,20 +1,20 @@
 //! Nodes whose only network is their standard input and output.
 
 use super::{
-    LeakScan, WorldError,
+    WorldError,
     processes::{Connect, Devices, NodeNetwork, ProcessWorld},
 };
 use crate::{
+    lock,
     net::{Links, Pipes},
     store::RunDir,
     test::Test,
     threads::{group, start_time},
 };
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     net::{Ipv4Addr, SocketAddr},
-    process::Command,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
 };
 
 /// The ID and the start time of a process.
@@ -46,22 +46,6 @@ impl NodeNetwork for PipedNetwork {
         [(Ipv4Addr::UNSPECIFIED, position as u16).into(); 2]
     }
 
-    fn peer_addresses(&self, _: &str, peer: &str) -> [SocketAddr; 2] {
-        self.addresses(peer)
-    }
-
-    fn client_address(&self, node: &str) -> SocketAddr {
-        self.addresses(node)[0]
-    }
-
-    fn control_address(&self, node: &str) -> SocketAddr {
-        self.addresses(node)[0]
-    }
-
-    fn leaks(&self, _: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
-        Box::new(|| Ok(BTreeSet::new()))
-    }
-
     fn checksum_errors(&self, node: &str) -> Option<u64> {
         let counters = self.pipes.counters().into_iter();
         Some(counters.filter(|(link, _)| link.to == node).map(|(_, counters)| counters.messages_corrupted).sum())
@@ -69,19 +53,17 @@ impl NodeNetwork for PipedNetwork {
 
     /// A node is often a script that starts the real program, which faults have to hit, too.
     fn processes(&self, node: &str) -> Vec<u32> {
-        let leader = self.leaders.lock().unwrap_or_else(PoisonError::into_inner).get(node).copied();
+        let leader = lock(&self.leaders).get(node).copied();
         // After the end of the whole group, another process may get its ID.
         let own = leader.filter(|(pid, started)| start_time(*pid).is_none_or(|time| Some(time) == *started));
         own.map(|(pid, _)| group(pid)).unwrap_or_default()
     }
 
-    fn place(&self, _: &str, _: &mut Command) {}
-
     fn pipes(&self, node: &str) -> Option<Connect> {
         let (post, leaders, name) = (self.pipes.post().clone(), Arc::clone(&self.leaders), node.to_owned());
         let position = post.position(node)?;
         Some(Box::new(move |pid, pipes| {
-            leaders.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone(), (pid, start_time(pid)));
+            lock(&leaders).insert(name.clone(), (pid, start_time(pid)));
             post.connect(position, pid, pipes);
         }))
     }

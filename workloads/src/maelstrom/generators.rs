@@ -1,6 +1,6 @@
 //! The requests of Maelstrom's clients.
 
-use crate::keys::Keys;
+use crate::{kafka::Consumer, keys::Keys};
 use harness::{
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, Process, ProcessId},
@@ -8,7 +8,7 @@ use harness::{
     test::Test,
 };
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of different values in `lin-kv`.
@@ -60,8 +60,6 @@ impl Generator for Constant {
     fn next(&mut self, _now_ns: u64, _process: ProcessId) -> Next {
         Next::Invoke(Invocation::new(self.f, (self.value)(&mut self.rng)))
     }
-
-    fn complete(&mut self, _completion: &Event) {}
 }
 
 /// `lin-kv`: each key has two clients at each node. One only reads, and the other sends twice as many `cas` as writes.
@@ -124,7 +122,7 @@ pub(super) struct Transactions {
 
 impl Transactions {
     pub fn new(test: &Test, write: &'static str, seeks_cycles: bool) -> Transactions {
-        let steps_max = test.maelstrom.clone().unwrap_or_default().max_txn_length.get().into();
+        let steps_max = test.conventions().transaction_steps_max;
         let (rng, keys) = (rng(test.seed, "transactions"), Keys::shaped(test));
         Transactions { rng, keys, write, steps_max, seeks_cycles, second: None }
     }
@@ -152,8 +150,6 @@ impl Generator for Transactions {
         Next::Invoke(Invocation::new("txn", steps))
     }
 
-    fn complete(&mut self, _completion: &Event) {}
-
     fn final_operations(&mut self, _now_ns: u64) -> Vec<Invocation> {
         let keys = if self.seeks_cycles { self.keys.for_final_reads() } else { Vec::new() };
         let read = |keys: &[String]| Invocation::new("txn", keys.iter().map(|key| json!(["r", key, null])).collect());
@@ -168,14 +164,6 @@ pub(super) struct Logs {
     consumers: BTreeMap<ProcessId, Consumer>,
     /// The highest acknowledged offset of each log in which no poll has come so far.
     unseen: BTreeMap<String, i64>,
-}
-
-#[derive(Default)]
-struct Consumer {
-    /// The offset from which each of its logs is polled next.
-    positions: Map<String, Value>,
-    /// The highest offsets of the last poll, until they are committed.
-    uncommitted: Map<String, Value>,
 }
 
 impl Logs {
@@ -225,9 +213,7 @@ impl Generator for Logs {
             }
             "poll" => {
                 for (key, messages) in logs {
-                    let Some(last) = messages.as_array().and_then(|all| all.last()?[0].as_i64()) else { continue };
-                    consumer.positions.insert(key.clone(), last.saturating_add(1).into());
-                    consumer.uncommitted.insert(key.clone(), last.into());
+                    let Some(last) = consumer.polled(key, messages) else { continue };
                     if self.unseen.get(key).is_some_and(|highest| *highest <= last) {
                         self.unseen.remove(key);
                     }

@@ -1,6 +1,9 @@
 use super::*;
 use crate::testing::{Mistake, accepts_correct_and_rejects, check, run};
-use harness::{checker::Verdict, history::EventType};
+use harness::{
+    checker::Verdict,
+    history::{Event, EventType},
+};
 
 #[test]
 fn ids_that_differ_are_right_and_others_are_not() {

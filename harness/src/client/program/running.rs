@@ -1,7 +1,7 @@
 //! A client program that is running.
 
 use super::{ClientLog, message::Reply};
-use crate::outcome::CallError;
+use crate::{lock, outcome::CallError};
 use nix::{
     sys::signal::{Signal, killpg},
     unistd::Pid,
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::{
     io,
     process::Stdio,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 use tokio::{
@@ -102,7 +102,7 @@ impl Program {
 
     /// Returns the last output on standard error as the end of a sentence, or nothing if there is none.
     fn said(&self) -> String {
-        let output = quoted(&self.last_output.lock().unwrap_or_else(PoisonError::into_inner));
+        let output = quoted(&lock(&self.last_output));
         if output.is_empty() { output } else { format!("; its last output was `{output}`") }
     }
 }
@@ -121,7 +121,7 @@ async fn listen(mut output: ChildStderr, last: Arc<Mutex<Vec<u8>>>, log: Option<
     let (mut bytes, mut unlogged) = ([0; 4096], Vec::new());
     let keep = |lines: &[u8]| log.iter().filter(|_| !lines.is_empty()).for_each(|(log, name)| log.append(name, lines));
     while let Ok(count @ 1..) = output.read(&mut bytes).await {
-        let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = lock(&last);
         last.extend_from_slice(&bytes[..count]);
         let excess = last.len().saturating_sub(QUOTED_BYTES_MAX);
         last.drain(..excess);

@@ -44,11 +44,7 @@ impl OperationClient {
     /// Performs an operation with this command.
     pub(super) async fn perform(&mut self, command: &Command, operation: &Invocation, timeout: Duration) -> Answer {
         let RespAnswer { node, result } = self.ask(command, timeout).await;
-        let (completion, is_unavailable) = match &result {
-            Ok(reply) => (self.mapping.completion(operation, reply), false),
-            Err(error) => (Completion::error(operation.value.clone(), error), error.is_unavailable()),
-        };
-        Answer { node, completion, is_unavailable }
+        Answer::of(result.map(|reply| self.mapping.completion(operation, &reply)), operation, node)
     }
 }
 

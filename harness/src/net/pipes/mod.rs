@@ -190,10 +190,6 @@ impl Deref for Pipes {
 }
 
 impl Links for Pipes {
-    fn can_cut_clients(&self, _: &str) -> bool {
-        true
-    }
-
     fn cut_clients(&self, nodes: &[String]) {
         self.change_cuts(nodes, 1);
     }
@@ -206,12 +202,7 @@ impl Links for Pipes {
         let nodes: Vec<usize> = nodes.iter().filter_map(|node| self.post.position(node)).collect();
         let (answer, answered) = mpsc::channel();
         self.post.order(move |carrier| {
-            let counters = || nodes.iter().map(|node| &carrier.router.nodes[*node].cut_off);
-            let connections_cut = counters().map(|counters| counters.connections_cut).sum();
-            _ = answer.send(ClientProxyCounters {
-                connections_cut,
-                bytes_dropped: counters().map(|it| it.bytes_dropped).sum(),
-            });
+            _ = answer.send(ClientProxyCounters::total(nodes.iter().map(|node| carrier.router.nodes[*node].cut_off)));
         });
         answered.recv().unwrap_or_default()
     }

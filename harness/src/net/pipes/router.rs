@@ -314,7 +314,7 @@ impl Router {
             if let Place::Node(from) = ends[0]
                 && let Some(Wire { link, .. }) = self.wires.get(&[from, to])
             {
-                link.counters.undeliverable(usize::from(passage != Passage::Forwarded));
+                link.counters.lock().messages_undeliverable += u64::from(passage != Passage::Forwarded);
                 link.counters.forwarded(usize::from(passage == Passage::Forwarded), line.len());
             }
         }

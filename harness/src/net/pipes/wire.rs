@@ -25,7 +25,7 @@ impl Wire {
         }
         // There are no connections. A reset takes the next message, and those that are on their way.
         if std::mem::replace(&mut self.resets, state.resets) != state.resets {
-            counters.reset();
+            counters.lock().resets += 1;
             counters.dropped(self.waiting.len() + 1, self.waiting.bytes() + line.len());
             self.waiting = Queue::default();
             return Passage::Lost;
@@ -34,7 +34,7 @@ impl Wire {
             return Passage::Forwarded;
         }
         if !has_room || !self.waiting.has_room() {
-            counters.lost(1);
+            counters.lock().messages_lost += 1;
             return Passage::Lost;
         }
         if self.waiting.admit(line, now.into(), &state.rules, counters) { Passage::Held } else { Passage::Lost }
@@ -46,9 +46,9 @@ impl Wire {
         self.follow();
         let (state, counters) = (self.link.state.borrow(), &self.link.counters);
         let message = self.waiting.take_next(now.into(), &state.rules)?;
-        counters.reordered(usize::from(message.is_reordered));
-        counters.throttled(usize::from(message.is_throttled));
-        counters.corrupted(usize::from(message.flip.is_some()));
+        counters.lock().messages_reordered += u64::from(message.is_reordered);
+        counters.lock().messages_throttled += u64::from(message.is_throttled);
+        counters.lock().messages_corrupted += u64::from(message.flip.is_some());
         Some((message.bytes, if message.flip.is_some() { Passage::Lost } else { Passage::Forwarded }))
     }
 
@@ -59,8 +59,6 @@ impl Wire {
 
     fn follow(&mut self) {
         let (messages, bytes) = self.waiting.follow(&self.link.state.borrow());
-        if messages > 0 {
-            self.link.counters.dropped(messages, bytes);
-        }
+        self.link.counters.dropped(messages, bytes);
     }
 }

@@ -137,10 +137,6 @@ impl Deref for Switch {
 }
 
 impl Links for Switch {
-    fn can_cut_clients(&self, _: &str) -> bool {
-        true
-    }
-
     fn cut_clients(&self, nodes: &[String]) {
         nodes.iter().for_each(|node| self.clients.cut(&client_links(node)));
     }
@@ -256,7 +252,7 @@ fn forward(wire: &Wire, device: &File, packet: &[u8]) {
     let counters = &wire.link.counters;
     match write(device, packet) {
         Ok(()) => counters.forwarded(1, packet.len() - packet::OFFLOAD_BYTES),
-        Err(_) => counters.undeliverable(1),
+        Err(_) => counters.lock().messages_undeliverable += 1,
     }
 }
 

@@ -66,7 +66,7 @@ impl Wire {
             counters.dropped(1, packet.len());
             if let Some(ports) = packet.ports() {
                 if self.connections.cut.insert(ports) {
-                    counters.connection_cut();
+                    counters.lock().connections_cut += 1;
                 }
                 // A mere acknowledgement is repeated when data arrives, but not the other way round.
                 let (needs_answer, last) = self.last_dropped.entry(ports).or_default();
@@ -78,7 +78,7 @@ impl Wire {
         }
         let flags = packet.tcp_flags();
         if flags & (SYN | ACK) == SYN {
-            counters.connection();
+            counters.lock().connections += 1;
         }
         if state.resets > 0
             && let Some(ports) = packet.ports()
@@ -90,7 +90,7 @@ impl Wire {
             {
                 // A side that has just received something else ignores the reset. The next packet causes another one.
                 if self.connections.reset.insert(ports) {
-                    counters.reset();
+                    counters.lock().resets += 1;
                 }
                 return (Decision::Reset(resets), Passage::Dropped);
             }
@@ -100,7 +100,7 @@ impl Wire {
         }
         if !self.waiting.has_room() {
             // A full queue drops what arrives, which makes the sender slow down.
-            counters.lost(1);
+            counters.lock().messages_lost += 1;
             return (Decision::Keep, Passage::Lost);
         }
         let is_held = self.waiting.admit(packet.bytes(), now, &state.rules, counters);
@@ -112,13 +112,13 @@ impl Wire {
         self.follow(now);
         let (state, counters) = (self.link.state.borrow(), &self.link.counters);
         let mut message = self.waiting.take_next(now, &state.rules)?;
-        counters.reordered(usize::from(message.is_reordered));
-        counters.throttled(usize::from(message.is_throttled));
+        counters.lock().messages_reordered += u64::from(message.is_reordered);
+        counters.lock().messages_throttled += u64::from(message.is_throttled);
         if let Some(flip) = message.flip
             && let Some(mut packet) = Packet::new(&mut message.bytes)
         {
             packet.corrupt(flip);
-            counters.corrupted(1);
+            counters.lock().messages_corrupted += 1;
         }
         Some(message.bytes)
     }
@@ -137,9 +137,7 @@ impl Wire {
     fn follow(&mut self, now: Instant) {
         let state = self.link.state.borrow();
         let (packets, bytes) = self.waiting.follow(&state);
-        if packets > 0 {
-            self.link.counters.dropped(packets, bytes);
-        }
+        self.link.counters.dropped(packets, bytes);
         if state.cuts == 0 {
             for (_, packet) in mem::take(&mut self.last_dropped).into_values() {
                 self.waiting.admit(&packet, now, &state.rules, &self.link.counters);

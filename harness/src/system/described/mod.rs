@@ -24,6 +24,7 @@ use crate::{
         program::{ClientLog, request_type},
         resp::RespMapping,
     },
+    lock,
     span::Span,
     store::RunDir,
     test::{Role, Test},
@@ -40,7 +41,7 @@ use std::{
     path::{Path, PathBuf},
     process::Command,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
@@ -83,11 +84,7 @@ impl DescribedSystem {
 
     /// Returns a node that was started.
     fn node(&self, is_wanted: impl Fn(&Node) -> bool) -> io::Result<Arc<Node>> {
-        self.nodes().iter().find(|node| is_wanted(node)).cloned().ok_or_else(|| io::ErrorKind::NotConnected.into())
-    }
-
-    fn nodes(&self) -> MutexGuard<'_, Vec<Arc<Node>>> {
-        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.nodes).iter().find(|node| is_wanted(node)).cloned().ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
     fn leader_source(&self, node: &Node) -> Option<LeaderSource> {
@@ -160,7 +157,7 @@ impl System for DescribedSystem {
             command_limit: profile.start_limit,
             questions: node::Questions::default(),
         };
-        let mut nodes = self.nodes();
+        let mut nodes = lock(&self.nodes);
         nodes.retain(|known| known.name != spec.name);
         nodes.push(Arc::new(node));
         start.main()

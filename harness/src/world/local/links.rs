@@ -9,7 +9,7 @@ use crate::{
     world::LeakScan,
     world::processes::NodeNetwork,
 };
-use std::{collections::BTreeMap, net::SocketAddr, ops::Deref, process::Command};
+use std::{collections::BTreeMap, net::SocketAddr, ops::Deref};
 
 pub(super) struct LocalLinks {
     pub network: Network,
@@ -64,24 +64,9 @@ impl NodeNetwork for LocalLinks {
         self.client_proxies.address(node).unwrap_or(self.control_address(node))
     }
 
-    fn control_address(&self, node: &str) -> SocketAddr {
-        let [_, client] = self.addresses(node);
-        client
-    }
-
     fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
         let suspect = |name: &String| Suspect { name: name.clone(), pids: pids(name), addresses: self.addresses(name) };
         let suspects: Vec<Suspect> = self.ports.keys().map(suspect).collect();
         Box::new(move || leak::find(&suspects))
     }
-
-    fn checksum_errors(&self, _: &str) -> Option<u64> {
-        None
-    }
-
-    fn processes(&self, _: &str) -> Vec<u32> {
-        Vec::new()
-    }
-
-    fn place(&self, _: &str, _: &mut Command) {}
 }

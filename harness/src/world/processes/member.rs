@@ -3,6 +3,7 @@
 
 use super::{Connect, launcher::Launcher, node_process::NodeProcess};
 use crate::{
+    lock,
     store::RunDir,
     test::{MAIN_PROCESS, NodeSpec},
     world::{NodeCommands, OwnEnd, UnexpectedExit, WorldError},
@@ -11,7 +12,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
 };
 
 /// A node and its processes.
@@ -48,7 +49,7 @@ impl Member {
         self.take_killed();
         let pid = self.main.spawn(&self.launcher, commands.main, may_end)?;
         for (name, command) in commands.others {
-            let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut others = lock(&self.others);
             let process = others.entry(name).or_insert_with_key(|name| {
                 let file = |path: &PathBuf| path.with_file_name(format!("{}-{name}", file_name(path)));
                 Arc::new(NodeProcess::new(self.spec.name.clone(), self.output.each_ref().map(file), None))
@@ -59,17 +60,17 @@ impl Member {
     }
 
     pub fn process(&self, name: &str) -> Result<Arc<NodeProcess>, WorldError> {
-        let other = self.others.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned();
+        let other = lock(&self.others).get(name).cloned();
         let found = other.or_else(|| (name == MAIN_PROCESS).then(|| Arc::clone(&self.main)));
         found.ok_or_else(|| WorldError::NoProcess { node: self.spec.name.clone(), process: name.to_owned() })
     }
 
     pub fn note_killed(&self, name: &str) {
-        self.killed.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned());
+        lock(&self.killed).insert(name.to_owned());
     }
 
     fn take_killed(&self) -> BTreeSet<String> {
-        std::mem::take(&mut self.killed.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut lock(&self.killed))
     }
 
     /// See [`crate::world::World::start_killed`].
@@ -90,16 +91,7 @@ impl Member {
     }
 
     pub fn pids(&self) -> Vec<u32> {
-        self.main.pid().into_iter().chain(self.others().iter().filter_map(|other| other.pid())).collect()
-    }
-
-    /// Waits until all processes are gone that were killed.
-    pub async fn await_killed(&self) -> Result<(), WorldError> {
-        let others = self.others();
-        for process in others.iter().chain([&self.main]) {
-            process.await_killed().await?;
-        }
-        Ok(())
+        self.processes().filter_map(|process| process.pid()).collect()
     }
 
     pub async fn pause(&self) -> Result<u32, WorldError> {
@@ -115,22 +107,6 @@ impl Member {
             other.resume().await?;
         }
         self.main.resume().await
-    }
-
-    pub fn ask_to_end(&self) {
-        self.main.ask_to_end();
-        self.others().iter().for_each(|other| other.ask_to_end());
-    }
-
-    /// Declares that the harness is about to kill all processes.
-    pub fn doom(&self) {
-        self.main.doom();
-        self.others().iter().for_each(|other| other.doom());
-    }
-
-    pub fn reap_killed(&self) {
-        self.main.reap_killed();
-        self.others().iter().for_each(|other| other.reap_killed());
     }
 
     /// Expects that the node will end in this way. A power failure ends all processes, and other faults only the main one.
@@ -158,11 +134,16 @@ impl Member {
     }
 
     pub fn outputs(&self) -> Vec<PathBuf> {
-        self.main.outputs().into_iter().chain(self.others().iter().flat_map(|other| other.outputs())).collect()
+        self.processes().flat_map(|process| process.outputs()).collect()
+    }
+
+    /// Returns all processes, the main one first.
+    pub fn processes(&self) -> impl Iterator<Item = Arc<NodeProcess>> + use<> {
+        [Arc::clone(&self.main)].into_iter().chain(self.others())
     }
 
     fn others(&self) -> Vec<Arc<NodeProcess>> {
-        self.others.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+        lock(&self.others).values().cloned().collect()
     }
 
     fn living_others(&self) -> Vec<Arc<NodeProcess>> {

@@ -51,29 +51,41 @@ pub(super) trait NodeNetwork: Send + Sync {
     fn addresses(&self, node: &str) -> [SocketAddr; 2];
 
     /// Returns the addresses at which `from` reaches these two listeners of a peer.
-    fn peer_addresses(&self, from: &str, peer: &str) -> [SocketAddr; 2];
+    fn peer_addresses(&self, _from: &str, peer: &str) -> [SocketAddr; 2] {
+        self.addresses(peer)
+    }
 
     /// Returns the address at which clients reach a node.
-    fn client_address(&self, node: &str) -> SocketAddr;
+    fn client_address(&self, node: &str) -> SocketAddr {
+        self.addresses(node)[1]
+    }
 
     /// See [`World::control_address`].
-    fn control_address(&self, node: &str) -> SocketAddr;
+    fn control_address(&self, node: &str) -> SocketAddr {
+        self.addresses(node)[1]
+    }
 
-    /// See [`World::leak_scan`]. `pids` returns the processes of a node.
-    fn leaks(&self, pids: &dyn Fn(&str) -> Vec<u32>) -> LeakScan;
+    /// See [`World::leak_scan`]. `pids` returns the processes of a node. Most networks leave the nodes no way past their faults.
+    fn leaks(&self, _pids: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
+        Box::new(|| Ok(BTreeSet::new()))
+    }
 
     /// See [`World::checksum_errors`].
-    fn checksum_errors(&self, node: &str) -> Option<u64>;
+    fn checksum_errors(&self, _node: &str) -> Option<u64> {
+        None
+    }
 
     /// Returns the IDs of all processes in the node's part of the network, the oldest first. Returns none if the nodes
     /// share one network.
-    fn processes(&self, node: &str) -> Vec<u32>;
+    fn processes(&self, _node: &str) -> Vec<u32> {
+        Vec::new()
+    }
 
     /// See [`World::clear_memory`].
     fn clear_memory(&self, _node: &str) {}
 
     /// Makes a command start its process in the node's part of the network.
-    fn place(&self, node: &str, command: &mut Command);
+    fn place(&self, _node: &str, _command: &mut Command) {}
 
     /// Returns the function that takes the standard input and output of a node's main process, if they are its network.
     fn pipes(&self, _node: &str) -> Option<Connect> {
@@ -169,7 +181,7 @@ impl ProcessWorld {
     /// Returns whether the main process was alive.
     fn ask_to_end(&self, member: &Member) -> bool {
         let (forked, is_alive) = (self.forked(member), member.main.is_alive());
-        member.ask_to_end();
+        member.processes().for_each(|process| process.ask_to_end());
         [Signal::SIGTERM, Signal::SIGCONT].into_iter().for_each(|signal| forked::signal(&forked, signal));
         is_alive
     }
@@ -186,7 +198,7 @@ impl ProcessWorld {
     }
 
     fn signal_kill(&self, member: &Member) -> Vec<u32> {
-        member.doom();
+        member.processes().for_each(|process| process.doom());
         kill_together(|| self.pids(&member.spec.name))
     }
 
@@ -194,7 +206,9 @@ impl ProcessWorld {
         let own = member.pids();
         let mut forked = self.signal_kill(member);
         forked.retain(|pid| !own.contains(pid));
-        member.await_killed().await?;
+        for process in member.processes() {
+            process.await_killed().await?;
+        }
         forked::signal_until_done(&member.spec.name, || [&forked[..], &self.forked(member)].concat(), Signal::SIGKILL)
             .await
     }
@@ -258,7 +272,7 @@ impl World for ProcessWorld {
         let member = self.member(node);
         if member.main.state() == ProcessState::Dead {
             forked::await_killed(&self.signal_kill(member));
-            member.reap_killed();
+            member.processes().for_each(|process| process.reap_killed());
         }
     }
 
@@ -392,7 +406,7 @@ impl Drop for ProcessWorld {
     fn drop(&mut self) {
         // All are signalled before the first is waited for, so that they die at the same time.
         let killed: Vec<u32> = self.members.iter().flat_map(|member| self.signal_kill(member)).collect();
-        self.members.iter().for_each(Member::reap_killed);
+        self.members.iter().flat_map(Member::processes).for_each(|process| process.reap_killed());
         forked::await_killed(&killed);
     }
 }

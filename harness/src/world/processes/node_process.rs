@@ -18,7 +18,6 @@ use nix::{
 };
 use std::{
     fs::{File, OpenOptions},
-    io,
     os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Stdio},
@@ -322,11 +321,7 @@ impl NodeProcess {
     fn append(&self, path: &Path) -> Result<(File, u64), WorldError> {
         let file = OpenOptions::new().create(true).append(true).open(path);
         let opened = file.and_then(|file| file.metadata().map(|metadata| (file, metadata.len())));
-        opened.map_err(|source| self.file_error(path, source))
-    }
-
-    fn file_error(&self, path: &Path, source: io::Error) -> WorldError {
-        WorldError::File { node: self.node.clone(), path: path.to_owned(), source }
+        opened.map_err(|source| WorldError::File { node: self.node.clone(), path: path.to_owned(), source })
     }
 
     pub fn wrong_state(&self, action: &'static str) -> WorldError {

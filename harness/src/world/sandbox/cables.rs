@@ -3,12 +3,15 @@
 //! fault, the route through its cable is removed. Its packets, also those of existing connections, then pass the switch.
 
 use super::{namespace::Namespace, netlink};
-use crate::net::{Subnet, Switch};
+use crate::{
+    lock,
+    net::{Subnet, Switch},
+};
 use std::{
     io,
     net::Ipv4Addr,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex,
         atomic::{AtomicI32, Ordering::Relaxed},
     },
 };
@@ -51,8 +54,4 @@ pub(super) fn connect(subnet: Subnet, nodes: &[(String, Namespace)], switch: &Sw
         Box::new(move |is_open| lock(&routes).set_route(source, target, index, is_open))
     });
     Ok(())
-}
-
-fn lock(socket: &Mutex<netlink::Socket>) -> MutexGuard<'_, netlink::Socket> {
-    socket.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -25,24 +25,17 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{self, NodeDisk},
+    lock,
     net::{Links, Subnet, Switch},
     store::RunDir,
     test::Test,
     view::{self, Registration},
-    world::LeakScan,
 };
 use bridge::Bridge;
 use mounts::Host;
 use namespace::Namespace;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
-use std::{
-    collections::BTreeSet,
-    fs::File,
-    io,
-    net::SocketAddr,
-    process::Command,
-    sync::{Mutex, PoisonError},
-};
+use std::{collections::BTreeSet, fs::File, io, net::SocketAddr, process::Command, sync::Mutex};
 
 /// The port at which every node listens to its peers.
 pub const PEER_PORT: u16 = 7000;
@@ -197,25 +190,11 @@ impl NodeNetwork for SwitchedNetwork {
         [PEER_PORT, CLIENT_PORT].map(|port| (address, port).into())
     }
 
-    fn peer_addresses(&self, _: &str, peer: &str) -> [SocketAddr; 2] {
-        self.addresses(peer)
-    }
-
-    fn client_address(&self, node: &str) -> SocketAddr {
-        let [_, client] = self.addresses(node);
-        client
-    }
-
     fn control_address(&self, node: &str) -> SocketAddr {
         match self.bridge {
             Some(_) => self.client_address(node),
             None => (self.subnet.0.control(self.node(node).0), CLIENT_PORT).into(),
         }
-    }
-
-    fn leaks(&self, _: &dyn Fn(&str) -> Vec<u32>) -> LeakScan {
-        // All ways out of a node's network have the faults of the switch.
-        Box::new(|| Ok(BTreeSet::new()))
     }
 
     fn checksum_errors(&self, node: &str) -> Option<u64> {
@@ -245,7 +224,7 @@ struct ReservedSubnet(Subnet);
 
 impl ReservedSubnet {
     fn reserve() -> io::Result<ReservedSubnet> {
-        let (taken, last) = &mut *SUBNETS.lock().unwrap_or_else(PoisonError::into_inner);
+        let (taken, last) = &mut *lock(&SUBNETS);
         // The subnets take turns. The device of one that was just released may still exist, because a process that another
         // test is starting has a copy of its file until it executes its program.
         let free =
@@ -260,6 +239,6 @@ impl ReservedSubnet {
 impl Drop for ReservedSubnet {
     fn drop(&mut self) {
         let ReservedSubnet(Subnet(number)) = self;
-        SUBNETS.lock().unwrap_or_else(PoisonError::into_inner).0.remove(number);
+        lock(&SUBNETS).0.remove(number);
     }
 }

@@ -1,6 +1,7 @@
 //! The namespaces of one node: a network with a device that leads to the switch, a host name, and objects for IPC.
 
 use super::{netlink, tun};
+use crate::lock;
 use nix::{
     errno::Errno,
     libc,
@@ -15,7 +16,7 @@ use std::{
         process::CommandExt,
     },
     process::Command,
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     thread,
 };
 
@@ -61,7 +62,7 @@ impl Namespace {
 
     /// Lets processes that start from now on find no IPC objects of earlier ones.
     pub fn clear_ipc(&self) -> io::Result<()> {
-        *self.ipc.lock().unwrap_or_else(PoisonError::into_inner) = on_thread(enter_new_ipc)?;
+        *lock(&self.ipc) = on_thread(enter_new_ipc)?;
         Ok(())
     }
 
@@ -73,8 +74,7 @@ impl Namespace {
     /// Makes a command start its process in these namespaces.
     #[allow(unsafe_code)]
     pub fn place(&self, command: &mut Command) {
-        let files =
-            [&self.network, &self.host_name, &*self.ipc.lock().unwrap_or_else(PoisonError::into_inner)].map(Arc::clone);
+        let files = [&self.network, &self.host_name, &*lock(&self.ipc)].map(Arc::clone);
         // SAFETY: between fork and exec, only async-signal-safe functions may be called, and no memory may be allocated.
         // The closure makes only system calls, and creates its error from a number.
         unsafe {
