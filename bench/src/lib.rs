@@ -108,3 +108,9 @@ pub enum CallError {
     #[error(transparent)]
     Etcd(#[from] grpc::CallError),
 }
+
+impl From<BenchError> for harness::exit::Failure {
+    fn from(error: BenchError) -> Self {
+        Self::trouble(error)
+    }
+}

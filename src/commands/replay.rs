@@ -36,7 +36,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
         remember_violation(outcome.exit);
         times += usize::from(recorded.results().is_ok_and(|before| is_again(results, before)));
-        Ok(())
+        Ok::<_, Failure>(())
     })?;
     print(&match recorded.results().map(phrase) {
         Ok(verdict) => format!("the recorded verdict, {verdict}, came back in {times} of {} runs", outcomes.len()),

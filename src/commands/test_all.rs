@@ -40,7 +40,7 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
         if let Err(error) = log.push(&counted(outcome)) {
             eprintln!("warning: `merge` will not know this outcome: {error}");
         }
-        Ok(())
+        Ok::<_, Failure>(())
     })?;
     conclude(&Vec::from_iter(outcomes.iter().map(counted)), planned, &out.join("junit.xml"), options.format)
 }

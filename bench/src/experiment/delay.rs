@@ -6,10 +6,9 @@ use super::{
     options::DelayOptions,
     place::{Place, Site},
     plan,
-    speed::{ELECTION_TIMEOUT, HEARTBEAT},
     table::{cell, spread},
 };
-use crate::{BenchError, ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
+use crate::{BenchError, Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use harness::exit::Failure;
 use plan::config::Span;
 use serde::Serialize;
@@ -48,14 +47,13 @@ struct Everywhere {
 /// Runs the measurements and returns two tables.
 pub async fn run(options: &DelayOptions) -> Result<Measured, Failure> {
     options.check().map_err(Failure::bad_input)?;
-    let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let test = plan(options.nodes, options.common.seed, None)?;
     let place = Place::make(&options.common.data)?;
     let run = place.of("whitewater");
-    let setup =
-        ClusterSetup { keys: options.store.keys, value_bytes: options.store.value_bytes, wiring: Wiring::Proxies };
-    let cluster = RunningCluster::start(Target::Raft, &test, &run, setup).await.map_err(Failure::trouble)?;
-    let minority = minority(options, test.seed, &cluster).await.map_err(Failure::trouble)?;
-    let everywhere = everywhere(options, test.seed, &cluster).await.map_err(Failure::trouble)?;
+    let setup = options.store.setup(Wiring::Proxies);
+    let cluster = RunningCluster::start(Target::Raft, &test, &run, setup).await?;
+    let minority = minority(options, test.seed, &cluster).await?;
+    let everywhere = everywhere(options, test.seed, &cluster).await?;
     cluster.stop().await;
     let report = Report {
         site: place.site(options.nodes),

@@ -52,9 +52,9 @@ pub async fn run(options: &ElectionOptions) -> Result<Measured, Failure> {
         Report { site: place.site(options.nodes), limit_ms: options.limit.0.as_millis() as u64, spreads: Vec::new() };
     for timeout in spreads {
         let heartbeat = options.heartbeat.map_or(timeout.0 / 2, |Span(heartbeat)| heartbeat);
-        let test = plan(options.nodes, timeout, heartbeat, options.common.seed)?;
+        let test = plan(options.nodes, options.common.seed, Some((timeout, heartbeat)))?;
         let name = format!("{}-{}", test.election_timeout_ms_min, test.election_timeout_ms_max);
-        let mut electorate = Electorate::start(&test, &place.of(&name)).await.map_err(Failure::trouble)?;
+        let mut electorate = Electorate::start(&test, &place.of(&name)).await?;
         let mut elections = Elections {
             timeout_ms_min: test.election_timeout_ms_min,
             timeout_ms_max: test.election_timeout_ms_max,
@@ -63,7 +63,7 @@ pub async fn run(options: &ElectionOptions) -> Result<Measured, Failure> {
             times_ms: Vec::new(),
         };
         for _ in 0..options.trials {
-            if let Replacement::After(time) = electorate.trial(options.limit.0).await.map_err(Failure::trouble)? {
+            if let Replacement::After(time) = electorate.trial(options.limit.0).await? {
                 elections.times_ms.push(time.as_secs_f64() * 1e3);
             }
         }

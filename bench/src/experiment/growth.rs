@@ -5,7 +5,6 @@ use super::{
     options::GrowthOptions,
     place::{Place, Site},
     plan,
-    speed::{ELECTION_TIMEOUT, HEARTBEAT},
     table::spread,
 };
 use crate::{BenchError, ClusterSetup, RunningCluster, TRANSACTION_KEYS, Target, Wiring};
@@ -19,7 +18,7 @@ const VALUE_BYTES: usize = 100;
 const TRANSACTIONS: usize = 5;
 /// The pause before a transaction, in which followers apply the one before it. They learn with the next heartbeat that it
 /// is committed.
-const PAUSE: Duration = HEARTBEAT.saturating_mul(2);
+const PAUSE: Duration = super::HEARTBEAT.saturating_mul(2);
 
 /// The results, as `--format json` prints them.
 #[derive(Debug, Serialize)]
@@ -40,19 +39,19 @@ struct Round {
 /// Fills a cluster, writes new keys to it and to empty clusters in turns, and returns a table.
 pub async fn run(options: &GrowthOptions) -> Result<Measured, Failure> {
     options.check().map_err(Failure::bad_input)?;
-    let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let test = plan(options.nodes, options.common.seed, None)?;
     let place = Place::make(&options.common.data)?;
     let start = async |name: &str| {
         let setup = ClusterSetup { keys: 0, value_bytes: VALUE_BYTES, wiring: Wiring::Direct };
-        RunningCluster::start(Target::Raft, &test, &place.of(name), setup).await.map_err(Failure::trouble)
+        RunningCluster::start(Target::Raft, &test, &place.of(name), setup).await
     };
     eprintln!("writing {} keys", options.keys);
     let large = start("large").await?;
-    large.fill(0..options.keys).await.map_err(Failure::trouble)?;
+    large.fill(0..options.keys).await?;
     let (mut next_key, mut rounds) = (options.keys, Vec::new());
     for number in 1..=options.rounds {
         let empty = start(&format!("empty-{number}")).await?;
-        let round = measure(&empty, &large, &mut next_key).await.map_err(Failure::trouble)?;
+        let round = measure(&empty, &large, &mut next_key).await?;
         empty.stop().await;
         eprintln!("round {number}/{}  empty {:.1} ms  large {:.1} ms", options.rounds, round.empty_ms, round.large_ms);
         rounds.push(round);

@@ -27,6 +27,11 @@ use plan::{
 use serde::Serialize;
 use std::time::Duration;
 
+/// The defaults of etcd. With shorter timeouts, a busy machine could cause elections during the measurement.
+const HEARTBEAT: Duration = Duration::from_millis(100);
+/// The shortest timeout is etcd's default, for the same reason.
+const ELECTION_TIMEOUT: SpanRange = SpanRange(Duration::from_millis(1000), Duration::from_millis(2000));
+
 /// The result of a measurement, for programs and for people.
 pub struct Measured {
     pub json: String,
@@ -62,7 +67,8 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
 
 /// Returns the plan that `whitewater test` would make from these options, so that the same rules and error messages
 /// apply.
-fn plan(nodes: usize, timeout: SpanRange, heartbeat: Duration, seed: Option<u64>) -> Result<Test, Failure> {
+fn plan(nodes: usize, seed: Option<u64>, times: Option<(SpanRange, Duration)>) -> Result<Test, Failure> {
+    let (timeout, heartbeat) = times.unwrap_or((ELECTION_TIMEOUT, HEARTBEAT));
     let (election_timeout, heartbeat) = (Some(timeout), Some(Span(heartbeat)));
     let test =
         plan::test(&TestOptions { nodes: Some(nodes), election_timeout, heartbeat, seed, ..TestOptions::default() });

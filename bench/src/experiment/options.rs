@@ -1,5 +1,6 @@
 //! The options of `bench`. Each `check` returns an error message if they are invalid.
 
+use crate::{ClusterSetup, Wiring};
 use clap::{Args, Subcommand, ValueEnum};
 use plan::{
     config::{Span, SpanRange},
@@ -248,9 +249,16 @@ impl CheckOptions {
 }
 
 impl StoreOptions {
+    pub fn setup(&self, wiring: Wiring) -> ClusterSetup {
+        ClusterSetup { keys: self.keys, value_bytes: self.value_bytes, wiring }
+    }
+
     fn check(&self) -> Result<(), String> {
-        check_keys(self.keys)?;
-        check_value_bytes(self.value_bytes)
+        // The names of the keys contain a number of eight digits.
+        const KEYS_MAX: usize = 99_999_999;
+        const VALUE_BYTES_MAX: usize = 512 << 10;
+        within("--keys", self.keys as usize, 1, KEYS_MAX)?;
+        within("--value-bytes", self.value_bytes, 1, VALUE_BYTES_MAX).map(drop)
     }
 }
 
@@ -268,9 +276,7 @@ impl PairOptions {
         self.clients.iter().try_for_each(|&number| check_clients(number))?;
         self.store.check()?;
         some("--rounds", self.rounds)?;
-        if self.nodes < 2 {
-            return Err(format!("--nodes {}: there is nothing between fewer than two nodes", self.nodes));
-        }
+        enough_nodes(self.nodes, 2, "there is nothing between fewer than two nodes")?;
         check_duration(self.duration)
     }
 }
@@ -278,9 +284,7 @@ impl PairOptions {
 impl ElectionOptions {
     pub fn check(&self) -> Result<(), String> {
         some("--trials", self.trials)?;
-        if self.nodes < 3 {
-            return Err(format!("--nodes {}: fewer than three nodes cannot replace their leader", self.nodes));
-        }
+        enough_nodes(self.nodes, 3, "fewer than three nodes cannot replace their leader")?;
         if let Some(&SpanRange(min, max)) = self.spread.iter().find(|SpanRange(_, max)| *max > self.limit.0) {
             let (spread, limit) = (format!("{}..{}", Span(min), Span(max)), self.limit);
             return Err(format!("--spread {spread}: nobody waits for an election longer than --limit {limit}"));
@@ -291,13 +295,9 @@ impl ElectionOptions {
 
 impl RestartOptions {
     pub fn check(&self) -> Result<(), String> {
-        check_keys(self.keys)?;
-        check_value_bytes(self.value_bytes)?;
+        StoreOptions { keys: self.keys, value_bytes: self.value_bytes }.check()?;
         some("--rounds", self.rounds)?;
-        if self.nodes < 3 {
-            return Err(format!("--nodes {}: fewer than three nodes cannot do without one", self.nodes));
-        }
-        Ok(())
+        enough_nodes(self.nodes, 3, "fewer than three nodes cannot do without one")
     }
 }
 
@@ -318,9 +318,7 @@ impl DelayOptions {
         check_clients(self.clients)?;
         self.store.check()?;
         some("--rounds", self.rounds)?;
-        if self.nodes < 3 {
-            return Err(format!("--nodes {}: of fewer than three nodes no minority can be slow", self.nodes));
-        }
+        enough_nodes(self.nodes, 3, "of fewer than three nodes no minority can be slow")?;
         let delays = self.delays.iter().map(|delay| ("--delays", delay)).chain([("--slow-by", &self.slow_by)]);
         for (option, &Span(delay)) in delays {
             at_least(option, delay, Duration::from_millis(1))?;
@@ -331,6 +329,10 @@ impl DelayOptions {
         }
         check_duration(self.duration)
     }
+}
+
+fn enough_nodes(nodes: usize, least: usize, reason: &str) -> Result<(), String> {
+    if nodes < least { Err(format!("--nodes {nodes}: {reason}")) } else { Ok(()) }
 }
 
 fn some(option: &str, count: usize) -> Result<(), String> {
@@ -344,17 +346,6 @@ fn check_clients(number: usize) -> Result<(), String> {
 
 fn check_duration(duration: Span) -> Result<(), String> {
     at_least("--duration", duration.0, Duration::from_millis(100))
-}
-
-fn check_keys(keys: u32) -> Result<(), String> {
-    // The names of the keys contain a number of eight digits.
-    const KEYS_MAX: usize = 99_999_999;
-    within("--keys", keys as usize, 1, KEYS_MAX).map(drop)
-}
-
-fn check_value_bytes(value_bytes: usize) -> Result<(), String> {
-    const VALUE_BYTES_MAX: usize = 512 << 10;
-    within("--value-bytes", value_bytes, 1, VALUE_BYTES_MAX).map(drop)
 }
 
 fn at_least(option: &str, given: Duration, least: Duration) -> Result<(), String> {

@@ -6,10 +6,10 @@ use super::{
     options::PairOptions,
     place::{Place, Site},
     plan,
-    speed::{ELECTION_TIMEOUT, HEARTBEAT, etcd_version},
+    speed::etcd_version,
     table::{cell, spread},
 };
-use crate::{ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
+use crate::{Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use harness::{exit::Failure, world::sandbox};
 use serde::Serialize;
 
@@ -48,7 +48,7 @@ struct Row {
 /// Runs the measurements of the layer `with`, and returns a table. For all but the proxies, this process must be in a sandbox.
 pub async fn run(options: &PairOptions, with: Wiring) -> Result<Measured, Failure> {
     options.check().map_err(Failure::bad_input)?;
-    let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let test = plan(options.nodes, options.common.seed, None)?;
     let (target, without, title) = match with {
         Wiring::Switch => {
             (Target::Etcd, Wiring::Bridge, "what a sandbox costs etcd without faults, compared with a kernel bridge")
@@ -66,9 +66,8 @@ pub async fn run(options: &PairOptions, with: Wiring) -> Result<Measured, Failur
     let place = Place::make(&options.common.data)?;
     let mut clusters = Vec::new();
     for (folder, wiring) in [("without", without), ("with", with)] {
-        let setup = ClusterSetup { keys: options.store.keys, value_bytes: options.store.value_bytes, wiring };
-        let started = RunningCluster::start(target, &test, &place.of(folder), setup).await;
-        clusters.push(started.map_err(Failure::trouble)?);
+        let setup = options.store.setup(wiring);
+        clusters.push(RunningCluster::start(target, &test, &place.of(folder), setup).await?);
     }
     let rows = measure(options, test.seed, &clusters).await?;
     for cluster in clusters {
@@ -101,7 +100,7 @@ async fn measure(options: &PairOptions, seed: u64, clusters: &[RunningCluster]) 
             // The order of the clusters alternates, so that slow changes of the machine affect both equally.
             for turn in 0..2 {
                 let place = (round + turn) % 2;
-                let found = load.drive(&clusters[place]).await.map_err(Failure::trouble)?;
+                let found = load.drive(&clusters[place]).await?;
                 if place == 0 { &mut row.without } else { &mut row.with }.push(found);
             }
             let last = |found: &[Measurement]| {

@@ -6,7 +6,7 @@ use super::{
     options::RestartOptions,
     place::{Place, Site},
     plan,
-    speed::{ELECTION_TIMEOUT, HEARTBEAT, systems},
+    speed::systems,
     table::{cell, spread},
 };
 use crate::{ClusterSetup, Restart, RunningCluster, Wiring};
@@ -35,20 +35,19 @@ struct Row {
 /// Fills the clusters with keys, kills followers, and returns a table.
 pub async fn run(options: &RestartOptions) -> Result<Measured, Failure> {
     options.check().map_err(Failure::bad_input)?;
-    let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let test = plan(options.nodes, options.common.seed, None)?;
     let place = Place::make(&options.common.data)?;
     let (mut clusters, mut rows) = (Vec::new(), Vec::new());
     let setup = ClusterSetup { keys: options.keys, value_bytes: options.value_bytes, wiring: Wiring::Direct };
     for (target, version) in systems(&test, options.against)? {
         let system = target.name().to_owned();
         eprintln!("{system}: writing {} keys", options.keys);
-        let started = RunningCluster::start(target, &test, &place.of(&system), setup).await;
-        clusters.push(started.map_err(Failure::trouble)?);
+        clusters.push(RunningCluster::start(target, &test, &place.of(&system), setup).await?);
         rows.push(Row { system, version, restarts: Vec::new() });
     }
     for round in 1..=options.rounds {
         for (cluster, row) in clusters.iter().zip(&mut rows) {
-            let restart = cluster.restart_follower().await.map_err(Failure::trouble)?;
+            let restart = cluster.restart_follower().await?;
             let (time, memory) = (restart.time_ms, mib(restart.resident_bytes_after));
             eprintln!("round {round}/{}  {:<10}  {time:>8.0} ms  {memory:.0} MiB", options.rounds, row.system);
             row.restarts.push(restart);

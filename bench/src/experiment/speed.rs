@@ -7,20 +7,14 @@ use super::{
     place::{Place, Site},
     plan, table,
 };
-use crate::{ClusterSetup, Load, Measurement, Operation, RunningCluster, Target, Wiring};
+use crate::{Load, Measurement, Operation, RunningCluster, Target, Wiring};
 use harness::{
     exit::Failure,
     system::{System, etcd::EtcdSystem},
     test::Test,
 };
-use plan::config::SpanRange;
 use serde::Serialize;
-use std::time::Duration;
 
-/// The defaults of etcd. With shorter timeouts, a busy machine could cause elections during the measurement.
-pub const HEARTBEAT: Duration = Duration::from_millis(100);
-/// The shortest timeout is etcd's default, for the same reason.
-pub const ELECTION_TIMEOUT: SpanRange = SpanRange(Duration::from_millis(1000), Duration::from_millis(2000));
 const ROUNDS: usize = 1;
 const ROUNDS_BESIDE: usize = 3;
 
@@ -51,18 +45,16 @@ pub struct Row {
 /// Runs the measurements and returns a table.
 pub async fn run(options: &SpeedOptions) -> Result<Measured, Failure> {
     options.check().map_err(Failure::bad_input)?;
-    let test = plan(options.nodes, ELECTION_TIMEOUT, HEARTBEAT, options.common.seed)?;
+    let test = plan(options.nodes, options.common.seed, None)?;
     let systems = systems(&test, options.against)?;
     let rounds = options.rounds.unwrap_or(if systems.len() > 1 { ROUNDS_BESIDE } else { ROUNDS });
 
     let place = Place::make(&options.common.data)?;
     let mut clusters = Vec::new();
-    let setup =
-        ClusterSetup { keys: options.store.keys, value_bytes: options.store.value_bytes, wiring: Wiring::Direct };
+    let setup = options.store.setup(Wiring::Direct);
     for (target, _) in &systems {
         let run = place.of(target.name());
-        let started = RunningCluster::start(*target, &test, &run, setup).await;
-        clusters.push(started.map_err(Failure::trouble)?);
+        clusters.push(RunningCluster::start(*target, &test, &run, setup).await?);
     }
     let rows = measure(options, rounds, test.seed, &clusters).await?;
     for cluster in clusters {
@@ -106,7 +98,7 @@ async fn measure(
             let duration = options.duration.0;
             let load =
                 Load { operation, connections, warm_up: duration / 5, duration, seed: seed.wrapping_add(round as u64) };
-            let found = load.drive(cluster).await.map_err(Failure::trouble)?;
+            let found = load.drive(cluster).await?;
             let (throughput, p50, cpu) = (found.throughput, found.latency_ms_p50, found.server_cpu_us);
             eprintln!(
                 "round {round}/{rounds}  {operation}  {connections:>4} clients  {:<10}  {throughput:>7.0}/s  p50 {p50:.3} ms  {cpu:.0} µs",
