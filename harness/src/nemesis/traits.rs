@@ -66,10 +66,11 @@ pub struct Traits {
     /// Returns a sentence for each thing that the faults of a run have not tested.
     pub(super) gaps: Option<Gaps>,
     /// Returns a warning about the faults of a run.
-    pub(super) warning: Option<fn(&[Fault]) -> Option<String>>,
+    pub(super) warning: Option<Warning>,
 }
 
 type Gaps = fn(faults: &[Fault], nodes: &[String]) -> Vec<String>;
+type Warning = fn(&[Fault]) -> Option<String>;
 
 impl Traits {
     pub(super) const NONE: Traits = Traits {
