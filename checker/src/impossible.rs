@@ -17,7 +17,7 @@ pub fn impossible_value(
     because: &str,
 ) -> Violation {
     let (process, f, text, object) = (operation.process, &operation.f, value_text(value), named(key, noun));
-    let end = time(operation.end_time.unwrap_or(operation.call_time));
+    let end = time(operation.last_time());
     let summary = format!("process {process} got {text} from {object} at {end} although {because}");
     let explanation = vec![
         format!("Process {process}'s `{f}` was answered with {text}."),

@@ -40,6 +40,14 @@ pub fn tree<T: Default + Extend<I>, I>(items: impl IntoIterator<Item = I>) -> T 
     tree
 }
 
+/// Returns the items in ascending order, each once.
+pub fn distinct<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut items = Vec::from_iter(items);
+    items.sort_unstable();
+    items.dedup();
+    items
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -37,3 +37,9 @@ pub fn listed(names: &[String], most: usize) -> String {
         (shown, more) => format!("{} and {more} others", shown.join(", ")),
     }
 }
+
+/// Joins words, but only the first `most` of many: `1 2 3 … (100 in all)`.
+pub fn first_few(words: impl ExactSizeIterator<Item = String>, most: usize, between: &str) -> String {
+    let rest = (words.len() > most).then(|| format!("… ({} in all)", words.len()));
+    words.take(most).chain(rest).collect::<Vec<_>>().join(between)
+}

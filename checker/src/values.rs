@@ -1,7 +1,11 @@
 //! Numbers for values. Values are arbitrary JSON, and equal if they are written alike.
 
+use crate::text::first_few;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
+
+/// The number of values that a sentence names.
+const SHOWN: usize = 12;
 
 /// Values, numbered from 0 in order of appearance.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +70,6 @@ impl Values {
     /// Describes which of the elements `of` were seen: `with 3 and 5 but not 7`. `between` separates the elements that
     /// were seen.
     pub fn presence(&self, seen: &[u32], of: &[u32], between: &str) -> String {
-        const SHOWN: usize = 12;
         let text = |ids: Vec<u32>, between: &str| {
             let mut words: Vec<String> = ids.iter().take(SHOWN).map(|&id| self.text(id)).collect();
             if ids.len() > SHOWN {
@@ -92,12 +95,7 @@ impl Values {
 
     /// Lists values, but only the first few of many: `1 2 3 … (100 in all)`.
     pub fn list(&self, ids: &[u32]) -> String {
-        const SHOWN: usize = 12;
-        let mut words: Vec<String> = ids.iter().take(SHOWN).map(|&id| self.text(id)).collect();
-        if ids.len() > SHOWN {
-            words.push(format!("… ({} in all)", ids.len()));
-        }
-        words.join(" ")
+        first_few(ids.iter().map(|&id| self.text(id)), SHOWN, " ")
     }
 }
 
@@ -127,4 +125,9 @@ pub fn with_form(value: &Value) -> String {
 /// Formats a value as JSON, and null as `nil`.
 pub fn value_text(value: &Value) -> String {
     if value.is_null() { "nil".into() } else { value.to_string() }
+}
+
+/// Returns the elements of a list, for which nil stands if it is empty. Returns `None` for any other value.
+pub fn as_list(list: &Value) -> Option<&[Value]> {
+    if list.is_null() { Some(&[]) } else { list.as_array().map(Vec::as_slice) }
 }

@@ -69,17 +69,12 @@ impl WitnessOperation {
 
     /// Creates the evidence for an operation, with `text` as its description.
     pub fn of(operation: &Operation, text: String) -> WitnessOperation {
-        let outcome = match operation.outcome {
-            Outcome::Ok => "ok",
-            Outcome::Fail => "fail",
-            Outcome::Info => "info",
-        };
         WitnessOperation {
             process: operation.process,
             index: operation.call,
             name: None,
             text,
-            outcome: outcome.into(),
+            outcome: operation.outcome.name().into(),
             start: operation.call_time,
             end: operation.end_time.filter(|_| operation.outcome != Outcome::Info),
             node: operation.node.as_ref().map(ToString::to_string),

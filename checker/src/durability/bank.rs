@@ -149,8 +149,7 @@ impl Books {
         };
         let wrong = self.places.iter().max_by_key(|&(_, &at)| (is_excess(at), is_outside(at), differences[at].abs()));
         let Some((account, &place)) = wrong else { return Shown::All };
-        let (certain, at) =
-            (self.certain[place], read.node.as_ref().map_or_else(String::new, |node| format!(" at {node}")));
+        let (certain, at) = (self.certain[place], read.at_node());
         let balance = certain + differences[place];
         let summary = format!(
             "the acknowledged commits leave {certain} in account {account}, and the last read{at} shows {balance}"

@@ -137,7 +137,7 @@ impl<'a> Key<'a> {
         let value = last.map_or(first, |(_, value)| value);
         let (key, verb) = (key_text(self.name), if self.is_list { "append" } else { "write" });
         let (write, answer) = (format!("{verb} {}", value_text(value)), quoted(answer));
-        let at = |it: &Operation| it.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+        let at = Operation::at_node;
         let summary = format!("`{write}` on `{key}` was acknowledged, and the last read{} does not show it", at(read));
         let mut shown =
             vec![WitnessOperation::of(writer, write.clone()), WitnessOperation::of(read, format!("read → {answer}"))];

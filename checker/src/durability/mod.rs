@@ -10,15 +10,12 @@ mod bank;
 mod keys;
 
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Verdict, Violation,
-    history::{EventIndex, Invocation, Operation, ProcessId},
+    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation,
+    history::{EventIndex, Invocation, Operation},
     promise::Ending,
     remark::Survivor,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use std::{collections::BTreeSet, time::Duration};
 
 /// The checker for transactions on lists and registers, for single registers, and for the bank.
 #[derive(Clone, Copy, Debug, Default)]
@@ -91,14 +88,12 @@ impl<'a> Tally<'a> {
             return self.needed.push(again);
         };
         self.read += 1;
-        // Where the node is not known, each process may have read from another one.
-        let mut last: BTreeMap<Result<&str, ProcessId>, (&'a Operation, R)> = BTreeMap::new();
-        last.extend(finals.iter().map(|&(read, answer)| (read.node.as_deref().ok_or(read.process), (read, answer))));
+        let last = end.ending.last_reads(finals.iter().map(|&(read, answer)| (read, (read, answer))));
         let is_late = |read| end.may_lose || end.ending.is_late(read);
         // Of the early reads without a node, any but the newest may have been repeated by another process.
         let counts = |read: &Operation| read.node.is_some() || read.call == newest.call || end.ending.is_late(read);
         let mut answers: Vec<_> =
-            last.into_values().filter(|(read, _)| counts(read)).map(|(read, it)| (read, judge(read, it))).collect();
+            last.into_iter().filter(|(read, _)| counts(read)).map(|(read, it)| (read, judge(read, it))).collect();
         if end.is_broken && answers.iter().any(|(_, shown)| matches!(shown, Shown::All)) {
             return;
         }
@@ -156,7 +151,7 @@ impl Checker for Durability {
         }
         let Tally { commits, read, open, .. } = tally;
         let counts = [("commits", commits), ("keys", read), ("keys_unknown", open), ("lost_commits", lost)];
-        let mut result = CheckResult::of(violations, counts, || {
+        let result = CheckResult::of(violations, counts, || {
             let shown = match (lost, tally.unread.len(), tally.survivors.len()) {
                 (0, 0, 0) => format!("the final reads lack none of {commits} acknowledged commits"),
                 (0, 0, older) => format!("no loss is certain, but {older} of {read} keys end with an older value"),
@@ -174,9 +169,7 @@ impl Checker for Durability {
             )),
             None => None,
         };
-        if let Some(doubt) = doubt.filter(|_| result.verdict == Verdict::Valid) {
-            (result.verdict, result.summary) = (Verdict::Unknown, doubt);
-        }
+        let result = result.unknown_if(doubt.is_some(), doubt.unwrap_or_default());
         result.not_judged_unless(read > 0, "no commit was read again at the end")
     }
 

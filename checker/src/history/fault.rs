@@ -48,6 +48,17 @@ pub struct Fault {
     pub evidence: Evidence,
 }
 
+impl Fault {
+    /// Returns when the fault began and ended, or `None` if it never began. One that was not healed ends at `u64::MAX`.
+    pub(crate) fn period(&self) -> Option<(u64, u64)> {
+        Some((self.started?, self.healed.unwrap_or(u64::MAX)))
+    }
+
+    pub(crate) fn is_in_force(&self, time: u64) -> bool {
+        self.period().is_some_and(|(from, to)| (from..to).contains(&time))
+    }
+}
+
 /// A directed link between two nodes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Link {

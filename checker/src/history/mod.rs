@@ -19,7 +19,7 @@ pub const ONLY_KEY: &str = "register";
 pub use event::{Event, EventIndex, EventType, Process, ProcessId};
 pub use fault::{Effect, Evidence, Fault, Link};
 pub use invocation::Invocation;
-pub use moment::{event_number, numbered};
+pub use moment::{event_number, merged, numbered};
 pub use operation::{MISMATCH, Operation, Outcome, Pairing, RecordError, Shared, pair};
 pub use process_state::ProcessState;
 pub use processes::Processes;

@@ -16,3 +16,17 @@ pub fn numbered(event: EventIndex) -> u64 {
 pub fn event_number(moment: u64) -> Option<EventIndex> {
     moment.checked_sub(FIRST_NUMBER)
 }
+
+/// Merges periods that overlap or touch. The result is disjoint and in ascending order.
+pub fn merged(periods: impl Iterator<Item = (u64, u64)>) -> Vec<(u64, u64)> {
+    let mut periods: Vec<(u64, u64)> = periods.collect();
+    periods.sort_unstable();
+    periods.dedup_by(|next, last| {
+        let meets = next.0 <= last.1;
+        if meets {
+            last.1 = last.1.max(next.1);
+        }
+        meets
+    });
+    periods
+}

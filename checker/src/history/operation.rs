@@ -37,6 +37,16 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// Returns the time of the completion, or that of the invocation if there is none.
+    pub fn last_time(&self) -> u64 {
+        self.end_time.unwrap_or(self.call_time)
+    }
+
+    /// Returns ` at n2` for a sentence, or nothing if the node is not known.
+    pub(crate) fn at_node(&self) -> String {
+        self.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"))
+    }
+
     /// Returns whether the operation is a read, or a transaction of reads.
     pub fn only_reads(&self) -> bool {
         self.f == "read" || self.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"))
@@ -54,6 +64,16 @@ pub enum Outcome {
     Fail,
     /// The outcome is unknown: the operation may take effect at any time after its invocation, or never.
     Info,
+}
+
+impl Outcome {
+    pub fn name(self) -> &'static str {
+        match self {
+            Outcome::Ok => "ok",
+            Outcome::Fail => "fail",
+            Outcome::Info => "info",
+        }
+    }
 }
 
 /// A contradiction in a history. Such a history is never judged, because the error is in the harness or in the file.

@@ -13,14 +13,8 @@ const SLOTS: usize = 1 << 14;
 /// Recently used values, as pointers of type `P`. Most values of a history occur several times within a short period: a
 /// written value returns in the acknowledgement and in the following reads. Two values with the same slot replace each
 /// other, which costs only memory.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Recent<P>(Vec<Option<(u64, P)>>);
-
-impl<P> Default for Recent<P> {
-    fn default() -> Self {
-        Recent(Vec::new())
-    }
-}
 
 impl<P: Clone + Deref<Target: Hash + Eq>> Recent<P> {
     /// Returns a pointer to an equal value that is remembered, or to this one.

@@ -11,7 +11,8 @@
 
 use crate::history::{EventIndex, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, impossible::impossible_value, text::time,
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation, access::key_text, impossible::impossible_value,
+    text::time,
 };
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -33,10 +34,7 @@ impl Checker for Bank {
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
-        match Ledger::of(&record.operations) {
-            Ok(ledger) => self.judge(&ledger, true),
-            Err(reason) => CheckResult::unfit(reason),
-        }
+        Ledger::of(&record.operations).map_or_else(CheckResult::unfit, |ledger| self.judge(&ledger, true))
     }
 }
 
@@ -167,8 +165,7 @@ impl<'a> Ledger<'a> {
                     let transfer = map(value).ok_or_else(wrong)?;
                     let amount = transfer.get("amount").and_then(Value::as_i64).ok_or_else(wrong)?;
                     for (end, amount) in [("from", -amount), ("to", amount)] {
-                        let account = transfer.get(end).ok_or_else(wrong)?;
-                        let account = account.as_str().map_or_else(|| account.to_string(), str::to_owned);
+                        let account = key_text(transfer.get(end).ok_or_else(wrong)?);
                         ledger.accounts.entry(account).or_default().add(call, operation.ret, amount);
                     }
                 }
@@ -285,7 +282,7 @@ fn out_of_bounds(read: &Read<'_>, name: &str, account: &Account) -> Option<Viola
 }
 
 fn ended(read: &Read<'_>) -> String {
-    time(read.operation.end_time.unwrap_or(read.operation.call_time))
+    time(read.operation.last_time())
 }
 
 fn accuse<'a>(

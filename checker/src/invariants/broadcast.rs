@@ -109,7 +109,7 @@ impl<'a> History<'a> {
         // Later reads usually repeat the mistake.
         if let Some((property, value, because)) = wrong.filter(|_| self.violations.is_empty()) {
             let value = value_text(value);
-            let summary = format!("process {} read {value}{}, but {because}", operation.process, at(operation));
+            let summary = format!("process {} read {value}{}, but {because}", operation.process, operation.at_node());
             let shown = vec![WitnessOperation::of(operation, format!("read with {value}"))];
             self.violations.push(Violation::shown(property, ("set", "{}"), summary, Vec::new(), shown));
         }
@@ -165,20 +165,17 @@ impl<'a> History<'a> {
     }
 }
 
-fn at(operation: &Operation) -> String {
-    operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"))
-}
-
 /// `holders` is the number of last reads that have the element, and `others` that of the other elements that `read` lacks.
 fn missing(element: &str, [known, read]: [&Operation; 2], holders: usize, others: usize) -> Violation {
     let (did, text) = match known.f.as_str() {
         READ => ("read", format!("read with {element}")),
         f => ("acknowledged", format!("{f} {element}")),
     };
-    let summary = format!("{element} was {did}{}, and the last read{} does not have it", at(known), at(read));
+    let summary =
+        format!("{element} was {did}{}, and the last read{} does not have it", known.at_node(), read.at_node());
     let mut explanation = vec![
-        format!("{element} was {did}{} at {}.", at(known), time(known.end_time.unwrap_or_default())),
-        format!("The read{} began at {}, after the time for recovery.", at(read), time(read.call_time)),
+        format!("{element} was {did}{} at {}.", known.at_node(), time(known.end_time.unwrap_or_default())),
+        format!("The read{} began at {}, after the time for recovery.", read.at_node(), time(read.call_time)),
         format!("{element} is in {holders} of the nodes' last reads."),
     ];
     explanation.extend((others > 0).then(|| format!("This read lacks {} elements in all.", others + 1)));

@@ -207,7 +207,7 @@ fn called_at(operation: &Operation) -> String {
 
 /// Formats the time at which an operation ended.
 fn over_at(operation: &Operation) -> String {
-    time(operation.end_time.unwrap_or(operation.call_time))
+    time(operation.last_time())
 }
 
 /// `other` is the element in another form (text or number), if that was enqueued.

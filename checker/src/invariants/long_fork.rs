@@ -151,7 +151,7 @@ fn step(step: &Value) -> Option<(String, &Value)> {
 fn accuse(one: &Read<'_>, other: &Read<'_>, writes: &BTreeMap<String, &Operation>) -> Option<Violation> {
     let (first, second) = (one.beyond(other)?, other.beyond(one)?);
     let (mine, theirs) = (one.operation.process, other.operation.process);
-    let ended = |read: &Read<'_>| time(read.operation.end_time.unwrap_or(read.operation.call_time));
+    let ended = |read: &Read<'_>| time(read.operation.last_time());
     let write = |key: &String| {
         let (operation, value) = (writes.get(key)?, written(key, writes)?);
         Some(WitnessOperation::of(operation, format!("write {key} = {}", value_text(value))))

@@ -20,7 +20,7 @@ use crate::{
     impossible::impossible_value,
     keyed::{answer, by_key},
     text::{labelled, named, time},
-    values::{other_form, value_text, with_form},
+    values::{as_list, other_form, value_text, with_form},
 };
 use rustc_hash::FxHashSet;
 use serde_json::Value;
@@ -99,14 +99,11 @@ impl Sum {
         let mut known: FxHashSet<&Value> =
             operations.iter().filter(|add| add.f == "add").map(|add| &add.input[1]).collect();
         for operation in operations.iter().filter(|read| read.f == "read" && read.outcome == Outcome::Ok) {
-            let list = match answer(operation)? {
-                Value::Null => &[],
-                Value::Array(list) => list.as_slice(),
-                other => {
-                    let because = "a set is read as a list of elements";
-                    self.violations.push(impossible_value(operation, (key, "set", "{}"), other, because));
-                    continue;
-                }
+            let answer = answer(operation)?;
+            let Some(list) = as_list(answer) else {
+                let because = "a set is read as a list of elements";
+                self.violations.push(impossible_value(operation, (key, "set", "{}"), answer, because));
+                continue;
             };
             for element in list {
                 // An element in another form is reported as the loss of the original, which says more.

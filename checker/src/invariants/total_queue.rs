@@ -16,9 +16,9 @@ pub use at_least_once::AtLeastOnce;
 
 use crate::history::{EventIndex, ONLY_KEY, Operation, Outcome};
 use crate::{
-    Budget, CheckResult, Checker, Record, Verdict, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, Record, Violation, WitnessOperation,
     keyed::{answer, key_of},
-    text::{labelled, named, time},
+    text::{first_few, labelled, named, time},
     values::{other_form, value_text, with_form},
 };
 use rustc_hash::FxHashMap;
@@ -101,13 +101,10 @@ impl Checker for TotalQueue {
                  recovered: {recovered})"
             )
         });
-        if result.verdict == Verdict::Invalid || excused == 0 {
-            return result.not_judged_unless(taken > 0, "no element was taken");
-        }
         let summary = format!(
             "{excused} of {acknowledged} acknowledged elements never came out, and operations of unknown outcome may have taken them"
         );
-        CheckResult { verdict: Verdict::Unknown, summary, ..result }
+        result.unknown_if(excused > 0, summary).not_judged_unless(taken > 0, "no element was taken")
     }
 }
 
@@ -180,6 +177,11 @@ impl<'a> Queue<'a> {
         all.flat_map(|element| element.missing().iter().map(|operation| (element.value, *operation))).collect()
     }
 
+    /// Returns how many elements the operations of unknown outcome may have taken.
+    fn excuses(&self) -> usize {
+        if self.has_unknown_drain { usize::MAX } else { self.unknown_dequeues }
+    }
+
     fn is_tried(&self, value: &Value) -> bool {
         self.places.get(value).is_some_and(|&place| self.elements[place].attempts > 0)
     }
@@ -210,7 +212,7 @@ impl Sum {
             }
         }
         let missing = queue.missing();
-        let excused = if queue.has_unknown_drain { missing.len() } else { queue.unknown_dequeues.min(missing.len()) };
+        let excused = queue.excuses().min(missing.len());
         self.excused += excused;
         self.lost += missing.len() - excused;
         if missing.len() > excused {
@@ -227,7 +229,7 @@ impl Sum {
 /// `other` is the element in another form (text or number), if an operation tried to enqueue that.
 fn unexpected(name: &str, key: &str, element: &Element<'_>, other: Option<&Value>) -> Violation {
     let (text, first) = (value_text(element.value), element.taken[0]);
-    let at = time(first.end_time.unwrap_or(first.call_time));
+    let at = time(first.last_time());
     let process = first.process;
     let summary = match other {
         None => format!("process {process} took {text} from {name}, and no operation ever tried to put it in"),
@@ -252,9 +254,7 @@ fn lost(
     converted: Option<[String; 2]>,
 ) -> Violation {
     let count = missing.len();
-    let mut words: Vec<String> = missing.iter().take(NAMED_MAX).map(|(element, _)| value_text(element)).collect();
-    words.extend((count > NAMED_MAX).then(|| format!("… ({count} in all)")));
-    let words = words.join(" ");
+    let words = first_few(missing.iter().map(|(element, _)| value_text(element)), NAMED_MAX, " ");
     let summary = match (count, excused, converted) {
         (_, _, Some([put, taken])) => {
             format!("{put} was put into {name}, and {taken} came out: likely the client does not convert what it reads")
@@ -268,7 +268,7 @@ fn lost(
     };
     let shown = || missing.iter().take(NAMED_MAX);
     let put = |(element, put): &(&Value, &Operation)| {
-        let (process, at) = (put.process, time(put.end_time.unwrap_or(put.call_time)));
+        let (process, at) = (put.process, time(put.last_time()));
         format!("Process {process} put {} in, which was acknowledged at {at}.", value_text(element))
     };
     let mut explanation: Vec<String> = shown().map(put).collect();

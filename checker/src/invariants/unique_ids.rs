@@ -48,7 +48,7 @@ fn accuse(id: &Value, first: &Operation, second: &Operation) -> Violation {
         (one, other) => format!("process {one} and process {other} both got the id {id}"),
     };
     let told = |operation: &Operation| {
-        let at = time(operation.end_time.unwrap_or(operation.call_time));
+        let at = time(operation.last_time());
         format!("Process {} got the id {id} at {at}.", operation.process)
     };
     let witness = |operation: &Operation| WitnessOperation::of(operation, format!("{} → {id}", operation.f));

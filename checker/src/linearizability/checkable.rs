@@ -19,7 +19,7 @@ pub trait Checkable: Object {
 
     /// Describes the violation in one sentence. `accused` is the operation whose answer shows the violation.
     fn accusation(conflict: &Conflict<Self>, accused: usize) -> String {
-        conflict.accusation(accused)
+        conflict.texts.accusation(accused)
     }
 
     /// Returns a proof that the operations of the core have no order, if there is a shorter one than to try all orders.

@@ -198,13 +198,9 @@ fn suspected<O: Object>(model: &O, entries: &[Entry<O::Op>], suspects: &[usize],
             let reason = format!("that {count} operations have no order could not be confirmed: it ran out of {limit}");
             (Decision::Undecided { reason }, 0)
         }
-        Found::Nothing { at } if suspects.len() > SUSPECTS_MAX => (
-            Decision::Violated {
-                core: Core { members: suspects.to_vec(), minimal: false, steps: 0, elements: None },
-                at,
-            },
-            0,
-        ),
+        Found::Nothing { at } if suspects.len() > SUSPECTS_MAX => {
+            (Decision::Violated { core: Core { members: suspects.to_vec(), ..Core::default() }, at }, 0)
+        }
         Found::Nothing { at } => {
             // With general operations, the monitor already returns a minimal set. It is verified, but not reduced.
             if alone.iter().any(|entry| model.kind(&entry.op) == OpKind::General) {

@@ -2,7 +2,7 @@
 
 use super::model::{Model, OpKind};
 use super::object::{Call, Noun, Object};
-use crate::values::Values;
+use crate::values::{Values, as_list};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 use std::cell::RefCell;
@@ -45,11 +45,7 @@ impl AppendList {
 
     /// Returns the list with these elements. Nil stands for the empty list.
     fn state(&mut self, list: &Value) -> Result<u32, String> {
-        let elements = match list {
-            Value::Null => &[],
-            Value::Array(elements) => elements.as_slice(),
-            _ => return Err("does not have a list of elements".into()),
-        };
+        let elements = as_list(list).ok_or("does not have a list of elements")?;
         Ok(elements.iter().fold(0, |state, element| {
             let element = self.values.number(element);
             self.append(state, element)

@@ -21,6 +21,24 @@ pub enum CounterOp {
     Read(i64),
 }
 
+impl CounterOp {
+    /// Returns the number that the operation adds, which is 0 for a read.
+    pub(crate) fn delta(self) -> i64 {
+        match self {
+            CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => delta,
+            CounterOp::Read(_) => 0,
+        }
+    }
+
+    /// Returns the sum that the operation returned.
+    pub(crate) fn sum(self) -> Option<i128> {
+        match self {
+            CounterOp::Read(sum) | CounterOp::AddAndGet { sum, .. } => Some(sum.into()),
+            CounterOp::Add(_) => None,
+        }
+    }
+}
+
 /// The model of a counter. The sum is an `i128`, so adding 64-bit numbers does not overflow it.
 #[derive(Clone, Debug)]
 pub struct Counter {
@@ -110,18 +128,11 @@ impl Model for Counter {
     }
 
     fn kind(&self, op: &CounterOp) -> OpKind {
-        match *op {
-            CounterOp::Read(_) | CounterOp::Add(0) | CounterOp::AddAndGet { delta: 0, .. } => OpKind::Pure,
-            _ => OpKind::General,
-        }
+        if op.delta() == 0 { OpKind::Pure } else { OpKind::General }
     }
 
     fn needs(&self, op: &CounterOp) -> Option<i128> {
-        match *op {
-            CounterOp::Read(sum) => Some(sum.into()),
-            CounterOp::AddAndGet { delta, sum } => Some(i128::from(sum) - i128::from(delta)),
-            CounterOp::Add(_) => None,
-        }
+        Some(op.sum()? - i128::from(op.delta()))
     }
 
     fn needs_all_changes(&self) -> bool {

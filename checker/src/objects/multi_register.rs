@@ -161,10 +161,7 @@ impl Model for MultiRegister {
 
     fn describe_state(&self, state: u32) -> String {
         let values = self.states.get(state);
-        let each = values
-            .iter()
-            .enumerate()
-            .map(|(register, &value)| format!("{} = {}", self.name(register), self.values.text(value)));
+        let each = values.iter().enumerate().map(|(part, &value)| self.describe_item(Item { part, value }));
         each.collect::<Vec<_>>().join(", ")
     }
 }

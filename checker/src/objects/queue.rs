@@ -5,7 +5,7 @@ use super::interner::Interner;
 use super::model::{Model, OpKind};
 use super::object::{Call, Noun, Object};
 use crate::history::Outcome;
-use crate::values::Values;
+use crate::values::{Values, as_list};
 use serde_json::Value;
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -43,11 +43,9 @@ impl Object for Queue {
 
     fn new(initial: &Value) -> Result<Queue, String> {
         let mut values = Values::default();
-        let elements = match initial {
-            Value::Null => Vec::new(),
-            Value::Array(elements) => elements.iter().map(|element| values.number(element)).collect(),
-            other => return Err(format!("a queue holds a list of elements at first, and not {other}")),
-        };
+        let list =
+            as_list(initial).ok_or_else(|| format!("a queue holds a list of elements at first, and not {initial}"))?;
+        let elements: Vec<u32> = list.iter().map(|element| values.number(element)).collect();
         let states: Interner<[u32]> = Interner::default();
         states.number(&elements);
         let empty = states.number(&[]);

@@ -3,7 +3,7 @@
 use super::interner::Interner;
 use super::model::{Model, OpKind};
 use super::object::{Call, Noun, Object};
-use crate::values::Values;
+use crate::values::{Values, as_list};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -35,11 +35,7 @@ impl Set {
     /// Returns the state with these elements. Duplicates are kept, so that a read that returned an element twice
     /// matches no state that a correct set can have.
     fn state(&mut self, elements: &Value) -> Result<u32, String> {
-        let elements = match elements {
-            Value::Null => &[],
-            Value::Array(elements) => elements.as_slice(),
-            _ => return Err("does not have a set of elements".into()),
-        };
+        let elements = as_list(elements).ok_or("does not have a set of elements")?;
         let mut numbers: Vec<u32> = elements.iter().map(|element| self.values.number(element)).collect();
         numbers.sort_unstable();
         Ok(self.states.number(&numbers))

@@ -107,7 +107,7 @@ fn shortfall<O: Replicated>(history: &ObjectHistory<'_, O>, reads: &[&Step<'_, O
         let one = *reads.first()?;
         let other = *reads.iter().find(|other| other.entry.op != one.entry.op)?;
         let [first, second] = [one, other].map(|read| {
-            let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+            let at = read.operation.at_node();
             format!("`{}`{at}", history.object.describe_op(&read.entry.op))
         });
         let summary = format!("the nodes do not agree on {} in the end: {first}, but {second}", history.name());

@@ -109,7 +109,7 @@ impl<'a, O: Object> ObjectHistory<'a, O> {
     /// Describes an operation: `Process 3 did read → 5 at n2, at 1.200000 s`.
     pub fn told(&self, Step { operation, entry }: &Step<'_, O>) -> String {
         let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node},"));
-        let time = crate::text::time(operation.end_time.unwrap_or(operation.call_time));
+        let time = crate::text::time(operation.last_time());
         format!("Process {} did `{}`{node} at {time}", operation.process, self.object.describe_op(&entry.op))
     }
 }

@@ -10,7 +10,7 @@ mod search;
 
 use super::object_history::ObjectHistory;
 use crate::{
-    Budget, CheckResult, Checker, Linearizability, Record, Verdict,
+    Budget, CheckResult, Checker, Linearizability, Record,
     keyed::by_key,
     linearizability::KeyVerdict,
     objects::{CasRegister, Model, ObjectKind},
@@ -80,11 +80,9 @@ impl Sequential {
                 )
             }
         });
-        if let (Verdict::Valid, Some(name)) = (result.verdict, undecided.first()) {
-            result.verdict = Verdict::Unknown;
-            result.summary = format!(
-                "{name} could not be decided: a value is written twice; write each value once, or raise the budget"
-            );
+        if let Some(name) = undecided.first() {
+            let reason = "a value is written twice; write each value once, or raise the budget";
+            result = result.unknown_if(true, format!("{name} could not be decided: {reason}"));
         }
         Ok(result
             .not_judged_unless(record.shows_data(), "nothing was read")

@@ -76,7 +76,7 @@ impl Cluster {
                         .into(),
                 ];
                 let summary = format!("{one} and {two} both became leader of term {term}");
-                findings.add(Property::ElectionSafety, summary, vec![first.spot, spot], argument);
+                findings.add(Property::ElectionSafety, summary, [first.spot], spot, argument);
             }
             Some(_) => {}
             None => drop(self.leaders.insert(term, elected)),
@@ -120,7 +120,7 @@ impl Cluster {
             ];
             let summary =
                 format!("the logs of {one} and {two} have different entries {index}@{term}, or differ before it");
-            findings.add(Property::LogMatching, summary, vec![first, spot], argument);
+            findings.add(Property::LogMatching, summary, [first], spot, argument);
         }
     }
 
@@ -172,7 +172,7 @@ impl Cluster {
                         format!("{two} took entry {index} with hash {hash} for committed ({}).", findings.place(spot)),
                     ];
                     let summary = format!("{one} and {two} took different entries at index {index} for committed");
-                    findings.add(Property::CommittedIsImmutable, summary, vec![known.spot, spot], argument);
+                    findings.add(Property::CommittedIsImmutable, summary, [known.spot], spot, argument);
                 }
                 Some(known) if term < known.term => (known.term, known.spot) = (term, spot),
                 Some(_) => {}
@@ -190,8 +190,7 @@ impl Cluster {
             match self.applied.get(at) {
                 None if at == next => self.applied.push((hash, spot)),
                 None => return,
-                Some((known, _)) if *known != hash && differs => {}
-                Some((known, other)) if *known != hash => {
+                Some((known, other)) if *known != hash && !differs => {
                     differs = true;
                     let (one, two) = (findings.node(*other), findings.node(spot));
                     let argument = vec![
@@ -202,7 +201,7 @@ impl Cluster {
                         format!("{two} applied an entry at index {index} with hash {hash} ({}).", findings.place(spot)),
                     ];
                     let summary = format!("{one} and {two} applied different entries at index {index}");
-                    findings.add(Property::StateMachineSafety, summary, vec![*other, spot], argument);
+                    findings.add(Property::StateMachineSafety, summary, [*other], spot, argument);
                 }
                 Some(_) => {}
             }
@@ -225,7 +224,7 @@ impl Cluster {
             format!("The snapshot of {two} ends at that index with hash {hash} ({}).", findings.place(spot)),
         ];
         let summary = format!("{two} has a snapshot of another state at index {index} than {one} had {what} there");
-        findings.add(property, summary, vec![other, spot], argument);
+        findings.add(property, summary, [other], spot, argument);
     }
 
     /// Returns whether the committed log has this hash at this index.
@@ -283,7 +282,7 @@ impl Cluster {
             "{leader} became leader of term {term} without entry {missing}, which {witness} knew to be committed in term {}",
             committed.term
         );
-        findings.add(Property::LeaderCompleteness, summary, vec![committed.spot, elected.spot], argument);
+        findings.add(Property::LeaderCompleteness, summary, [committed.spot], elected.spot, argument);
     }
 }
 

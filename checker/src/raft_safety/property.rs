@@ -186,11 +186,19 @@ impl Findings {
         Place(self.node(spot), spot.line)
     }
 
-    /// Records that the lines at `spots` contradict each other. The time of the violation is that of the latest line.
-    pub fn add(&mut self, property: Property, summary: String, spots: Vec<TracePosition>, argument: Vec<String>) {
+    /// Records that the line at `spot` contradicts the others. The time of the violation is that of the latest line.
+    pub fn add(
+        &mut self,
+        property: Property,
+        summary: String,
+        others: impl IntoIterator<Item = TracePosition>,
+        spot: TracePosition,
+        argument: Vec<String>,
+    ) {
         let count = self.counts.entry(property).or_default();
         *count += 1;
         if *count <= EACH_MAX {
+            let spots = others.into_iter().chain([spot]).collect();
             self.found.push(Finding { property, summary, spots, argument });
         }
     }

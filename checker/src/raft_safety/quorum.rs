@@ -121,7 +121,6 @@ impl Quorums {
                 missed.of.len()
             ),
         ];
-        let spots = supporters.into_iter().chain([spot]).collect();
-        findings.add(property, summary, spots, argument);
+        findings.add(property, summary, supporters, spot, argument);
     }
 }

@@ -1,9 +1,10 @@
 //! Exports histories as EDN, in the form that Jepsen writes, so that Knossos and Elle can check them.
 
 use super::{HistoryError, Written, is_transaction, read_written};
+use crate::access::key_text;
 use crate::history::{EventType, Process};
 use serde_json::Value;
-use std::{borrow::Cow, fmt::Write as _, path::Path};
+use std::{fmt::Write as _, path::Path};
 
 /// Passes each event of a history to `take`, as a line of EDN. If a key is given, only the operations on that key are
 /// passed, and their values do not contain the key. The file can have any supported form. Reading ends when this
@@ -23,17 +24,12 @@ pub fn export(path: &Path, key: Option<&str>, most: u64, mut take: impl FnMut(&s
     reading.error.map_or(Ok(()), Err)
 }
 
-/// Returns a key as users type it.
-fn text(key: &Value) -> Cow<'_, str> {
-    key.as_str().map_or_else(|| key.to_string().into(), Cow::from)
-}
-
 /// Returns the event as Jepsen writes it; `None` if it is an operation on another key.
 fn line(position: u64, event: &Written, key: Option<&str>, has_sets: bool) -> Option<String> {
     let value = match (key, event.process) {
         (None, _) | (_, Some(Process::Nemesis)) => &*event.value,
         (Some(key), _) => match event.value.as_array().map(Vec::as_slice) {
-            Some([of, value]) if text(of) == key => value,
+            Some([of, value]) if key_text(of) == key => value,
             _ => return None,
         },
     };

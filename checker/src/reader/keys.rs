@@ -3,6 +3,7 @@
 
 use super::written::is_transaction;
 use crate::history::{ONLY_KEY, Operation, Outcome, Recent};
+use crate::keyed::keyed;
 use arcstr::ArcStr;
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -75,7 +76,7 @@ pub fn settle(operations: &mut [Operation], is_keyed: bool, initial: &Value) -> 
             operation.output = values.share(json!([ONLY_KEY, *operation.output]));
         }
         let is_ok = operation.outcome == Outcome::Ok;
-        let (Some(argument), answer) = (argument(&operation.input), argument(&operation.output)) else {
+        let (Some((_, argument)), answer) = (keyed(&operation.input), keyed(&operation.output)) else {
             return Err(format!("event {}: `{}` has no key, as others here have", operation.call, operation.f));
         };
         if is_ok && answer.is_none() && !operation.output.is_null() {
@@ -84,14 +85,14 @@ pub fn settle(operations: &mut [Operation], is_keyed: bool, initial: &Value) -> 
         }
         match (role, answer) {
             // The written value may be recorded only in the completion.
-            (Role::Says, Some(answer)) if is_ok && argument.is_null() && !answer.is_null() => {
+            (Role::Says, Some((_, answer))) if is_ok && argument.is_null() && !answer.is_null() => {
                 operation.input = Arc::clone(&operation.output);
                 are_told_late = true;
             }
             (Role::Says, _) if operation.outcome == Outcome::Info && argument.is_null() => {
                 untold.get_or_insert((operation.call, operation.f.clone()));
             }
-            (Role::Asks, Some(Value::Null)) if is_ok && !initial.is_null() && &*operation.f == "read" => {
+            (Role::Asks, Some((_, Value::Null))) if is_ok && !initial.is_null() && &*operation.f == "read" => {
                 (operation.outcome, operation.ret) = (Outcome::Info, None);
             }
             _ => {}
@@ -115,7 +116,7 @@ fn has_keys(operations: &[Operation], roles: &mut Roles) -> bool {
     }
     let mut saying = operations.iter().filter(|operation| roles.of(&operation.f) == Role::Says).peekable();
     let is_keyed = |operation: &Operation| match &*operation.f {
-        "cas" => argument(&operation.input).is_some_and(is_pair),
+        "cas" => keyed(&operation.input).is_some_and(|(_, argument)| is_pair(argument)),
         _ => is_pair(&operation.input),
     };
     saying.peek().is_some() && saying.all(is_keyed)
@@ -134,10 +135,5 @@ fn answers_lack_keys(operations: &[Operation], roles: &mut Roles) -> bool {
 }
 
 fn is_pair(value: &Value) -> bool {
-    value.as_array().is_some_and(|parts| parts.len() == 2) && !is_transaction(value)
-}
-
-/// Returns the value after the key.
-fn argument(value: &Value) -> Option<&Value> {
-    value.as_array().filter(|parts| parts.len() == 2).map(|parts| &parts[1])
+    keyed(value).is_some() && !is_transaction(value)
 }

@@ -9,7 +9,7 @@ use super::{
     Refused,
     notation::{Notation, Parser, Stop, shown},
     text::Text,
-    written::{Lexicon, Members, Written},
+    written::{Lexicon, Member, Members, Written},
 };
 
 /// The name of the logger that writes operations.
@@ -92,7 +92,11 @@ fn event(fields: &Fields<'_>, line: u64, lexicon: &mut Lexicon) -> Result<Writte
     // Instead of a value, there may be the reason for its absence, such as `:timed-out`.
     let is_reason = [":fail", ":info"].contains(&fields.kind) && value.is_some_and(|value| value.starts_with(':'));
     let (value, reason) = if is_reason { (None, value) } else { (value, None) };
-    let members = Members { process: Some(fields.process), kind: Some(fields.kind), f, value, ..Members::default() };
+    let mut members = Members::default();
+    members.set(Member::Process, Some(fields.process));
+    members.set(Member::Kind, Some(fields.kind));
+    members.set(Member::F, f);
+    members.set(Member::Value, value);
     let mut event = lexicon.event(line, &members)?;
     event.error = rest.or(reason).map(|reason| reason.trim_start_matches(':').into());
     Ok(event)

@@ -133,7 +133,7 @@ pub fn members<'a>(parser: &mut Parser<'a>) -> Result<Members<'a>, Stop> {
         let name = parser.name()?;
         let value = parser.skip()?;
         if let Some(member) = Member::of(name.strip_prefix(':').unwrap_or_else(|| name.trim_matches('"'))) {
-            members.set(member, value);
+            members.set(member, Some(value));
         }
     }
     Ok(members)

@@ -134,27 +134,15 @@ impl IntoIterator for Events {
 
 /// The members of an event as unparsed text, in the notation of the file.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Members<'a> {
-    pub index: Option<&'a str>,
-    pub time: Option<&'a str>,
-    pub process: Option<&'a str>,
-    /// A substitute for the process, if that is missing.
-    pub client: Option<&'a str>,
-    pub kind: Option<&'a str>,
-    pub f: Option<&'a str>,
-    pub key: Option<&'a str>,
-    pub value: Option<&'a str>,
-    pub error: Option<&'a str>,
-    pub found: Option<&'a str>,
-    pub node: Option<&'a str>,
-}
+pub struct Members<'a>([Option<&'a str>; Member::Node as usize + 1]);
 
-/// A member that is relevant for an event.
+/// A member that is relevant for an event. `Node` must be the last, because it gives the size of [`Members`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Member {
     Index,
     Time,
     Process,
+    /// A substitute for the process, if that is missing.
     Client,
     Kind,
     F,
@@ -186,21 +174,12 @@ impl Member {
 }
 
 impl<'a> Members<'a> {
-    pub fn set(&mut self, member: Member, text: &'a str) {
-        let place = match member {
-            Member::Index => &mut self.index,
-            Member::Time => &mut self.time,
-            Member::Process => &mut self.process,
-            Member::Client => &mut self.client,
-            Member::Kind => &mut self.kind,
-            Member::F => &mut self.f,
-            Member::Key => &mut self.key,
-            Member::Value => &mut self.value,
-            Member::Error => &mut self.error,
-            Member::Found => &mut self.found,
-            Member::Node => &mut self.node,
-        };
-        *place = Some(text);
+    pub fn set(&mut self, member: Member, text: Option<&'a str>) {
+        self.0[member as usize] = text;
+    }
+
+    fn get(&self, member: Member) -> Option<&'a str> {
+        self.0[member as usize]
     }
 }
 
@@ -283,13 +262,14 @@ impl Lexicon {
     /// # Errors
     /// If a member is missing or invalid. The error names it.
     pub fn event(&mut self, line: u64, members: &Members<'_>) -> Result<Written, String> {
-        let process = members.process.or(members.client).map(|text| self.process(text)).transpose()?.flatten();
-        let kind = self.kind(members.kind)?;
+        let process = members.get(Member::Process).or(members.get(Member::Client));
+        let process = process.map(|text| self.process(text)).transpose()?.flatten();
+        let kind = self.kind(members.get(Member::Kind))?;
         if let Some(Process::Client(id @ NAMED..)) = process {
             self.named[(id - NAMED) as usize].is_client |= kind != EventType::Info;
         }
-        let value = self.value(members.value)?;
-        let f = match members.f.map(|text| (text, self.function(text))) {
+        let value = self.value(members.get(Member::Value))?;
+        let f = match members.get(Member::F).map(|text| (text, self.function(text))) {
             Some((_, Some(function))) => function,
             // Events of Jepsen's nemesis may have no function.
             None if process == Some(Process::Nemesis) => ArcStr::new(),
@@ -297,24 +277,24 @@ impl Lexicon {
             None => return Err("a function (f) is missing".to_owned()),
             Some((text, None)) => return Err(format!("a function (f) is a word, and not {}", shown(text))),
         };
-        let is_tagged = members.value.is_some_and(is_tuple);
-        let key = members.key.map(|_| self.value(members.key)).transpose()?.filter(|key| !key.is_null());
+        let is_tagged = members.get(Member::Value).is_some_and(is_tuple);
+        let key = members.get(Member::Key).map(|key| self.value(Some(key))).transpose()?.filter(|key| !key.is_null());
         let (value, is_tuple) = match key {
             None => (value, is_tagged),
             Some(key) => (Arc::new(json!([*key, *value])), true),
         };
         Ok(Written {
             line,
-            index: whole("an index", self.notation, members.index)?,
-            time: whole("a time", self.notation, members.time)?,
+            index: whole("an index", self.notation, members.get(Member::Index))?,
+            time: whole("a time", self.notation, members.get(Member::Time))?,
             process,
             kind,
             is_tuple,
             f,
             value,
-            error: self.text(members.error)?,
-            found: members.found.map(|_| self.value(members.found)).transpose()?,
-            node: self.text(members.node)?,
+            error: self.text(members.get(Member::Error))?,
+            found: members.get(Member::Found).map(|found| self.value(Some(found))).transpose()?,
+            node: self.text(members.get(Member::Node))?,
         })
     }
 

@@ -4,7 +4,7 @@
 use super::survival::outlived;
 use crate::Record;
 use crate::history::{
-    Fault, Operation, Outcome,
+    Fault, Outcome,
     trace::{Role, TraceEventKind},
 };
 use serde::{Deserialize, Serialize};
@@ -55,10 +55,8 @@ fn protocol(record: &Record, situations: &mut Vec<Situation>) {
             _ => {}
         }
     }
-    let during = leaders.values().skip(1).filter(|t| {
-        let time = t.saturating_sub(record.epoch);
-        record.faults.iter().any(|fault| in_force(fault).is_some_and(|(from, to)| (from..to).contains(&time)))
-    });
+    let is_under_fault = |t: &&u64| record.faults.iter().any(|fault| fault.is_in_force(t.saturating_sub(record.epoch)));
+    let during = leaders.values().skip(1).filter(is_under_fault);
     let lost = candidates.iter().filter(|term| !leaders.contains_key(term)).count();
     let starts = count(|kind| matches!(kind, TraceEventKind::Start { .. }));
     let joint = count(|kind| matches!(kind, TraceEventKind::Configuration { outgoing, .. } if !outgoing.is_empty()));
@@ -96,9 +94,9 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
     add(situations, "outcome unknown", "an operation ended without anybody knowing whether it took effect", unknown);
     let mut families: BTreeMap<&str, Vec<(u64, u64)>> = BTreeMap::new();
     for fault in &record.faults {
-        families.entry(&fault.nemesis).or_default().extend(in_force(fault));
+        families.entry(&fault.nemesis).or_default().extend(fault.period());
     }
-    let overlapping = overlaps(record.faults.iter().filter_map(in_force).collect());
+    let overlapping = overlaps(record.faults.iter().filter_map(Fault::period).collect());
     if record.faults.len() > 1 {
         add(situations, "faults overlapped", "a fault began while another was in force", overlapping);
     }
@@ -113,7 +111,7 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
             let within = spans.iter().any(|(start, end)| *start <= from && to <= *end);
             across += usize::from(!within && spans.iter().any(|(start, end)| from < *end && to > *start));
             if within && operation.outcome == Outcome::Ok {
-                *if is_read(operation) { &mut reads } else { &mut writes } += 1;
+                *if operation.f == "read" { &mut reads } else { &mut writes } += 1;
             }
         }
         let (start, begun) =
@@ -127,15 +125,6 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
             across,
         );
     }
-}
-
-fn is_read(operation: &Operation) -> bool {
-    operation.f == "read"
-}
-
-/// Returns when the fault began and ended, or `None` if it never began. A fault that was not healed ends at `u64::MAX`.
-fn in_force(fault: &Fault) -> Option<(u64, u64)> {
-    fault.started.map(|started| (started, fault.healed.unwrap_or(u64::MAX)))
 }
 
 /// Counts the spans that begin while an earlier one lasts.
@@ -153,6 +142,7 @@ fn overlaps(mut spans: Vec<(u64, u64)>) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::Operation;
     use crate::{
         NodeTrace,
         history::{Effect, Evidence},

@@ -2,7 +2,6 @@
 
 use super::standstill::standstills;
 use crate::Record;
-use crate::history::Fault;
 use std::collections::BTreeMap;
 
 /// The maximum number of nodes for which majorities are enumerated: each node doubles the number of sets.
@@ -28,9 +27,7 @@ pub fn healthy_stretches(record: &Record, from: u64, to: u64) -> Vec<Stretch> {
     let edges = record.faults.iter().flat_map(|fault| [fault.started, fault.healed]).flatten();
     let edges = edges.chain(standstills.iter().flat_map(|(from, to)| [*from, *to]));
     let edges = edges.chain(record.stops.iter().flat_map(|(_, from, to)| [*from, *to]));
-    let mut moments: Vec<u64> = edges.filter(|at| (from..to).contains(at)).chain([from, to]).collect();
-    moments.sort_unstable();
-    moments.dedup();
+    let moments = crate::sort::distinct(edges.filter(|at| (from..to).contains(at)).chain([from, to]));
     let sets = smallest_sets(record);
     let mut stretches: Vec<Stretch> = Vec::new();
     let mut running: BTreeMap<u32, u64> = BTreeMap::new();
@@ -72,7 +69,7 @@ fn peers(record: &Record, time: u64) -> Vec<u32> {
     let mut peers = vec![(1u32 << count) - 1; count];
     let stopped = record.stops.iter().filter(|(_, from, to)| (*from..*to).contains(&time));
     stopped.filter_map(|(node, ..)| position(node)).for_each(|node| peers[node] = 0);
-    for fault in record.faults.iter().filter(|fault| is_in_force(fault, time)) {
+    for fault in record.faults.iter().filter(|fault| fault.is_in_force(time)) {
         // A link fault lists the links on which no service can be demanded. Any other fault that stops no node, such as
         // a slow disk, may have the same effect. While it is in force, no service is demanded of the nodes that it
         // names, or of any node if it names none.
@@ -95,10 +92,6 @@ fn peers(record: &Record, time: u64) -> Vec<u32> {
         }
     }
     peers
-}
-
-fn is_in_force(fault: &Fault, time: u64) -> bool {
-    fault.started.is_some_and(|started| started <= time) && fault.healed.is_none_or(|healed| healed > time)
 }
 
 /// Returns how much of `from..to` the intervals cover, in ns. They must be sorted by start.

@@ -6,7 +6,7 @@ use super::{
     stats::percentile,
 };
 use crate::Record;
-use crate::history::Outcome;
+use crate::history::{Fault, Outcome, merged};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub struct Performance {
 
 /// Measures the speed of the service.
 pub fn performance(record: &Record) -> Performance {
-    let (end, faults) = (record.end_of_workload(), faulty_times(record));
+    let (end, faults) = (record.end_of_workload(), merged(record.faults.iter().filter_map(Fault::period)));
     let is_calm = |from: u64, to: u64| {
         let begun = faults.partition_point(|(start, _)| *start <= to);
         begun == 0 || faults[begun - 1].1 < from
@@ -44,21 +44,6 @@ pub fn performance(record: &Record) -> Performance {
         (f.to_owned(), percentile(&sample, 50) as f64 / 1e6)
     };
     Performance { latency_ms: latencies.into_iter().map(median).collect(), recovery_ms: recovery_ms(record, end) }
-}
-
-/// Returns the times in which a fault was in force, in order and without overlaps.
-fn faulty_times(record: &Record) -> Vec<(u64, u64)> {
-    let times = record.faults.iter().filter_map(|fault| Some((fault.started?, fault.healed.unwrap_or(u64::MAX))));
-    let mut times: Vec<(u64, u64)> = times.collect();
-    times.sort_unstable();
-    let mut joined: Vec<(u64, u64)> = Vec::new();
-    for (start, end) in times {
-        match joined.last_mut() {
-            Some(last) if start <= last.1 => last.1 = last.1.max(end),
-            _ => joined.push((start, end)),
-        }
-    }
-    joined
 }
 
 fn recovery_ms(record: &Record, end: u64) -> Option<f64> {

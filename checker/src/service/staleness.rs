@@ -75,7 +75,7 @@ impl Stale<'_> {
     fn text(&self, unit: Unit, noun: &str) -> String {
         let Stale { key, read, by, versions } = self;
         let (operation, by, object) = (read.operation, unit.text(*by), named(key, noun));
-        let at = operation.node.as_deref().map_or_else(String::new, |node| format!(" at {node}"));
+        let at = operation.at_node();
         let (process, called) = (operation.process, time(operation.call_time));
         let behind = if *versions == 1 { "1 version".to_owned() } else { format!("{versions} versions") };
         format!("the worst by {by} and {behind}: process {process} {} of {object}{at}, asked at {called}", read.text())

@@ -30,12 +30,7 @@ pub fn stats(record: &Record) -> Stats {
         for name in ["ok", "fail", "info"] {
             outcomes.entry(name.into()).or_default();
         }
-        let name = match operation.outcome {
-            Outcome::Ok => "ok",
-            Outcome::Fail => "fail",
-            Outcome::Info => "info",
-        };
-        *outcomes.entry(name.into()).or_default() += 1;
+        *outcomes.entry(operation.outcome.name().into()).or_default() += 1;
         let Some(end) = operation.end_time.filter(|end| *end <= duration) else { continue };
         completed += u64::from(operation.outcome != Outcome::Info);
         if operation.outcome == Outcome::Ok {

@@ -4,7 +4,7 @@ use super::anomaly::Anomaly;
 use super::findings::Finding;
 use super::history::{History, Op};
 use crate::history::{Operation, Outcome};
-use crate::{Violation, Witness, WitnessEdge, WitnessOperation, WitnessOrder};
+use crate::{Violation, Witness, WitnessEdge, WitnessOperation, WitnessOrder, text::first_few};
 
 /// The maximum number of operations of a transaction that are written out.
 const OPERATIONS_MAX: usize = 8;
@@ -16,7 +16,7 @@ const TOLD_MAX: usize = 16;
 /// Returns the time at which the last transaction of a finding ended.
 pub fn end(finding: &Finding, operations: &[Operation]) -> Option<u64> {
     let ends = finding.transactions.iter().filter_map(|&id| operations.get(id as usize));
-    ends.map(|operation| operation.end_time.unwrap_or(operation.call_time)).max()
+    ends.map(Operation::last_time).max()
 }
 
 /// Converts a finding to a violation. `models` states which consistency models the history breaks.
@@ -80,11 +80,7 @@ fn who(history: &History, at: usize, id: u32) -> String {
 
 /// Describes the operations of a transaction: `append k1 5, read k2 → [1 2]`.
 fn text(history: &History, ops: &[Op]) -> String {
-    let mut words: Vec<String> = ops.iter().take(OPERATIONS_MAX).map(|&op| history.op_text(op)).collect();
-    if ops.len() > OPERATIONS_MAX {
-        words.push(format!("… ({} in all)", ops.len()));
-    }
-    words.join(", ")
+    first_few(ops.iter().map(|&op| history.op_text(op)), OPERATIONS_MAX, ", ")
 }
 
 /// Describes the operations of a transaction on these keys, or all of its operations if there are none on these keys.

@@ -17,7 +17,7 @@ use rules::Keys;
 
 /// The values that a read may return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Reads {
+pub(super) enum Reads {
     /// The last version before the transaction.
     Serial,
     /// The last version before the start of the transaction. Transactions that write the same key do not overlap.
@@ -41,7 +41,7 @@ pub enum Exact {
 }
 
 /// Returns what a model allows reads, and the reasons of the edges that its order keeps.
-fn demands(model: Model) -> (Reads, u8) {
+pub(super) fn demands(model: Model) -> (Reads, u8) {
     const FLOW: u8 = reason::WW | reason::WR;
     const SESSIONS: u8 = reason::DATA | reason::PROCESS;
     match model {

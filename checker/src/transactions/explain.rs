@@ -3,11 +3,11 @@
 
 use super::anomaly::Anomaly;
 use super::findings::{Edge, Finding};
-use super::history::{History, Op};
+use super::history::History;
 use super::key_type::KeyType;
 use crate::Precedence;
 
-fn finding(anomaly: Anomaly, key: u32, transactions: Vec<u32>, summary: String, because: String) -> Finding {
+pub fn finding(anomaly: Anomaly, key: u32, transactions: Vec<u32>, summary: String, because: String) -> Finding {
     Finding { anomaly, keys: vec![key], transactions, summary, because: vec![because], edges: Vec::new() }
 }
 
@@ -46,11 +46,8 @@ pub fn read_of_nothing(history: &History, anomaly: Anomaly, id: u32, version: u3
 pub fn intermediate(history: &History, id: u32, version: u32) -> Finding {
     let known = history.version_of(version);
     let (key, value) = (history.key_text(known.key), history.version_text(version));
-    let last = history.ops(known.writer).iter().rev().find_map(|op| match *op {
-        Op::Write { key, version } if key == known.key => Some(history.version_text(version)),
-        _ => None,
-    });
-    let last = last.unwrap_or_default();
+    let last = history.ops(known.writer).iter().filter(|op| op.key() == known.key).rev().find_map(|op| op.written());
+    let last = last.map(|last| history.version_text(last)).unwrap_or_default();
     let summary = format!("T1 read {value} as the last of {key}, although T2, which wrote it, wrote {last} after it");
     let because = "A transaction happens as a whole: who sees one of its writes sees the last.".to_owned();
     let edges = vec![read_from(history, id, version)];

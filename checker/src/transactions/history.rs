@@ -56,6 +56,10 @@ impl Op {
         }
     }
 
+    pub(super) fn written(self) -> Option<u32> {
+        self.version().filter(|_| !self.is_read())
+    }
+
     pub fn is_read(self) -> bool {
         !matches!(self, Op::Write { .. })
     }

@@ -20,6 +20,7 @@ mod fates;
 mod why;
 
 use super::anomaly::Anomaly;
+use super::explain::finding;
 use super::findings::{Finding, Findings};
 use super::history::{History, NONE, Op};
 use crate::history::Outcome;
@@ -33,7 +34,7 @@ pub struct Lists<'a> {
     place: Vec<u32>,
     /// For each transaction, whether it is effective.
     there: Vec<bool>,
-    findings: Findings,
+    pub(super) findings: Findings,
     /// Keys with the transactions that read all ordered appends of the key.
     last_readers: Vec<(u32, u32)>,
     /// Keys with the transactions that appended an element that the longest list does not contain.
@@ -125,14 +126,8 @@ impl<'a> Lists<'a> {
         let history = self.history;
         self.findings.add(Anomaly::DuplicateElements, || {
             let (name, element) = (history.key_text(key), history.version_text(version));
-            Finding {
-                anomaly: Anomaly::DuplicateElements,
-                keys: vec![key],
-                transactions: vec![id],
-                summary: format!("T1 read {element} twice in {name}"),
-                because: vec![format!("At most one transaction appended {element} to {name}, and once.")],
-                edges: Vec::new(),
-            }
+            let because = format!("At most one transaction appended {element} to {name}, and once.");
+            finding(Anomaly::DuplicateElements, key, vec![id], format!("T1 read {element} twice in {name}"), because)
         });
     }
 
@@ -174,10 +169,5 @@ impl<'a> Lists<'a> {
 
     fn happened_at_all(&self, writer: u32) -> bool {
         writer != NONE && self.there[writer as usize]
-    }
-
-    /// Takes the anomalies found so far.
-    pub fn take_findings(&mut self) -> Findings {
-        std::mem::take(&mut self.findings)
     }
 }

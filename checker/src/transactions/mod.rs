@@ -183,8 +183,8 @@ impl<'a> Versions<'a> {
 
     fn take_findings(&mut self) -> Findings {
         match self {
-            Versions::Lists(lists) => lists.take_findings(),
-            Versions::Registers(registers) => registers.take_findings(),
+            Versions::Lists(lists) => std::mem::take(&mut lists.findings),
+            Versions::Registers(registers) => std::mem::take(&mut registers.findings),
         }
     }
 }
@@ -272,7 +272,7 @@ fn circles(
     judgement: &mut Judgement,
 ) -> Vec<Finding> {
     let mut search = Search::new(graph, budget.steps.min(SEARCH_STEPS_MAX));
-    let (mut broken, mut found) = (Broken::default(), Vec::new());
+    let (mut broken, mut cycles) = (Broken::default(), Vec::new());
     let levels =
         [(0, Order::Plain), (reason::PROCESS, Order::Process), (reason::PROCESS | reason::REALTIME, Order::RealTime)];
     for (besides, order) in levels {
@@ -280,10 +280,7 @@ fn circles(
             let anomaly = cycle.anomaly();
             let is_of_level = matches!(anomaly, Anomaly::Cycle(_, of) if of == order);
             if is_of_level && (broken.add(anomaly, history.kind() == KeyType::RwRegister) || order == Order::Plain) {
-                match tell::circle(history, versions, &cycle) {
-                    Some(finding) => found.push(finding),
-                    None => judgement.contradictions += 1,
-                }
+                cycles.push(cycle);
             }
         }
     }
@@ -292,35 +289,31 @@ fn circles(
         && let Some(cycle) = search.fractured()
     {
         broken.add(cycle.anomaly(), true);
-        match tell::circle(history, versions, &cycle) {
-            Some(finding) => found.push(finding),
-            None => judgement.contradictions += 1,
-        }
+        cycles.push(cycle);
     }
     if let Some(model) = judgement.promised.filter(|model| !broken.has(*model)) {
-        found.extend(forbidden_circle(history, graph, versions, (model, budget), judgement));
+        cycles.extend(forbidden_cycle(history, graph, (model, budget), judgement));
     }
+    let found: Vec<Finding> = cycles.iter().filter_map(|cycle| tell::circle(history, versions, cycle)).collect();
+    judgement.contradictions += (cycles.len() - found.len()) as u64;
     found
 }
 
 /// Returns a cycle that the model forbids, if there is one.
-fn forbidden_circle(
+fn forbidden_cycle(
     history: &History,
     graph: &Graph,
-    versions: &Versions<'_>,
     (model, budget): (Model, Budget),
     judgement: &mut Judgement,
-) -> Option<Finding> {
+) -> Option<Cycle> {
     let Ok(cycles) = Search::new(graph, budget.steps).forbidden(model) else {
         let steps = budget.steps;
         judgement.undecided = Some(format!("the search for G-single takes over {steps} steps; a larger budget helps"));
         return None;
     };
     let inferred = history.kind() == KeyType::RwRegister;
-    let forbidden = cycles.iter().filter(|cycle| forbids(model, cycle.anomaly(), inferred));
-    let finding = tell::circle(history, versions, forbidden.min_by_key(|cycle| cycle.steps.len())?);
-    judgement.contradictions += u64::from(finding.is_none());
-    finding
+    let forbidden = cycles.into_iter().filter(|cycle| forbids(model, cycle.anomaly(), inferred));
+    forbidden.min_by_key(|cycle| cycle.steps.len())
 }
 
 impl Checker for Transactions {

@@ -4,7 +4,11 @@
 use super::history::{History, INITIAL, NEVER, Op};
 use super::key_type::KeyType;
 use crate::history::{Operation, Outcome};
-use crate::{Violation, impossible::impossible_value, values::value_text};
+use crate::{
+    Violation,
+    impossible::impossible_value,
+    values::{as_list, value_text},
+};
 use serde_json::Value;
 
 /// Converts all operations.
@@ -53,7 +57,7 @@ pub fn non_lists(operations: &[Operation]) -> Vec<Violation> {
         let is_of_lists = |parts: &&[Value]| parts.iter().all(|part| is_read(part) || part[0] == "append");
         let Some(parts) = parts(operation).ok().filter(is_of_lists) else { return Vec::new() };
         for part in parts.iter().filter(|part| operation.outcome == Outcome::Ok && is_read(part)) {
-            if !matches!(part[2], Value::Null | Value::Array(_)) {
+            if as_list(&part[2]).is_none() {
                 let key = part[1].as_str().map_or_else(|| value_text(&part[1]), str::to_owned);
                 violations.push(impossible_value(operation, (&key, "list", "[]"), &part[2], "that is not a list"));
             }
@@ -103,12 +107,7 @@ fn micro_operation(history: &mut History, kind: KeyType, part: &Value, outcome: 
             Ok(Some(Op::Value { key: number, version }))
         }
         ("r" | "read", KeyType::ListAppend) => {
-            // A list without appends may be reported as nil.
-            let elements = match value {
-                Value::Null => &[][..],
-                Value::Array(elements) => elements,
-                other => return Err(format!("reads from {key} what is not a list: {other}")),
-            };
+            let elements = as_list(value).ok_or_else(|| format!("reads from {key} what is not a list: {value}"))?;
             let versions: Vec<u32> = elements.iter().map(|element| history.version(number, element)).collect();
             Ok(Some(history.list(number, versions)))
         }

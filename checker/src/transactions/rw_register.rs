@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 pub struct Registers<'a> {
     history: &'a History,
     there: Vec<bool>,
-    findings: Findings,
+    pub(super) findings: Findings,
     /// For each version, the version that its writer had read before. `NONE` if it had read none.
     before: Vec<u32>,
     /// For each key, whether its versions have an order.
@@ -78,11 +78,6 @@ impl<'a> Registers<'a> {
     /// Returns whether a transaction is effective.
     pub fn is_there(&self, id: u32) -> bool {
         self.there[id as usize]
-    }
-
-    /// Takes the anomalies found so far.
-    pub fn take_findings(&mut self) -> Findings {
-        std::mem::take(&mut self.findings)
     }
 
     /// Checks each effective transaction, and adds all dependencies.
@@ -146,15 +141,12 @@ impl<'a> Registers<'a> {
             let (Some(before), Some(version)) = (before, op.version()) else { continue };
             let anomaly = if before.is_read() { Anomaly::Unrepeatable } else { Anomaly::Internal };
             self.findings.add(anomaly, || super::explain::internal(history, anomaly, id, key));
-            let is_own = |op: &Op| !op.is_read() && op.version() == Some(version);
+            let is_own = |op: &Op| op.written() == Some(version);
             if version != INITIAL && !ops[..at].iter().any(is_own) {
                 self.is_whole(id, version, edges);
             }
         }
-        let last = ops.iter().rev().find_map(|op| match *op {
-            Op::Write { version, .. } => Some(version),
-            _ => None,
-        });
+        let last = ops.iter().rev().find_map(|op| op.written());
         if let Some(last) = last {
             self.zones[last as usize].meet(history, id);
         }

@@ -105,9 +105,7 @@ fn contradiction_free(versions: &[(u32, Zone)]) -> Result<(), (u32, u32)> {
 /// Describes two versions each of which comes before the other.
 pub fn contradiction(history: &History, (one, first): (u32, Zone), (other, second): (u32, Zone)) -> Finding {
     let key = history.version_of(one).key;
-    let mut transactions = vec![first.ender, second.beginner, second.ender, first.beginner];
-    transactions.sort_unstable();
-    transactions.dedup();
+    let transactions = crate::sort::distinct([first.ender, second.beginner, second.ender, first.beginner]);
     let name = |id: u32| format!("T{}", transactions.iter().position(|&other| other == id).unwrap_or(0) + 1);
     let (before, after, register) = (history.version_text(one), history.version_text(other), history.key_text(key));
     let edge = |(ender, from): (u32, &str), (beginner, to): (u32, &str)| {

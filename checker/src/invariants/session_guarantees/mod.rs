@@ -138,7 +138,7 @@ fn accuse((key, initial): (&str, &Value), session: Session<'_>, earlier: &Seen<'
     let (property, says) = guarantee(earlier.access, later.access);
     let (process, node) = session;
     let at = node.map_or_else(String::new, |(node, _)| format!(" at {node}"));
-    let ended = |seen: &Seen<'_>| time(seen.operation.end_time.unwrap_or(seen.operation.call_time));
+    let ended = |seen: &Seen<'_>| time(seen.operation.last_time());
     let (began, before, register) = (time(later.operation.call_time), ended(earlier), named(key, "register"));
     let [first, second] = [earlier, later].map(Seen::text);
     let summary = format!(

@@ -56,10 +56,6 @@ impl<'a> Queue<'a> {
         }
     }
 
-    fn excuses(&self) -> usize {
-        if self.has_unknown_drain { usize::MAX } else { self.unknown_dequeues }
-    }
-
     fn invented(&self, key: &str, element: &Element<'_>) -> Option<Violation> {
         let first = element.taken.iter().min_by_key(|taken| taken.ret)?;
         if element.attempts == 0 {

@@ -1,20 +1,14 @@
 //! Summaries of linearizability violations in one sentence: which process saw what, and why that is impossible.
 
-use super::{Conflict, Texts, argument::STEPS_MAX};
-use crate::{objects::Object, text::listed};
+use super::{Texts, argument::STEPS_MAX};
+use crate::text::listed;
 
 /// The maximum number of operations that a sentence names.
 pub const NAMED_MAX: usize = 4;
 
-impl<O: Object> Conflict<'_, O> {
+impl Texts<'_> {
     /// Describes the violation in one sentence, for any kind of object.
     pub fn accusation(&self, accused: usize) -> String {
-        self.texts.accusation(accused)
-    }
-}
-
-impl Texts<'_> {
-    fn accusation(&self, accused: usize) -> String {
         let (process, object, end) = (self.operations[accused].process, self.object(), self.ended(accused));
         if let Some(stray) = &self.stray {
             let text = &stray.text;

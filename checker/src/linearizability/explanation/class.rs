@@ -97,20 +97,17 @@ impl Conflict<'_, CasRegister> {
 impl Conflict<'_, Counter> {
     pub fn counter_class(&self, accused: usize) -> Option<WrongAnswer> {
         let (all, initial, wrong) = (&self.history.entries, self.history.model.initial(), self.whole(accused));
-        let delta = |entry: &Entry<CounterOp>| match entry.op {
-            CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => i128::from(delta),
-            CounterOp::Read(_) => 0,
-        };
+        let delta = |entry: &Entry<CounterOp>| i128::from(entry.op.delta());
         // The sum before an answer, and the least and the most that can have been added.
         let bounded = |entry: &Entry<CounterOp>| {
-            let (CounterOp::Read(sum) | CounterOp::AddAndGet { sum, .. }) = entry.op else { return None };
+            let sum = entry.op.sum()?;
             let (mut least, mut most) = (0, 0);
             for other in all.iter().filter(|other| other.call < entry.ret && other.call != entry.call) {
                 let (delta, is_over) = (delta(other), other.ret < entry.call);
                 least += if is_over { delta } else { delta.min(0) };
                 most += if is_over { delta } else { delta.max(0) };
             }
-            Some((i128::from(sum) - delta(entry) - initial, least, most))
+            Some((sum - delta(entry) - initial, least, most))
         };
         let ((sum, _, most), (last, least_last, most_last)) = (bounded(wrong)?, all.iter().rev().find_map(bounded)?);
         if all.iter().any(|entry| delta(entry) < 0) {

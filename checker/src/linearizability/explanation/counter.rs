@@ -12,7 +12,7 @@ impl Conflict<'_, Counter> {
     pub fn counter_accusation(&self, accused: usize) -> String {
         match OutOfBounds::of(self, accused) {
             Some(wrong) => wrong.accusation(self) + &self.texts.exoneration(),
-            None => self.accusation(accused),
+            None => self.texts.accusation(accused),
         }
     }
 
@@ -69,20 +69,13 @@ impl OutOfBounds {
     /// Checks whether the operation `accused` returned a sum out of bounds.
     fn of(conflict: &Conflict<'_, Counter>, accused: usize) -> Option<OutOfBounds> {
         let Entry { op, call, ret, .. } = conflict.entries[accused];
-        let (sum, own) = match op {
-            CounterOp::Read(sum) => (i128::from(sum), 0),
-            CounterOp::AddAndGet { delta, sum } => (i128::from(sum), i128::from(delta)),
-            CounterOp::Add(_) => return None,
-        };
+        let sum = op.sum()?;
         let changes = |is_gain: bool, is_wanted: &dyn Fn(&Entry<CounterOp>) -> bool| {
             let others = conflict.history.entries.iter().filter(|entry| entry.call != call && is_wanted(entry));
-            let deltas = others.filter_map(|entry| match entry.op {
-                CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => Some(delta),
-                CounterOp::Read(_) => None,
-            });
+            let deltas = others.map(|entry| entry.op.delta());
             Changes { deltas: deltas.filter(|delta| *delta != 0 && (*delta > 0) == is_gain).collect() }
         };
-        let first = conflict.history.model.initial() + own;
+        let first = conflict.history.model.initial() + i128::from(op.delta());
         [true, false].into_iter().find_map(|is_too_low| {
             // The lowest possible sum includes all additions that had returned and all subtractions that had been
             // called. The highest possible sum is the reverse.

@@ -67,7 +67,7 @@ pub struct Conflict<'a, O: Object> {
     entries: Vec<Entry<O::Op>>,
     /// The intended effects of failed operations, each with the position of its operation in `all`.
     attempts: Vec<(usize, Entry<O::Op>)>,
-    texts: Texts<'a>,
+    pub(super) texts: Texts<'a>,
 }
 
 /// The part of a [`Conflict`] that is the same for all kinds of objects, because it has texts in place of operations
@@ -246,9 +246,7 @@ impl Texts<'_> {
 
 /// Returns the number of decimals that distinguish the times of these operations from each other.
 fn digits(operations: &[&Operation]) -> usize {
-    let mut times: Vec<u64> = operations.iter().flat_map(|o| [Some(o.call_time), o.end_time]).flatten().collect();
-    times.sort_unstable();
-    times.dedup();
+    let times = crate::sort::distinct(operations.iter().flat_map(|o| [Some(o.call_time), o.end_time]).flatten());
     let apart = |unit: u64| times.windows(2).all(|pair| pair[0] / unit != pair[1] / unit);
     [(1_000_000, 3), (1_000, 6)].into_iter().find(|(unit, _)| apart(*unit)).map_or(9, |(_, digits)| digits)
 }

@@ -70,9 +70,7 @@ fn prefix(entries: &[Entry<CounterOp>], at: u64, reads: impl Fn(&Entry<CounterOp
     let known = |entry: &Entry<CounterOp>| match entry.op {
         CounterOp::Read(_) => (entry.ret <= at && reads(entry)).then_some(*entry),
         _ if entry.ret <= at => Some(*entry),
-        CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => {
-            Some(Entry { op: CounterOp::Add(delta), ret: NEVER, required: false, ..*entry })
-        }
+        _ => Some(Entry { op: CounterOp::Add(entry.op.delta()), ret: NEVER, required: false, ..*entry }),
     };
     entries.iter().filter(|entry| entry.call < at).filter_map(known).collect()
 }
@@ -146,30 +144,19 @@ fn outside_bounds(initial: i128, entries: &[Entry<CounterOp>]) -> Option<Vec<usi
     let begun = |is_gain| Sums::new(entries, is_gain, |entry| entry.call);
     let (gains, losses) = ([over(true), begun(true)], [over(false), begun(false)]);
     let (at, is_low) = entries.iter().enumerate().find_map(|(i, entry)| {
+        let sum = entry.op.sum()?;
         // A change that returned the new sum certainly includes its own delta.
-        let (sum, own) = match entry.op {
-            CounterOp::Read(sum) => (i128::from(sum), 0),
-            CounterOp::AddAndGet { delta, sum } => (i128::from(sum), i128::from(delta)),
-            CounterOp::Add(_) => return None,
-        };
+        let own = i128::from(entry.op.delta());
         let least = initial + gains[0].before(entry.call) + losses[1].before(entry.ret) + own.max(0);
         let most = initial + gains[1].before(entry.ret) + losses[0].before(entry.call) + own.min(0);
         (sum < least || sum > most).then_some((i, sum < least))
     })?;
     let answer = &entries[at];
     let has_part = |entry: &Entry<CounterOp>| {
-        let is_certain = (change(entry) > 0) == is_low;
-        change(entry) != 0 && if is_certain { entry.ret < answer.call } else { entry.call < answer.ret }
+        let is_certain = (entry.op.delta() > 0) == is_low;
+        entry.op.delta() != 0 && if is_certain { entry.ret < answer.call } else { entry.call < answer.ret }
     };
     Some((0..entries.len()).filter(|&i| i == at || has_part(&entries[i])).collect())
-}
-
-/// Returns the number that an operation adds.
-fn change(entry: &Entry<CounterOp>) -> i128 {
-    match entry.op {
-        CounterOp::Read(_) => 0,
-        CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => delta.into(),
-    }
 }
 
 /// Running totals of all additions, or of all subtractions, by the position of the event that counts.
@@ -177,7 +164,7 @@ struct Sums(Vec<(u64, i128)>);
 
 impl Sums {
     fn new(entries: &[Entry<CounterOp>], is_gain: bool, moment: fn(&Entry<CounterOp>) -> u64) -> Sums {
-        let changes = entries.iter().map(|entry| (moment(entry), change(entry)));
+        let changes = entries.iter().map(|entry| (moment(entry), i128::from(entry.op.delta())));
         let mut changes: Vec<_> = changes.filter(|(_, change)| *change != 0 && (*change > 0) == is_gain).collect();
         changes.sort_unstable();
         let mut sum = 0;

@@ -13,6 +13,8 @@ pub mod queue;
 pub mod set;
 pub mod unique_values;
 
+use crate::sort::distinct;
+
 /// The result of a monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
@@ -32,13 +34,13 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// Accuses these operations because of these elements. Both may be in any order, and occur several times.
-    fn nothing_of(suspects: impl Iterator<Item = u32>, mut elements: Vec<u32>) -> Answer {
-        let mut suspects: Vec<usize> = suspects.map(|id| id as usize).collect();
-        suspects.sort_unstable();
-        suspects.dedup();
-        elements.sort_unstable();
-        elements.dedup();
-        Answer::NothingOf { suspects, elements }
+    /// Accuses these operations, which may be in any order, and occur several times.
+    fn nothing(suspects: impl Iterator<Item = usize>) -> Answer {
+        Answer::Nothing(distinct(suspects))
+    }
+
+    /// The same, because of these elements.
+    fn nothing_of(suspects: impl Iterator<Item = u32>, elements: Vec<u32>) -> Answer {
+        Answer::NothingOf { suspects: distinct(suspects.map(|id| id as usize)), elements: distinct(elements) }
     }
 }

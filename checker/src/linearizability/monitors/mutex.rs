@@ -52,9 +52,7 @@ pub fn decide(_: &Mutex, entries: &[Entry<MutexOp>]) -> Option<Answer> {
 }
 
 fn accuse(ids: impl Iterator<Item = u32>) -> Answer {
-    let mut suspects: Vec<usize> = ids.map(|id| id as usize).collect();
-    suspects.sort_unstable();
-    Answer::Nothing(suspects)
+    Answer::nothing(ids.map(|id| id as usize))
 }
 
 /// Returns the sections in order of invocation, or operations of one process that contradict each other.

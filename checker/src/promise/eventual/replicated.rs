@@ -2,7 +2,7 @@
 
 use crate::{
     Violation,
-    objects::{CasRegister, Counter, CounterOp, Model, Object, Set},
+    objects::{CasRegister, Counter, Model, Object, Set},
     promise::object_history::{ObjectHistory, Step},
 };
 
@@ -31,7 +31,7 @@ fn accuse<O: Object>(
     read: &Step<'_, O>,
 ) -> Violation {
     let (text, name) = (history.object.describe_op(&update.entry.op), history.name());
-    let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+    let at = read.operation.at_node();
     let summary = format!("`{text}` on {name} was acknowledged, and the last read{at} does not show it");
     let explanation = vec![
         format!("{}, which was acknowledged.", history.told(update)),
@@ -72,21 +72,6 @@ impl Replicated for Set {
     }
 }
 
-fn delta(step: &Step<'_, Counter>) -> i128 {
-    match step.entry.op {
-        CounterOp::Add(delta) | CounterOp::AddAndGet { delta, .. } => delta.into(),
-        CounterOp::Read(_) => 0,
-    }
-}
-
-/// The sum that an addition returns is that of one node, so it counts as a read.
-fn sum(step: &Step<'_, Counter>) -> Option<i128> {
-    match step.entry.op {
-        CounterOp::Read(sum) | CounterOp::AddAndGet { sum, .. } => Some(sum.into()),
-        CounterOp::Add(_) => None,
-    }
-}
-
 /// Returns the lowest and the highest sum if an addition that may be missing is added to these bounds.
 fn widened((least, most): (i128, i128), delta: i128) -> (i128, i128) {
     (least + delta.min(0), most + delta.max(0))
@@ -108,7 +93,8 @@ fn adds_up(deltas: impl Iterator<Item = i128>, sum: i128) -> Option<bool> {
 }
 
 fn deltas<'a>(history: &'a ObjectHistory<'_, Counter>, are_acknowledged: bool) -> impl Iterator<Item = i128> + 'a {
-    history.steps.iter().filter(move |step| step.entry.required == are_acknowledged).map(delta)
+    let steps = history.steps.iter().filter(move |step| step.entry.required == are_acknowledged);
+    steps.map(|step| step.entry.op.delta().into())
 }
 
 /// Returns the sum of the acknowledged additions, and its bounds with those of unknown outcome.
@@ -125,11 +111,12 @@ impl Replicated for Counter {
         // The bounds after each number of steps.
         let mut bounds = vec![(initial, initial)];
         for step in steps {
-            bounds.push(widened(bounds[bounds.len() - 1], delta(step)));
+            bounds.push(widened(bounds[bounds.len() - 1], step.entry.op.delta().into()));
         }
         steps.iter().find_map(|step| {
             let (least, most) = bounds[steps.partition_point(|other| other.entry.call < step.entry.ret)];
-            let sum = sum(step).filter(|sum| !(least..=most).contains(sum))?;
+            // The sum that an addition returns is that of one node, so it counts as a read.
+            let sum = step.entry.op.sum().filter(|sum| !(least..=most).contains(sum))?;
             let because = format!("the additions that had begun make {least} to {most}");
             Some(history.accuse_alone(step, &sum.to_string(), &because))
         })
@@ -139,8 +126,8 @@ impl Replicated for Counter {
         let (certain, (least, most)) = last_bounds(history);
         let is_possible =
             |sum: &i128| (least..=most).contains(sum) && adds_up(deltas(history, false), sum - least) != Some(false);
-        let sum = sum(read).filter(|sum| !is_possible(sum))?;
-        let at = read.operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+        let sum = read.entry.op.sum().filter(|sum| !is_possible(sum))?;
+        let at = read.operation.at_node();
         let name = history.name();
         let summary = format!("the acknowledged additions to {name} make {certain}, and the last read{at} shows {sum}");
         let explanation = vec![
@@ -154,7 +141,7 @@ impl Replicated for Counter {
 
     fn is_exact(history: &ObjectHistory<'_, Self>, read: &Step<'_, Self>) -> bool {
         let (_, (least, most)) = last_bounds(history);
-        sum(read)
-            .is_none_or(|sum| !(least..=most).contains(&sum) || adds_up(deltas(history, false), sum - least).is_some())
+        let Some(sum) = read.entry.op.sum() else { return true };
+        !(least..=most).contains(&sum) || adds_up(deltas(history, false), sum - least).is_some()
     }
 }

@@ -44,20 +44,17 @@ impl Replay {
         let (commit, known_since) = node.committed(spot);
         let removed = format!("{name} removed its entries from index {from} on ({}).", self.findings.place(spot));
         if node.role.0 == Role::Leader {
-            let spots = node.role.1.into_iter().chain([spot]).collect();
             let argument = vec![format!("{name} was leader of term {term}."), removed.clone()];
             let summary = format!("{name} removed entries from index {from} on while it was leader of term {term}");
-            self.findings.add(Property::LeaderAppendOnly, summary, spots, argument);
+            self.findings.add(Property::LeaderAppendOnly, summary, node.role.1, spot, argument);
         }
         if from <= commit {
-            let spots = known_since.into_iter().chain([spot]).collect();
             let argument = vec![format!("{name} knew its log to be committed up to index {commit}."), removed.clone()];
             let summary = format!("{name} removed entry {from} although it knew it to be committed");
-            self.findings.add(Property::CommittedIsImmutable, summary, spots, argument);
+            self.findings.add(Property::CommittedIsImmutable, summary, known_since, spot, argument);
         }
         let (acked_term, acked, acked_at) = node.acked;
         if acked_term == term && from <= acked {
-            let spots = acked_at.into_iter().chain([spot]).collect();
             let argument = vec![
                 format!("{name} acknowledged its log up to index {acked} to the leader of term {term}."),
                 removed,
@@ -65,7 +62,7 @@ impl Replay {
             ];
             let summary =
                 format!("{name} removed entry {from}, which it had acknowledged to the leader of the same term {term}");
-            self.findings.add(Property::AcknowledgedPrefix, summary, spots, argument);
+            self.findings.add(Property::AcknowledgedPrefix, summary, acked_at, spot, argument);
         }
         if from <= node.log.snapshot().0 {
             return Err(format!("removes entries from {from} on, which its snapshot covers"));
@@ -93,7 +90,7 @@ impl Replay {
             let last = node.log.last();
             let argument = vec![claim(), format!("Its log ends at index {last}.")];
             let summary = format!("{name} acknowledged index {index} although its log ends at {last}");
-            self.findings.add(Property::AcknowledgedPrefix, summary, vec![spot], argument);
+            self.findings.add(Property::AcknowledgedPrefix, summary, [], spot, argument);
         } else if let (Some(own), Some((leader, theirs))) = (own, of_leader)
             && own.hash != theirs.hash
         {
@@ -105,8 +102,8 @@ impl Replay {
             ];
             let summary =
                 format!("{name} acknowledged index {index} to {leads}, leader of term {term}, whose log is another");
-            let spots = vec![theirs_at, TracePosition { line: own.line, ..spot }, spot];
-            self.findings.add(Property::AcknowledgedPrefix, summary, spots, argument);
+            let others = [theirs_at, TracePosition { line: own.line, ..spot }];
+            self.findings.add(Property::AcknowledgedPrefix, summary, others, spot, argument);
         }
         let index = index.min(node.log.last());
         if term >= node.promised.0 {
@@ -130,15 +127,14 @@ impl Replay {
         if index < before {
             let summary = format!("{name} took its commit index back from {before} to {index}");
             let argument = vec![format!("The commit index of {name} was {before}."), claim()];
-            let spots = since.into_iter().chain([spot]).collect();
-            self.findings.add(Property::MonotonicCommit, summary, spots, argument);
+            self.findings.add(Property::MonotonicCommit, summary, since, spot, argument);
             return;
         }
         if index > node.log.last() {
             let last = node.log.last();
             let summary = format!("{name} took index {index} for committed although its log ends at {last}");
             let argument = vec![claim(), format!("Its log ends at index {last}.")];
-            self.findings.add(Property::MonotonicCommit, summary, vec![spot], argument);
+            self.findings.add(Property::MonotonicCommit, summary, [], spot, argument);
             return;
         }
         if node.role.0 == Role::Leader && index > before {
@@ -155,8 +151,8 @@ impl Replay {
                         "The entry at index {index} is of term {of}, and not of its own: a later leader may still replace it."
                     ),
                 ];
-                let spots = node.role.1.into_iter().chain([TracePosition { line: item.line, ..spot }, spot]).collect();
-                self.findings.add(Property::CommitRule, summary, spots, argument);
+                let others = node.role.1.into_iter().chain([TracePosition { line: item.line, ..spot }]);
+                self.findings.add(Property::CommitRule, summary, others, spot, argument);
             }
         }
         self.cluster.commit(&mut self.findings, spot, term, (before + 1, index), &node.log);
@@ -170,8 +166,7 @@ impl Replay {
         let (before, since) = node.applied;
         let claim = || format!("{name} had applied the log up to index {index}, with hash {hash} ({place}).");
         let mut fault = |summary: String, other: Option<TracePosition>, because: String| {
-            let spots = other.into_iter().chain([spot]).collect();
-            self.findings.add(Property::StateMachineSafety, summary, spots, vec![because, claim()]);
+            self.findings.add(Property::StateMachineSafety, summary, other, spot, vec![because, claim()]);
         };
         if index < before {
             let because =

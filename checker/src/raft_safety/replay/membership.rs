@@ -85,7 +85,7 @@ impl Membership {
             format!("Both said so of entry {}, where their logs have the same hash {}.", at.0, at.1),
         ];
         let summary = format!("{one} and {two} read different configurations from the same log up to index {}", at.0);
-        findings.add(Property::ConfigurationAgreement, summary, vec![told.spot, spot], argument);
+        findings.add(Property::ConfigurationAgreement, summary, [told.spot], spot, argument);
     }
 
     /// Checks, over all lines read so far, that the configuration in each snapshot is the last committed one up to the
@@ -118,7 +118,7 @@ impl Membership {
                     let summary = format!(
                         "{two} has a snapshot up to index {index} with another configuration than that of index {at}"
                     );
-                    findings.add(Property::ConfigurationAgreement, summary, vec![entry.spot, told.spot], argument);
+                    findings.add(Property::ConfigurationAgreement, summary, [entry.spot], told.spot, argument);
                 }
                 _ => {}
             }
@@ -178,8 +178,7 @@ impl Replay {
             format!("Its log ends at index {last} now, and it has named no other one ({}).", self.findings.place(spot)),
         ];
         let summary = format!("{name} goes on with the configuration of index {index}, which is removed from its log");
-        let spots = since.into_iter().chain([spot]).collect();
-        self.findings.add(Property::ConfigurationAgreement, summary, spots, argument);
+        self.findings.add(Property::ConfigurationAgreement, summary, since, spot, argument);
     }
 
     /// Reports a violation if a node became leader that has no vote and knows that this configuration is committed.
@@ -199,7 +198,7 @@ impl Replay {
             ),
         ];
         let summary = format!("{name} became leader of term {term}, and has no vote");
-        self.findings.add(Property::VotersLead, summary, since.iter().copied().chain([spot]).collect(), argument);
+        self.findings.add(Property::VotersLead, summary, *since, spot, argument);
     }
 
     /// Checks whether the leader was allowed to replace the configuration `before` by the one that it proposed.
@@ -233,7 +232,6 @@ impl Replay {
         } else {
             return;
         };
-        let spots = before.since.into_iter().chain([spot]).collect();
-        self.findings.add(Property::OneChangeAtATime, summary, spots, argument);
+        self.findings.add(Property::OneChangeAtATime, summary, before.since, spot, argument);
     }
 }

@@ -179,50 +179,38 @@ impl Replay {
     }
 
     fn read(&mut self, spot: TracePosition, t: u64, kind: TraceEventKind) -> Result<(), Contradiction> {
+        if let TraceEventKind::Role { term, .. }
+        | TraceEventKind::Vote { term, .. }
+        | TraceEventKind::Ack { term, .. }
+        | TraceEventKind::Commit { term, .. } = kind
+        {
+            self.enter(spot, term);
+        }
         match kind {
             TraceEventKind::Start { version, .. } if !(1..=VERSION).contains(&version) => {
-                Err(format!("is of version {version} of the format; the newest known one is {VERSION}"))
+                return Err(format!("is of version {version} of the format; the newest known one is {VERSION}"));
             }
             TraceEventKind::Start { node, .. } if *node != *self.names[spot.node] => {
-                Err(format!("says that it is {node}"))
+                return Err(format!("says that it is {node}"));
             }
-            TraceEventKind::Start { term, vote, last, hash, .. } => self.start(spot, term, vote.as_deref(), last, hash),
-            TraceEventKind::Role { role, term } => {
-                self.enter(spot, term);
-                self.role(spot, t, role, term);
-                Ok(())
+            TraceEventKind::Start { term, vote, last, hash, .. } => {
+                self.start(spot, term, vote.as_deref(), last, hash)?
             }
-            TraceEventKind::Vote { term, candidate } => {
-                self.enter(spot, term);
-                self.vote(spot, term, candidate);
-                Ok(())
-            }
-            TraceEventKind::Append { first, terms, hashes } => self.append(spot, first, &terms, &hashes),
-            TraceEventKind::Truncate { from } => self.truncate(spot, from),
-            TraceEventKind::Ack { term, index } => {
-                self.enter(spot, term);
-                self.ack(spot, term, index);
-                Ok(())
-            }
-            TraceEventKind::Commit { term, index } => {
-                self.enter(spot, term);
-                self.commit(spot, t, term, index);
-                Ok(())
-            }
-            TraceEventKind::Apply { index, hash } => {
-                self.apply(spot, index, hash);
-                Ok(())
-            }
-            TraceEventKind::Compact { index, term, hash } => {
-                self.compact(spot, index, term, hash);
-                Ok(())
-            }
-            TraceEventKind::Install { index, term, hash } => self.install(spot, index, term, hash),
+            TraceEventKind::Role { role, term } => self.role(spot, t, role, term),
+            TraceEventKind::Vote { term, candidate } => self.vote(spot, term, candidate),
+            TraceEventKind::Append { first, terms, hashes } => self.append(spot, first, &terms, &hashes)?,
+            TraceEventKind::Truncate { from } => self.truncate(spot, from)?,
+            TraceEventKind::Ack { term, index } => self.ack(spot, term, index),
+            TraceEventKind::Commit { term, index } => self.commit(spot, t, term, index),
+            TraceEventKind::Apply { index, hash } => self.apply(spot, index, hash),
+            TraceEventKind::Compact { index, term, hash } => self.compact(spot, index, term, hash),
+            TraceEventKind::Install { index, term, hash } => self.install(spot, index, term, hash)?,
             TraceEventKind::Configuration { index, voters, outgoing, learners } => {
-                self.configuration(spot, index, Configuration { voters, outgoing, learners })
+                self.configuration(spot, index, Configuration { voters, outgoing, learners })?;
             }
-            TraceEventKind::Stop {} => Ok(()),
+            TraceEventKind::Stop {} => {}
         }
+        Ok(())
     }
 
     /// Updates the current term of a node from a line that names `term`. Reports a violation if the term decreased.
@@ -238,7 +226,7 @@ impl Replay {
                 self.findings.place(spot)
             )];
             let summary = format!("{name} went back from term {current} to term {term}");
-            self.findings.add(Property::MonotonicTerm, summary, since.into_iter().chain([spot]).collect(), argument);
+            self.findings.add(Property::MonotonicTerm, summary, since, spot, argument);
         }
     }
 
@@ -268,7 +256,7 @@ impl Replay {
                     format!("In the same term it granted its vote to {candidate} ({}).", self.findings.place(spot)),
                 ];
                 let summary = format!("{name} voted for both {other} and {candidate} in term {term}");
-                self.findings.add(Property::OneVotePerTerm, summary, vec![*since, spot], argument);
+                self.findings.add(Property::OneVotePerTerm, summary, [*since], spot, argument);
             }
             Some(_) => {}
             None => drop(node.votes.insert(term, (candidate, spot))),

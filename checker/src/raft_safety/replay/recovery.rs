@@ -27,7 +27,7 @@ impl Replay {
                 format!("After its restart it is in term {term} ({}).", self.findings.place(spot)),
             ];
             let summary = format!("{name} recovered term {term} although it had acted in term {promised}");
-            self.findings.add(Property::Durability, summary, vec![since, spot], argument);
+            self.findings.add(Property::Durability, summary, [since], spot, argument);
         }
         match (node.votes.get(&term), vote) {
             (Some((candidate, since)), vote) if vote != Some(candidate) => {
@@ -38,7 +38,7 @@ impl Replay {
                     "So it may vote again in that term, and two leaders may be elected.".into(),
                 ];
                 let summary = format!("{name} recovered {now} in term {term} although it had voted for {candidate}");
-                self.findings.add(Property::Durability, summary, vec![*since, spot], argument);
+                self.findings.add(Property::Durability, summary, [*since], spot, argument);
             }
             (None, Some(vote)) => {
                 node.votes.insert(term, (vote.to_owned(), spot));
@@ -70,7 +70,7 @@ impl Replay {
                 format!("entries {} to {durable}", last + 1)
             };
             let summary = format!("{name} lost {lost}, which it had acknowledged");
-            self.findings.add(Property::Durability, summary, vec![since, spot], argument);
+            self.findings.add(Property::Durability, summary, [since], spot, argument);
             node.durable = (last, Some(since));
         }
         match recovered {
@@ -83,15 +83,14 @@ impl Replay {
                         format!("After its restart its log ends at {last} ({place})."),
                     ];
                     let summary = format!("{name} lost its snapshot of the log up to index {covered}");
-                    let spots = at.map(|line| TracePosition { line, ..spot }).into_iter().chain([spot]).collect();
-                    self.findings.add(Property::Durability, summary, spots, argument);
+                    let installed = at.map(|line| TracePosition { line, ..spot });
+                    self.findings.add(Property::Durability, summary, installed, spot, argument);
                 }
                 Err("follows a log that was not recovered".into())
             }
             Recovered::Longer => Err(format!("recovers entry {last}, which no line says was ever appended")),
             Recovered::Differs => {
-                let lines: Vec<TracePosition> =
-                    node.log.item(last).map(|item| TracePosition { line: item.line, ..spot }).into_iter().collect();
+                let appended = node.log.item(last).map(|item| TracePosition { line: item.line, ..spot });
                 let had = node.log.hash(last).map_or("another one".into(), |had| had.to_string());
                 let argument = vec![
                     format!("By its trace the log of {name} has hash {had} at index {last}."),
@@ -100,8 +99,7 @@ impl Replay {
                     ),
                 ];
                 let summary = format!("{name} recovered another entry at index {last} than it had");
-                let spots = lines.into_iter().chain([spot]).collect();
-                self.findings.add(Property::Durability, summary, spots, argument);
+                self.findings.add(Property::Durability, summary, appended, spot, argument);
                 // The content of the log is unknown from here on.
                 Err("follows a log that was not recovered".into())
             }

@@ -19,16 +19,15 @@ impl Replay {
             let because = format!("It had never known more than the log up to index {highest} to be committed.");
             let summary =
                 format!("{name} took a snapshot up to index {index} although it knew only {highest} to be committed");
-            let spots = since.into_iter().chain([spot]).collect();
-            self.findings.add(Property::StateMachineSafety, summary, spots, vec![claim, because]);
+            self.findings.add(Property::StateMachineSafety, summary, since, spot, vec![claim, because]);
             return;
         }
         match node.log.item(index).copied() {
             Some(item) if item.hash != hash => {
                 let because = format!("The log of {name} has hash {} at that index.", item.hash);
                 let summary = format!("{name} took a snapshot of another state at index {index} than its log leads to");
-                let spots = vec![TracePosition { line: item.line, ..spot }, spot];
-                self.findings.add(Property::StateMachineSafety, summary, spots, vec![claim, because]);
+                let others = [TracePosition { line: item.line, ..spot }];
+                self.findings.add(Property::StateMachineSafety, summary, others, spot, vec![claim, because]);
             }
             _ => self.cluster.snapshot(&mut self.findings, spot, index, term, hash),
         }
@@ -54,10 +53,9 @@ impl Replay {
             self.findings.place(spot)
         );
         if node.role.0 == Role::Leader {
-            let spots = node.role.1.into_iter().chain([spot]).collect();
             let argument = vec![format!("{name} was leader of term {current}."), claim.clone()];
             let summary = format!("{name} replaced its log by a snapshot while it was leader of term {current}");
-            self.findings.add(Property::LeaderAppendOnly, summary, spots, argument);
+            self.findings.add(Property::LeaderAppendOnly, summary, node.role.1, spot, argument);
         }
         let (acked_term, acked, acked_at) = node.acked;
         let (durable, durable_at) = node.durable;
@@ -67,8 +65,7 @@ impl Replay {
             let argument = vec![format!("{name} knew its log to be committed up to index {commit}."), claim];
             let summary =
                 format!("{name} went back to a snapshot that ends at index {index} from the commit index {commit}");
-            let spots = commit_at.into_iter().chain([spot]).collect();
-            self.findings.add(Property::MonotonicCommit, summary, spots, argument);
+            self.findings.add(Property::MonotonicCommit, summary, commit_at, spot, argument);
         } else if acked_term == current && index < acked {
             let argument = vec![
                 format!("{name} acknowledged its log up to index {acked} to the leader of term {current}."),
@@ -80,8 +77,7 @@ impl Replay {
                  term {current}",
                 index + 1
             );
-            let spots = acked_at.into_iter().chain([spot]).collect();
-            self.findings.add(Property::AcknowledgedPrefix, summary, spots, argument);
+            self.findings.add(Property::AcknowledgedPrefix, summary, acked_at, spot, argument);
         } else if keeps_prefix && index < durable {
             let argument = vec![
                 format!("{name} acknowledged its log up to index {durable}."),
@@ -94,8 +90,7 @@ impl Replay {
                 "{name} lost the entries from {} on, which it had acknowledged, to a snapshot of what is before them",
                 index + 1
             );
-            let spots = durable_at.into_iter().chain([spot]).collect();
-            self.findings.add(Property::AcknowledgedPrefix, summary, spots, argument);
+            self.findings.add(Property::AcknowledgedPrefix, summary, durable_at, spot, argument);
         }
         self.cluster.snapshot(&mut self.findings, spot, index, term, hash);
         // After a crash, the old log may reappear, possibly without the entries that were not known to be committed.

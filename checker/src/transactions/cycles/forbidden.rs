@@ -4,6 +4,7 @@
 use super::{Cycle, Search, edges};
 use crate::transactions::{
     components::components,
+    exact::{Reads, demands},
     graph::{View, reason},
     history::NONE,
     models::Model,
@@ -20,19 +21,9 @@ impl Search<'_> {
     /// # Errors
     /// Only for consistent-view. The other models take linear time.
     pub fn forbidden(&mut self, model: Model) -> Result<Vec<Cycle>, OutOfSteps> {
-        const FLOW: u8 = reason::WW | reason::WR;
-        const SESSIONS: u8 = reason::DATA | reason::PROCESS;
-        let (reasons, apart) = match model {
-            Model::ReadUncommitted => (reason::WW, false),
-            Model::ReadCommitted | Model::ConsistentView => (FLOW, false),
-            Model::SnapshotIsolation => (reason::DATA, true),
-            Model::StrongSessionSnapshotIsolation => (SESSIONS, true),
-            Model::StrongSnapshotIsolation => (SESSIONS | reason::REALTIME, true),
-            Model::RepeatableRead | Model::Serializable => (reason::DATA, false),
-            Model::StrongSessionSerializable => (SESSIONS, false),
-            Model::StrictSerializable => (SESSIONS | reason::REALTIME, false),
-        };
-        let cycles = self.any(View { apart, ..View::new(self.graph, reasons) });
+        let (reads, reasons) = demands(model);
+        let reasons = if model == Model::ReadUncommitted { reason::WW } else { reasons };
+        let cycles = self.any(View { apart: reads == Reads::Snapshot, ..View::new(self.graph, reasons) });
         if cycles.is_empty() && model == Model::ConsistentView { self.single() } else { Ok(cycles) }
     }
 

@@ -36,10 +36,7 @@ impl Lists<'_> {
     /// Checks the operations of a transaction on one key, and adds its dependencies.
     fn access(&mut self, id: u32, key: u32, ops: &[Op], edges: &mut Edges) {
         let (history, longest) = (self.history, self.longest[key as usize]);
-        let mut writes = ops.iter().filter_map(|op| match *op {
-            Op::Write { version, .. } => Some(version),
-            _ => None,
-        });
+        let mut writes = ops.iter().filter_map(|op| op.written());
         let has_readers = longest.is_order && longest.reader != NONE;
         if has_readers && writes.clone().any(|version| self.place[version as usize] == NONE) {
             self.unread.push((key, id));

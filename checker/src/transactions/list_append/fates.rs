@@ -73,14 +73,10 @@ impl Lists<'_> {
                 transactions.push(reader);
             }
             let because = format!("T2 appended {kept} to {name} behind T1's {lost}");
-            Finding {
-                anomaly: Anomaly::DirtyUpdate,
-                keys: vec![key],
-                transactions,
-                summary: format!("T2 appended {kept} behind {lost}, which T1 appended although it failed"),
-                because: vec![format!("The longest list that was read of {name} has both.")],
-                edges: vec![Edge { from, to, by: Precedence::Ww, key: Some(key), because }],
-            }
+            let edges = vec![Edge { from, to, by: Precedence::Ww, key: Some(key), because }];
+            let summary = format!("T2 appended {kept} behind {lost}, which T1 appended although it failed");
+            let because = format!("The longest list that was read of {name} has both.");
+            Finding { edges, ..explain::finding(Anomaly::DirtyUpdate, key, transactions, summary, because) }
         });
     }
 }

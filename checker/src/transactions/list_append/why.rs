@@ -9,12 +9,7 @@ impl Lists<'_> {
     /// and `other`. Returns `None` if the dependency cannot be derived again.
     pub fn why(&self, (from, to): (u32, u32), why: u8, (one, other): (&str, &str)) -> Option<(u32, String)> {
         let history = self.history;
-        let writes = |id: u32| {
-            history.ops(id).iter().filter_map(|op| match *op {
-                Op::Write { key, version } => Some((key, version)),
-                _ => None,
-            })
-        };
+        let writes = |id: u32| history.ops(id).iter().filter_map(|op| Some((op.key(), op.written()?)));
         // The index of a version in the longest list. Versions that were never read come last, because `NONE` is the
         // highest number.
         let place = |version: u32| self.place[version as usize];

@@ -16,10 +16,7 @@ impl Registers<'_> {
                 if let Some(&Op::Value { version, .. }) = ops.first() {
                     reads.push((key, version));
                 }
-                let last = ops.iter().rev().find(|op| !op.is_read());
-                if let Some(&Op::Write { version, .. }) = last {
-                    writes.push((key, version));
-                }
+                writes.extend(ops.iter().rev().find_map(|op| Some((key, op.written()?))));
             });
             (reads, writes)
         };

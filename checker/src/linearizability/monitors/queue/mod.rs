@@ -39,6 +39,7 @@
 mod takers;
 
 use super::Answer;
+use crate::history::merged;
 use crate::objects::{Entry, Model, NEVER, Queue, QueueOp};
 use rustc_hash::FxHashMap;
 use std::cmp::Reverse;
@@ -76,7 +77,7 @@ pub fn decide(queue: &Queue, entries: &[Entry<QueueOp>]) -> Option<Answer> {
     }
     let mut elements = match elements(entries)? {
         Ok(elements) => elements,
-        Err(suspects) => return Some(accuse(suspects.into_iter())),
+        Err(suspects) => return Some(Answer::nothing(suspects.into_iter())),
     };
     let takers: Vec<u32> =
         (0..).zip(entries).filter(|(_, entry)| entry.op == QueueOp::TakeAny).map(|(id, _)| id).collect();
@@ -84,14 +85,14 @@ pub fn decide(queue: &Queue, entries: &[Entry<QueueOp>]) -> Option<Answer> {
         // Dequeues of unknown outcome do not affect the order of the elements that other dequeues returned.
         let taken: Vec<Element> = elements.iter().filter(|element| element.dequeue.is_some()).copied().collect();
         if let Some(pair) = out_of_order(&taken) {
-            return Some(accuse(pair.iter().flat_map(Element::members)));
+            return Some(Answer::nothing(pair.iter().flat_map(Element::members)));
         }
         if let Err(answer) = takers::assign(&mut elements, entries, &takers) {
             return Some(answer);
         }
     }
     if let Some(pair) = out_of_order(&elements) {
-        return Some(accuse(pair.iter().flat_map(Element::members)));
+        return Some(Answer::nothing(pair.iter().flat_map(Element::members)));
     }
     let inside = merged(elements.iter().filter_map(inside));
     let mut empties: Vec<(u64, u32)> = Vec::new();
@@ -100,19 +101,12 @@ pub fn decide(queue: &Queue, entries: &[Entry<QueueOp>]) -> Option<Answer> {
             moment if moment < entry.ret => empties.push((moment, id)),
             _ => {
                 let chain = chain(&elements, entry.call, entry.ret);
-                return Some(accuse(chain.iter().flat_map(Element::members).chain([id as usize])));
+                return Some(Answer::nothing(chain.iter().flat_map(Element::members).chain([id as usize])));
             }
         }
     }
     empties.sort_unstable();
     Some(Answer::Order(schedule(&first_in_first_out(&elements)?, &empties)))
-}
-
-fn accuse(suspects: impl Iterator<Item = usize>) -> Answer {
-    let mut suspects: Vec<usize> = suspects.collect();
-    suspects.sort_unstable();
-    suspects.dedup();
-    Answer::Nothing(suspects)
 }
 
 /// Returns all elements that were certainly enqueued, or the operations of a contradiction 1. Returns `None` if an
@@ -165,20 +159,6 @@ fn out_of_order(elements: &[Element]) -> Option<[Element; 2]> {
 /// Returns the interval during which the element is certainly inside, excluding its end.
 fn inside(element: &Element) -> Option<(u64, u64)> {
     Some((element.put.1, element.taken.0)).filter(|(from, to)| from < to)
-}
-
-/// Merges overlapping and adjacent intervals. The result is disjoint and in ascending order.
-fn merged(times: impl Iterator<Item = (u64, u64)>) -> Vec<(u64, u64)> {
-    let mut times: Vec<(u64, u64)> = times.collect();
-    times.sort_unstable();
-    times.dedup_by(|next, last| {
-        let meets = next.0 <= last.1;
-        if meets {
-            last.1 = last.1.max(next.1);
-        }
-        meets
-    });
-    times
 }
 
 /// Returns the first moment, not before `from`, that is in none of the intervals. Moment `n` is just after the event at

@@ -23,8 +23,9 @@
 //! `t`, the elements due at `t`, the elements that set their deadlines, the elements enqueued before the interval
 //! began, and all takers called by then.
 
-use super::{Element, accuse, free_moment, inside, merged};
+use super::{Element, free_moment, inside};
 use crate::{
+    history::merged,
     linearizability::monitors::Answer,
     objects::{Entry, NEVER, QueueOp},
 };
@@ -49,7 +50,7 @@ pub fn assign(elements: &mut [Element], entries: &[Entry<QueueOp>], takers: &[u3
     let too_late = deadlines.iter().enumerate().find(|(k, due)| takers.get(*k).is_none_or(|&id| call(id) > due.at));
     if let Some((k, Deadline { at, .. })) = too_late {
         let part = deadlines[..=k].iter().flat_map(Deadline::elements);
-        return Err(accuse(members(elements, part).chain(called_by(*at))));
+        return Err(Answer::nothing(members(elements, part).chain(called_by(*at))));
     }
     let crowded = crowded(elements, &each, takers.iter().map(|&taker| call(taker)));
     let taken = || elements.iter().filter(|element| element.dequeue.is_some());
@@ -78,7 +79,7 @@ pub fn assign(elements: &mut [Element], entries: &[Entry<QueueOp>], takers: &[u3
             suspects.extend(members(elements, due.chain(before)).chain(called_by(*to)));
             covered = *to;
         }
-        return Err(accuse(suspects.into_iter()));
+        return Err(Answer::nothing(suspects.into_iter()));
     }
     moments.sort_unstable();
     for (i, element) in elements.iter().enumerate().filter(|(_, element)| element.dequeue.is_none()) {

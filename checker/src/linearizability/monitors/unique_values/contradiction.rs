@@ -50,7 +50,7 @@ impl Table<'_> {
     pub fn levels(&self, root: u32, period: u32, ret: Moment) -> Contradiction {
         let levels = self.levels_of(root);
         let level = |id: u32| levels.get(&self.place[id as usize]).map(|&level| (level, !self.is_source(id)));
-        let last = level_of_period(&levels, period);
+        let last = levels.get(&period).copied().unwrap_or(usize::MAX);
         let late = self.members(&levels).find(|&id| self.ret(id) == ret && level(id).is_some_and(|(l, _)| l == last));
         let early =
             self.members(&levels).filter(|&id| self.call(id) > ret && late.is_some_and(|late| level(id) < level(late)));
@@ -123,8 +123,4 @@ impl Table<'_> {
         let place = self.place[id as usize];
         place != NONE && self.periods[place as usize].source() == Some(id)
     }
-}
-
-fn level_of_period(levels: &BTreeMap<u32, usize>, period: u32) -> usize {
-    levels.get(&period).copied().unwrap_or(usize::MAX)
 }
