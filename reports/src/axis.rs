@@ -39,8 +39,7 @@ impl TimeAxis {
     pub fn ticks(&self, wanted: usize) -> Vec<(u64, String)> {
         let step = step(self.end - self.start, wanted as u64);
         let first = self.start.div_ceil(step).saturating_mul(step);
-        let unit = Unit::of(self.end, step);
-        let label = |time| if event_number(time).is_some() { at(time) } else { unit.label(time, step) };
+        let label = |time| if event_number(time).is_some() { at(time) } else { label(time, self.end, step) };
         (0..)
             .map(|position: u64| first.saturating_add(position.saturating_mul(step)))
             .take_while(|&time| time <= self.end)
@@ -63,40 +62,19 @@ pub fn step(length: u64, wanted: u64) -> u64 {
     steps.into_iter().find(|&step| length / step <= wanted.max(1)).unwrap_or(length.max(1))
 }
 
-#[derive(Clone, Copy)]
-enum Unit {
-    Micros,
-    Millis,
-    Seconds,
-    Minutes,
-    Hours,
-}
-
-impl Unit {
-    fn of(end: u64, step: u64) -> Unit {
-        match end {
-            _ if step >= 60 * MINUTE => Unit::Hours,
-            _ if step >= MINUTE => Unit::Minutes,
-            0..1_000_000 => Unit::Micros,
-            1_000_000..SECOND => Unit::Millis,
-            _ => Unit::Seconds,
-        }
-    }
-
-    fn label(self, time: u64, step: u64) -> String {
-        let (scale, name) = match self {
-            Unit::Micros => (1_000, "µs"),
-            Unit::Millis => (1_000_000, "ms"),
-            Unit::Seconds => (SECOND, "s"),
-            Unit::Minutes => (MINUTE, "min"),
-            Unit::Hours => (60 * MINUTE, "h"),
-        };
-        // Use as many decimals as are needed to distinguish neighbouring ticks.
-        let decimals = (0..9)
-            .find(|&decimals| step.saturating_mul(10u64.pow(decimals)).is_multiple_of(scale))
-            .unwrap_or(9) as usize;
-        format!("{:.decimals$} {name}", time as f64 / scale as f64)
-    }
+/// Returns the label of a tick, in the unit that suits an axis with this end and this step.
+fn label(time: u64, end: u64, step: u64) -> String {
+    let (scale, name) = match end {
+        _ if step >= 60 * MINUTE => (60 * MINUTE, "h"),
+        _ if step >= MINUTE => (MINUTE, "min"),
+        0..1_000_000 => (1_000, "µs"),
+        1_000_000..SECOND => (1_000_000, "ms"),
+        _ => (SECOND, "s"),
+    };
+    // Use as many decimals as are needed to distinguish neighbouring ticks.
+    let decimals =
+        (0..9).find(|&decimals| step.saturating_mul(10u64.pow(decimals)).is_multiple_of(scale)).unwrap_or(9) as usize;
+    format!("{:.decimals$} {name}", time as f64 / scale as f64)
 }
 
 /// Returns about `wanted` round values, from 0 up to at least `max`.

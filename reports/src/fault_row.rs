@@ -4,7 +4,7 @@ use crate::{
     palette::{self, Color},
     text::{count, plural},
 };
-use harness::history::{Effect, Fault};
+use harness::history::{Effect, Fault, merged};
 use std::collections::BTreeMap;
 
 /// The number of reasons for missing effects that are listed for each nemesis. The table of all faults contains the
@@ -44,7 +44,7 @@ impl<'a> FaultRow<'a> {
         }
         let rows = rows.into_iter().enumerate().map(|(position, (nemesis, mut windows))| {
             windows.sort_by_key(|window| (window.start, window.end));
-            let merged = merge(&windows);
+            let merged = merged(windows.iter().map(|window| (window.start, window.end)));
             FaultRow { nemesis, color: palette::nemesis(nemesis, position), windows, merged }
         });
         rows.filter(|row| !row.windows.is_empty()).collect()
@@ -57,17 +57,6 @@ impl<'a> FaultRow<'a> {
             many => format!("{} ×{many}", self.nemesis),
         }
     }
-}
-
-fn merge(windows: &[Window]) -> Vec<(u64, u64)> {
-    let mut merged: Vec<(u64, u64)> = Vec::new();
-    for window in windows {
-        match merged.last_mut() {
-            Some(last) if window.start <= last.1 => last.1 = last.1.max(window.end),
-            _ => merged.push((window.start, window.end)),
-        }
-    }
-    merged
 }
 
 /// A summary of all faults of one nemesis, with the evidence of their effect.

@@ -215,10 +215,7 @@ fn polled(file: TraceFile, life: &Life, epoch: u64, [asked_until, end]: [u64; 2]
     unsure.push((changes.last().map_or(asked_until, |(time, ..)| asked_until.max(*time)), u64::MAX));
     changes.extend(life.down.iter().flat_map(|&(from, to)| [(from, State::Down, 0), (to, State::Running, 0)]));
     changes.sort_by_key(|(time, ..)| *time);
-    let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };
-    changes.into_iter().for_each(|(time, state, term)| builder.become_state(time, Some((state, term))));
-    builder.become_state(end, None);
-    Lane { node: file.node, spans: builder.spans, paused: Vec::new(), unsure }
+    Lane { node: file.node, spans: spans(changes, end), paused: Vec::new(), unsure }
 }
 
 fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
@@ -228,7 +225,7 @@ fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
     let kills: Vec<u64> =
         of_node.filter(|fault| fault.processes() != Processes::Stopped).filter_map(|fault| fault.started).collect();
 
-    let mut builder = LaneBuilder { spans: Vec::new(), open: None, end };
+    let mut changes = Vec::new();
     let (mut last_seen, mut last_start) = (None, 0);
     for mark in file.marks {
         let time = mark.t.saturating_sub(epoch);
@@ -238,13 +235,13 @@ fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
                     // A killed process writes no last line, so the time comes from the record of the fault. If there is
                     // none, the time of the last line is used.
                     let kill = kills.iter().copied().filter(|&kill| last_seen <= kill && kill <= time).max();
-                    builder.become_state(kill.unwrap_or(last_seen), Some((State::Down, 0)));
+                    changes.push((kill.unwrap_or(last_seen), State::Down, 0));
                 }
-                builder.become_state(time, Some((State::Follower, term)));
+                changes.push((time, State::Follower, term));
                 last_start = time;
             }
-            Change::Role(state, term) => builder.become_state(time, Some((state, term))),
-            Change::Stop => builder.become_state(time, Some((State::Down, 0))),
+            Change::Role(state, term) => changes.push((time, state, term)),
+            Change::Stop => changes.push((time, State::Down, 0)),
             Change::Nothing => {}
         }
         last_seen = Some(time);
@@ -255,31 +252,17 @@ fn lane(file: TraceFile, epoch: u64, faults: &[Fault], end: u64) -> Lane {
     if let Some(last_seen) = last_seen
         && let Some(kill) = kills.iter().copied().filter(|&kill| kill > last_start && kill + slack >= last_seen).min()
     {
-        builder.become_state(kill.max(last_seen), Some((State::Down, 0)));
+        changes.push((kill.max(last_seen), State::Down, 0));
     }
-    builder.become_state(end, None);
-    Lane { node: file.node, spans: builder.spans, paused: Vec::new(), unsure: Vec::new() }
+    Lane { node: file.node, spans: spans(changes, end), paused: Vec::new(), unsure: Vec::new() }
 }
 
-struct LaneBuilder {
-    spans: Vec<Span>,
-    open: Option<(u64, State, u64)>,
-    end: u64,
-}
-
-impl LaneBuilder {
-    fn become_state(&mut self, time: u64, next: Option<(State, u64)>) {
-        let time = time.min(self.end);
-        if let Some((start, state, term)) = self.open {
-            if next == Some((state, term)) {
-                return;
-            }
-            if time > start {
-                self.spans.push(Span { start, end: time, state, term });
-            }
-        }
-        self.open = next.map(|(state, term)| (time, state, term));
-    }
+/// Returns the spans up to `end`. Each change has its time, the new state and the new term.
+fn spans(mut changes: Vec<(u64, State, u64)>, end: u64) -> Vec<Span> {
+    changes.dedup_by_key(|&mut (_, state, term)| (state, term));
+    let ends = changes.iter().skip(1).map(|(time, ..)| end.min(*time)).chain([end]);
+    let spans = changes.iter().zip(ends).map(|(&(start, state, term), end)| Span { start, end, state, term });
+    spans.filter(|span| span.start < span.end).collect()
 }
 
 #[cfg(test)]

@@ -42,23 +42,21 @@ impl Row {
 
     fn line(&self, nemesis: &str, workload: &str, widths: [usize; 2]) -> String {
         let Row { runs, valid, duration: time, operations, faults } = self;
-        let [nemeses, workloads] = widths;
         let valid = format!("{valid} of {runs}");
-        let (time, faults, operations) = (duration(*time), count(*faults), count(*operations));
-        format!("{nemesis:nemeses$}  {workload:workloads$}  {valid:>12}  {time:>12}  {faults:>8}  {operations:>12}\n")
+        line([nemesis, workload, &valid, &duration(*time), &count(*faults), &count(*operations)], widths)
     }
+}
+
+fn line([nemesis, workload, valid, time, faults, operations]: [&str; 6], [nemeses, workloads]: [usize; 2]) -> String {
+    format!("{nemesis:nemeses$}  {workload:workloads$}  {valid:>12}  {time:>12}  {faults:>8}  {operations:>12}\n")
 }
 
 /// Returns the table, followed by the runs that were not valid. If fewer tests than `planned` were run, the last line
 /// shows how many are missing.
 pub fn table(outcomes: &[Outcome], planned: usize) -> String {
-    let (mut rows, mut all) = (BTreeMap::<(usize, &str, &str), Row>::new(), Row::default());
-    let mut order: Vec<&str> = Vec::new();
+    let (mut rows, mut all) = (BTreeMap::<(Option<usize>, &str, &str), Row>::new(), Row::default());
     for outcome in outcomes {
-        let place = order.iter().position(|nemesis| *nemesis == outcome.nemesis).unwrap_or_else(|| {
-            order.push(&outcome.nemesis);
-            order.len() - 1
-        });
+        let place = outcomes.iter().position(|first| first.nemesis == outcome.nemesis);
         rows.entry((place, &outcome.nemesis, &outcome.workload)).or_default().add(outcome);
         all.add(outcome);
     }
@@ -67,17 +65,7 @@ pub fn table(outcomes: &[Outcome], planned: usize) -> String {
         width(&mut outcomes.iter().map(|outcome| outcome.nemesis.len())),
         width(&mut outcomes.iter().map(|outcome| outcome.workload.len())),
     ];
-    let mut text = format!(
-        "{:nemeses$}  {:workloads$}  {:>12}  {:>12}  {:>8}  {:>12}\n",
-        "nemesis",
-        "workload",
-        "valid",
-        "tested for",
-        "faults",
-        "operations",
-        nemeses = widths[0],
-        workloads = widths[1],
-    );
+    let mut text = line(["nemesis", "workload", "valid", "tested for", "faults", "operations"], widths);
     text.extend(rows.iter().map(|((_, nemesis, workload), row)| row.line(nemesis, workload, widths)));
     text += &all.line("all", "", widths);
     for outcome in outcomes.iter().filter(|outcome| outcome.exit != Exit::Valid) {

@@ -1,6 +1,6 @@
 //! The properties of operations that reports show: whether the client was served, the latency, and a text.
 
-use crate::axis;
+use crate::{axis, text};
 use harness::{
     history::{Operation, Outcome},
     store::is_transaction,
@@ -8,26 +8,10 @@ use harness::{
 use serde_json::Value;
 use std::{collections::BTreeMap, fmt};
 
-/// The outcome as reports show it. A compare-and-set that found another value counts as served, because the client got
-/// an answer. The availability in the results counts it in the same way.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ShownOutcome {
-    /// The client was served.
-    Ok,
-    /// The operation failed and certainly had no effect.
-    Fail,
-    /// The outcome is unknown.
-    Info,
-}
-
-/// Returns the outcome of an operation as reports show it.
-pub fn fate(operation: &Operation) -> ShownOutcome {
-    match operation.outcome {
-        Outcome::Ok => ShownOutcome::Ok,
-        Outcome::Fail if is_mismatch(operation) => ShownOutcome::Ok,
-        Outcome::Fail => ShownOutcome::Fail,
-        Outcome::Info => ShownOutcome::Info,
-    }
+/// Returns the outcome as reports show it. A compare-and-set that found another value counts as served, because the client
+/// got an answer. The availability in the results counts it in the same way.
+pub fn fate(operation: &Operation) -> Outcome {
+    if is_mismatch(operation) { Outcome::Ok } else { operation.outcome }
 }
 
 /// Returns whether the operation is a compare-and-set that found another value.
@@ -66,16 +50,8 @@ impl<'a> Functions<'a> {
     }
 }
 
-/// The numbers of operations that completed in a period.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Bucket {
-    /// The number of operations that were served.
-    pub ok: u64,
-    /// The number of operations that failed.
-    pub fail: u64,
-    /// The number of operations with an unknown outcome.
-    pub info: u64,
-}
+/// The numbers of operations that completed in a period, by the position of their [`fate`] among the outcomes.
+pub type Bucket = [u64; 3];
 
 /// The completions during the whole run, in periods of equal length.
 #[derive(Debug)]
@@ -94,12 +70,7 @@ impl Buckets {
         let last = buckets.len() - 1;
         for operation in operations {
             let Some(time) = operation.end_time else { continue };
-            let bucket = &mut buckets[last.min((time / width) as usize)];
-            match fate(operation) {
-                ShownOutcome::Ok => bucket.ok += 1,
-                ShownOutcome::Fail => bucket.fail += 1,
-                ShownOutcome::Info => bucket.info += 1,
-            }
+            buckets[last.min((time / width) as usize)][fate(operation) as usize] += 1;
         }
         Buckets { width, buckets }
     }
@@ -176,11 +147,7 @@ fn step_text(step: &[Value], is_done: bool) -> String {
 }
 
 fn plain(value: &Value) -> String {
-    match value {
-        Value::Null => "nil".to_owned(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    }
+    if value.is_null() { "nil".to_owned() } else { text::plain(value) }
 }
 
 #[cfg(test)]

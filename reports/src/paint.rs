@@ -1,4 +1,4 @@
-//! The colours of texts on the terminal.
+//! The colours of texts on the terminal and in web pages.
 
 use crate::headline::Tone;
 use std::fmt::Display;
@@ -24,6 +24,18 @@ impl From<Tone> for Ink {
             Tone::Good => Ink::Good,
             Tone::Doubt => Ink::Doubt,
             Tone::Bad => Ink::Bad,
+        }
+    }
+}
+
+impl Ink {
+    /// Returns the class with this colour in a web page.
+    pub fn class(self) -> &'static str {
+        match self {
+            Ink::Good => "good",
+            Ink::Doubt => "doubt",
+            Ink::Bad => "bad",
+            Ink::Faint | Ink::Strong => "muted",
         }
     }
 }

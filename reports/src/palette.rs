@@ -36,6 +36,8 @@ const BLUE: Color = Color(0x00, 0x72, 0xb2);
 const VERMILION: Color = Color(0xd5, 0x5e, 0x00);
 const PURPLE: Color = Color(0xcc, 0x79, 0xa7);
 
+/// The colours of the curves of a diagram, in order.
+pub const CURVES: [Color; 6] = [VERMILION, ORANGE, PURPLE, SKY, GREEN, BLUE];
 /// The colour of a paused process.
 pub const PAUSED: Color = PURPLE;
 /// The colour of periods in which no client was served.

@@ -5,10 +5,13 @@ use crate::{
     text::{count, duration, millis, percent},
 };
 use harness::exit::Exit;
-use harness::{checker::Results, store::RunDir, test::Test};
-use serde::de::DeserializeOwned;
+use harness::{
+    checker::Results,
+    store::{RunDir, read_json},
+    test::Test,
+};
 use serde_json::{Map, Value};
-use std::{ffi::OsString, fs, path::Path};
+use std::{ffi::OsString, fs};
 
 /// The settings that may differ between runs of the same plan, and whose changes are not worth a remark.
 const FREE: [&str; 5] = ["seed", "out", "program", "reproduce", "replay_of"];
@@ -46,8 +49,9 @@ impl Previous {
         names.sort_unstable();
         names.into_iter().rev().take(RUNS_MAX).find_map(|name| {
             let dir = RunDir::new(folder.join(&name));
-            let test: Test = read(&dir.test()).filter(|test| self::plan(test) == plan)?;
-            let results: Results = read(&dir.results()).filter(|results: &Results| Exit::of(results) == Exit::Valid)?;
+            let test: Test = read_json(&dir.test()).ok().filter(|test| self::plan(test) == plan)?;
+            let results: Results =
+                read_json(&dir.results()).ok().filter(|results: &Results| Exit::of(results) == Exit::Valid)?;
             Some(Previous { name: name.to_string_lossy().into_owned(), test, results })
         })
     }
@@ -100,13 +104,10 @@ fn plan(test: &Test) -> Map<String, Value> {
     fields
 }
 
-fn fields(test: &Test) -> Map<String, Value> {
+/// Returns the settings of a test by their names.
+pub fn fields(test: &Test) -> Map<String, Value> {
     match serde_json::to_value(test) {
         Ok(Value::Object(fields)) => fields,
         _ => Map::new(),
     }
-}
-
-fn read<T: DeserializeOwned>(path: &Path) -> Option<T> {
-    serde_json::from_slice(&fs::read(path).ok()?).ok()
 }

@@ -1,9 +1,7 @@
 //! Computes the periods in which clients were served or not.
 
-use crate::{
-    operation::{ShownOutcome, fate},
-    run::Run,
-};
+use crate::{operation::fate, run::Run};
+use harness::history::Outcome;
 
 /// A period without a success counts as an outage if clients sent requests in it, and if it is at least this many ns
 /// long and this many times as long as the median latency. Without the second condition, a single slow client would
@@ -66,10 +64,10 @@ fn outages(run: &Run, end: u64, always: u64) -> Vec<(u64, u64)> {
     // them was still waiting at a given time.
     let (mut waiting, mut latest) = (Vec::new(), 0);
     for operation in &run.operations {
-        let at = operation.end_time.unwrap_or(operation.call_time);
+        let at = operation.last_time();
         latest = at.max(latest);
         waiting.push((operation.call_time, latest));
-        if at <= end && fate(operation) == ShownOutcome::Ok {
+        if at <= end && fate(operation) == Outcome::Ok {
             served.push(at);
             waits.push(at - operation.call_time);
         } else if at <= end {

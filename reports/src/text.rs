@@ -74,6 +74,11 @@ pub fn clip(text: &str, length: usize) -> String {
     clipped
 }
 
+/// Returns a value without the quotes of a text.
+pub(crate) fn plain(value: &serde_json::Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

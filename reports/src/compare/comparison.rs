@@ -2,12 +2,12 @@
 
 use super::measured::{Measure, MeasuredRun};
 use crate::{
+    previous::fields,
     text::{listed, plural},
     wrap::beside,
 };
 use harness::{statistics::Difference, test::Test};
 use serde::Serialize;
-use serde_json::Value;
 use std::{
     cmp::Ordering,
     collections::{BTreeMap, BTreeSet},
@@ -151,10 +151,7 @@ fn plan(test: &Test) -> (&str, bool, &[String]) {
 
 /// Returns the names of the settings in which two tests differ.
 fn differing(first: &Test, second: &Test) -> Vec<String> {
-    let [first, second] = [first, second].map(|test| match serde_json::to_value(test) {
-        Ok(Value::Object(fields)) => fields,
-        _ => serde_json::Map::new(),
-    });
+    let [first, second] = [first, second].map(fields);
     let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
     let differs = |name: &&&String| !FREE.contains(&name.as_str()) && first.get(**name) != second.get(**name);
     names.iter().filter(differs).map(|name| (*name).clone()).collect()

@@ -1,5 +1,6 @@
 //! The values that an operation of the history wrote and saw.
 
+use crate::text::plain;
 use harness::{
     checker::{Violation, Witness},
     history::{Operation, Outcome},
@@ -75,11 +76,6 @@ pub fn seen(operation: &Operation) -> Vec<(&Value, &Value)> {
 /// Returns the value that an operation saw for a key.
 pub fn seen_at<'a>(operation: &'a Operation, key: &Value) -> Option<&'a Value> {
     seen(operation).into_iter().find(|(known, _)| *known == key).map(|(_, value)| value)
-}
-
-/// Returns a value without the quotes of a text.
-pub fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Returns whether two values are equal. A number that a client returns as a text is not missing.

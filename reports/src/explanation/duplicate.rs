@@ -1,12 +1,12 @@
 //! Explains an element that was added once and that a read returned twice.
 
 use super::{
-    data::{is_about, is_final, names, plain, seen, seen_at, times, writers},
+    data::{is_about, is_final, names, seen, seen_at, times, writers},
     effect::deed,
     records::Records,
     sign::{self, Answer, Blame, Sign},
 };
-use crate::text::{at, listed};
+use crate::text::{at, listed, plain};
 use harness::{
     checker::{Violation, WitnessOperation},
     history::{Operation, Outcome},
@@ -54,11 +54,11 @@ pub fn explain<'a>(
     let here = once.iter().rfind(|read| records.node_of(read) == answer.node);
     if let Some(read) = here.or(once.last()) {
         let reader = records.node_of(read).unwrap_or("a read");
-        facts += &format!(", and {reader} had returned it once at {}", at(read.end_time.unwrap_or(read.call_time)));
+        facts += &format!(", and {reader} had returned it once at {}", at(read.last_time()));
     }
     let since = here.map_or(add.call_time, |read| read.call_time);
     let at_add = || {
-        let period = (add.call_time, add.end_time.unwrap_or(add.call_time));
+        let period = (add.call_time, add.last_time());
         let fault = match records.node_of(add) {
             Some(node) => records.last_hit(node, period),
             None => sign::only_fault(records, period),

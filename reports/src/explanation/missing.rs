@@ -1,10 +1,11 @@
 //! Finds out from the history whether a violation is a missing write, and when the write was there and when not.
 
 use super::{
-    data::{Item, Kind, is_about, is_final, is_same, named_in, names, plain, seen, seen_at, times, writers, written},
+    data::{Item, Kind, is_about, is_final, is_same, named_in, names, seen, seen_at, times, writers, written},
     records::Records,
     sign::Answer,
 };
+use crate::text::plain;
 use harness::{
     checker::{Violation, WitnessOperation},
     history::{Operation, Outcome},
@@ -27,7 +28,7 @@ pub struct Missing<'a> {
     /// The last time before that at which it was there. If each node answers from its own data, only the reader counts.
     pub last_seen: u64,
     /// The nodes that had returned it by then.
-    pub holders: Vec<&'a str>,
+    pub holders: BTreeSet<&'a str>,
     pub fate: Fate,
 }
 
@@ -95,7 +96,7 @@ pub fn find<'a>(
         false => (unjudged?, Answer::of(records, last)),
     };
     let known = Answer::of(records, known).filter(|_| is_loss)?;
-    Some(Missing { last_seen: known.end, known, missed, holders: Vec::new(), fate: Fate::Lost })
+    Some(Missing { last_seen: known.end, known, missed, holders: BTreeSet::new(), fate: Fate::Lost })
 }
 
 impl<'a> Subject<'a> {
@@ -197,9 +198,7 @@ impl<'a> Subject<'a> {
         let kept = before.iter().filter(|(it, view)| *view != View::Lacks && it.end_time < Some(last.start));
         let last_seen = kept.clone().filter(|(it, _)| counts(it)).map(|(it, _)| it.call_time).fold(known.end, u64::max);
         let holders = kept.filter(|(_, view)| *view == View::Shows).filter_map(|(it, _)| records.node_of(it));
-        let mut holders: Vec<&str> = holders.collect();
-        holders.sort_unstable();
-        holders.dedup();
+        let holders: BTreeSet<&str> = holders.collect();
 
         // A final read shows a loss long after it happened. A replica that has never had the item may only lag.
         let had_it = |node: &str| known.node == Some(node) || holders.contains(&node);

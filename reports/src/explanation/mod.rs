@@ -33,7 +33,7 @@ mod violation;
 pub use log::{LogPosition, NodeLog};
 pub use outage::Outage;
 pub use proof::Proof;
-pub use records::{Records, is_in_force};
+pub use records::Records;
 pub use text::{describe, describe_fault, no_cause, no_faults};
 pub use violation::{ExplainedViolation, moments};
 

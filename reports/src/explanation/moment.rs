@@ -2,7 +2,7 @@
 
 use super::{
     effect::FaultEffect,
-    records::{NodeState, Records, is_in_force},
+    records::{NodeState, Records},
 };
 use serde::Serialize;
 
@@ -26,7 +26,7 @@ pub struct NodeAtMoment {
 
 impl Moment {
     pub fn new(records: &Records, time: u64) -> Moment {
-        let faults = records.faults.iter().filter(|fault| is_in_force(fault, (time, time)));
+        let faults = records.in_force((time, time));
         let node = |name: &String| Some(NodeAtMoment { name: name.clone(), state: records.state(name, time)? });
         Moment {
             time,

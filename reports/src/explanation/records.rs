@@ -153,8 +153,10 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the faults that were in force in a part of the period.
-    pub fn in_force(&self, period: (u64, u64)) -> impl Iterator<Item = &'a Fault> + use<'a> {
-        self.faults.iter().filter(move |fault| is_in_force(fault, period))
+    pub fn in_force(&self, (start, end): (u64, u64)) -> impl Iterator<Item = &'a Fault> + use<'a> {
+        let has_begun = move |fault: &&Fault| fault.started.is_some_and(|started| started <= end);
+        let begun = self.faults.iter().filter(has_begun).filter(|fault| fault.evidence.effect != Effect::Skipped);
+        begun.filter(move |fault| fault.healed.is_none_or(|healed| healed >= start))
     }
 
     /// Returns the last fault that hit a node in a period.
@@ -204,10 +206,4 @@ impl<'a> Records<'a> {
 /// Returns whether a fault cuts the link between two nodes in at least one direction.
 pub fn cuts(fault: &Fault, one: &str, other: &str) -> bool {
     fault.links_cut.iter().any(|link| (link.from == one && link.to == other) || (link.from == other && link.to == one))
-}
-
-/// Returns whether a fault was in force in a part of the period.
-pub fn is_in_force(fault: &Fault, (start, end): (u64, u64)) -> bool {
-    let has_begun = fault.started.is_some_and(|started| started <= end) && fault.evidence.effect != Effect::Skipped;
-    has_begun && fault.healed.is_none_or(|healed| healed >= start)
 }

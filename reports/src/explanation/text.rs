@@ -52,20 +52,17 @@ fn violation(violation: &ExplainedViolation) -> Vec<String> {
     let cause = violation.cause.as_ref().map_or(no_cause(violation), |cause| &cause.text);
     let mut lines = row("violated", &format!("{}{time}{key}", violation.property), 1);
     lines.extend(row("", &violation.summary, 5));
-    lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), outage));
+    lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), |it| outage(it, 4)));
     let cause = row("likely cause", cause, 7);
     // Each fault takes two lines at most, and the number of the others takes one.
     let most = (LINES_MAX.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
-    match violation.faults.is_empty() {
-        true => lines.extend(row("faults", no_faults(violation), 1)),
-        false => lines.extend(faults(&violation.faults, most)),
-    }
+    lines.extend(faults(&violation.faults, no_faults(violation), most));
     lines.extend(cause);
     lines
 }
 
-fn outage(outage: &Outage) -> Vec<String> {
-    [row("leader", &outage.who_led(), 2), row("errors", &outage.what_failed(), 4)].concat()
+fn outage(outage: &Outage, error_lines: usize) -> Vec<String> {
+    [row("leader", &outage.who_led(), 2), row("errors", &outage.what_failed(), error_lines)].concat()
 }
 
 /// Returns the sentences for a violation without a cause.
@@ -118,9 +115,10 @@ pub fn describe_fault(fault: &FaultEffect) -> String {
     format!("{} ({from} to {to}){effect}", fault.fault)
 }
 
-fn faults(faults: &[FaultEffect], most: usize) -> Vec<String> {
+/// Lists at most `most` faults. `none` is the text if there are none.
+fn faults(faults: &[FaultEffect], none: &str, most: usize) -> Vec<String> {
     if faults.is_empty() {
-        return row("faults", "none was in force", 1);
+        return row("faults", none, 1);
     }
     let (told, others) = faults.split_at(faults.len().min(most));
     let names = ["faults"].into_iter().chain(std::iter::repeat(""));
@@ -136,7 +134,7 @@ fn moment(moment: &Moment) -> Vec<String> {
     let mut lines = row("time", &at(moment.time), 1);
     // A line for each node and three others must remain.
     let most = (LINES_MAX.saturating_sub(moment.nodes.len() + 5) / 2).max(1);
-    lines.extend(faults(&moment.faults, most));
+    lines.extend(faults(&moment.faults, "none was in force", most));
     lines.push(String::new());
     if moment.nodes.is_empty() {
         lines.push("The states of the nodes were not recorded.".to_owned());
@@ -162,8 +160,7 @@ fn proof(proof: &Proof) -> Vec<String> {
     let mut lines = list("checked", &proof.checked, 12);
     if let Some(outage) = &proof.outage {
         lines.extend(row("outage", &outage.period(), 1));
-        lines.extend(row("leader", &outage.who_led(), 2));
-        lines.extend(row("errors", &outage.what_failed(), 2));
+        lines.extend(self::outage(outage, 2));
     }
     lines.extend(list("succeeded", &proof.served, 18_usize.saturating_sub(lines.len()).clamp(1, 6)));
     lines.extend(row("never seen", &proof.missing.join(" · "), 4));

@@ -1,6 +1,6 @@
 //! The last sections of the HTML page: the glossary, the plan and the warnings.
 
-use crate::run::Run;
+use crate::{previous::fields, run::Run, text::plain};
 use maud::{Markup, html};
 
 /// Returns the glossary.
@@ -55,17 +55,15 @@ pub fn how_to_read() -> Markup {
 
 /// Returns the plan with the contents of `test.json`.
 pub fn plan(run: &Run) -> Markup {
-    let plan = run.test.as_ref().and_then(|test| serde_json::to_value(test).ok());
-    let fields = plan.as_ref().and_then(serde_json::Value::as_object);
     html! {
         section #plan {
             h2 { "The settings" }
-            @match fields {
+            @match run.test.as_ref().map(fields) {
                 Some(fields) => details {
                     summary { "The settings and the seed (test.json); the faults are in schedule.json" }
-                    div.scroll { table { tbody { @for (name, value) in fields { tr {
+                    div.scroll { table { tbody { @for (name, value) in &fields { tr {
                         th { (name) }
-                        td { code { @match value { serde_json::Value::String(text) => (text), other => (other.to_string()) } } }
+                        td { code { (plain(value)) } }
                     } } } } }
                 },
                 None => p { "The plan is missing." },

@@ -3,11 +3,11 @@
 
 use super::data::unit;
 use crate::{
-    operation::{Functions, Sentence, ShownOutcome, fate, is_mismatch},
+    operation::{Functions, Sentence, fate, is_mismatch},
     run::Run,
     text::clip,
 };
-use harness::history::{MISMATCH, Operation};
+use harness::history::{MISMATCH, Operation, Outcome};
 use serde::Serialize;
 use std::collections::HashMap;
 
@@ -79,7 +79,7 @@ pub fn operations(run: &Run, functions: &Functions) -> (Operations, [Names; 3]) 
         .operations
         .iter()
         .enumerate()
-        .filter(|(position, operation)| position.is_multiple_of(keep_every) || fate(operation) != ShownOutcome::Ok);
+        .filter(|(position, operation)| position.is_multiple_of(keep_every) || fate(operation) != Outcome::Ok);
     let (mut last_time, mut last_event) = (0, 0);
     for (_, operation) in kept {
         let time = unit(operation.call_time);
@@ -105,11 +105,6 @@ pub fn operations(run: &Run, functions: &Functions) -> (Operations, [Names; 3]) 
 }
 
 fn kind(operation: &Operation, functions: &Functions) -> u8 {
-    let outcome = match fate(operation) {
-        ShownOutcome::Ok => 0,
-        ShownOutcome::Fail => 1,
-        ShownOutcome::Info => 2,
-    };
     // The value must fit into a byte, so all functions after the 60th have the same position.
-    (functions.position(&operation.f).min(60) * 4) as u8 + outcome
+    (functions.position(&operation.f).min(60) * 4) as u8 + fate(operation) as u8
 }

@@ -110,15 +110,15 @@ fn data<'a>(run: &'a Run, records: &Records, lines: &'a [NodeLines]) -> Data<'a>
     let functions = Functions::of(&run.operations);
     let (operations, [keys, errors, nodes]) = columns::operations(run, &functions);
     let counted = Buckets::of(&run.operations, run.end);
-    let column = |value: fn(&crate::operation::Bucket) -> u64| counted.buckets.iter().map(value).collect();
+    let column = |outcome: Outcome| counted.buckets.iter().map(|bucket| bucket[outcome as usize]).collect();
     let named = |(position, name)| Named { name, color: palette::function(position).hex() };
-    let outcome = |(name, outcome)| Named { name, color: palette::outcome(outcome).hex() };
+    let outcome = |outcome: Outcome| Named { name: outcome.name(), color: palette::outcome(outcome).hex() };
     Data {
         end: unit(run.end).max(1),
         workload_end: unit(run.workload_end),
         violation: run.first_violation().map(unit),
         functions: functions.names().enumerate().map(named).collect(),
-        outcomes: [("ok", Outcome::Ok), ("fail", Outcome::Fail), ("info", Outcome::Info)].map(outcome).into(),
+        outcomes: [Outcome::Ok, Outcome::Fail, Outcome::Info].map(outcome).into(),
         operations,
         keys: keys.names,
         errors: errors.names,
@@ -126,9 +126,9 @@ fn data<'a>(run: &'a Run, records: &Records, lines: &'a [NodeLines]) -> Data<'a>
         buckets: Rates {
             width: unit(counted.width),
             seconds: counted.width as f64 / 1e9,
-            ok: column(|bucket| bucket.ok),
-            fail: column(|bucket| bucket.fail),
-            info: column(|bucket| bucket.info),
+            ok: column(Outcome::Ok),
+            fail: column(Outcome::Fail),
+            info: column(Outcome::Info),
         },
         service: service::stretches(run)
             .iter()

@@ -4,12 +4,11 @@ use crate::{
     fault_row::{FaultSummary, words},
     figures::{left_broken, proxies},
     headline::{found, ink, sign, word},
-    paint::Ink,
     run::Run,
-    text::{at, count, duration, plural},
+    text::{at, count, duration, plain, plural},
 };
 use harness::{
-    checker::{CheckResult, judge::NOT_JUDGED},
+    checker::judge::NOT_JUDGED,
     history::{Effect, Fault},
 };
 use maud::{Markup, html};
@@ -30,7 +29,7 @@ pub fn checkers(run: &Run) -> Markup {
                 thead { tr { th { "Verdict" } th { "Checker" } th { "Found" } th { "Counts" } } }
                 tbody {
                     @for (name, result) in &results.checkers { tr {
-                        td class={ "verdict " (tone(result)) } { (sign(result)) " " (word(result)) }
+                        td class={ "verdict " (ink(result).class()) } { (sign(result)) " " (word(result)) }
                         td { code { (name) } }
                         td { (found(result)) }
                         td.counts { @for (name, number) in result.counts.iter().filter(|(name, _)| *name != NOT_JUDGED) { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " } }
@@ -39,15 +38,6 @@ pub fn checkers(run: &Run) -> Markup {
                 }
             } }
         }
-    }
-}
-
-fn tone(result: &CheckResult) -> &'static str {
-    match ink(result) {
-        Ink::Good => "good",
-        Ink::Doubt => "doubt",
-        Ink::Bad => "bad",
-        Ink::Faint | Ink::Strong => "muted",
     }
 }
 
@@ -104,10 +94,7 @@ fn fault_table(faults: &[Fault]) -> Markup {
 
 /// Returns the parameters of a fault, such as `delay 20ms, jitter 5ms`.
 fn parameters(fault: &Fault) -> String {
-    let parameter = |(name, value): (&String, &Value)| match value.as_str() {
-        Some(text) => format!("{} {text}", words(name)),
-        None => format!("{} {value}", words(name)),
-    };
+    let parameter = |(name, value): (&String, &Value)| format!("{} {}", words(name), plain(value));
     fault.parameters.iter().map(parameter).collect::<Vec<_>>().join(", ")
 }
 

@@ -7,8 +7,8 @@ use crate::{
     run::Run,
     text::{at, clip, millis, plural},
 };
-use harness::history::Outcome;
 use maud::{Markup, html};
+use std::collections::BTreeSet;
 
 /// The number of operations in the page itself.
 const EXCERPT: usize = 30;
@@ -39,7 +39,7 @@ pub fn section(run: &Run) -> Markup {
                     td.number { (millis(latency_ms(operation, run.end))) " ms" }
                     td.number { (operation.process) }
                     td { (clip(&Sentence::new(operation).to_string(), 80)) }
-                    td { (outcome(operation.outcome)) @if let Some(error) = &operation.error { ": " (clip(error, 60)) } }
+                    td { (operation.outcome.name()) @if let Some(error) = &operation.error { ": " (clip(error, 60)) } }
                     td { (operation.node.as_deref().unwrap_or("–")) }
                 } } }
             } }
@@ -49,9 +49,7 @@ pub fn section(run: &Run) -> Markup {
 
 /// Returns the form of the search, which needs the script.
 fn search(run: &Run) -> Markup {
-    let mut nodes: Vec<&str> = run.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
-    nodes.sort_unstable();
-    nodes.dedup();
+    let nodes: BTreeSet<&str> = run.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
     let choice = |name: &str, label: &str, choices: &[&str]| {
         html! { label { (label) select name=(name) { option value="" { "any" } @for choice in choices { option { (choice) } } } } }
     };
@@ -59,18 +57,10 @@ fn search(run: &Run) -> Markup {
         form #search.scripted hidden {
             label { "Key" input name="key" size="8"; }
             label { "Process" input name="process" size="6" inputmode="numeric"; }
-            (choice("node", "Node", &nodes))
+            (choice("node", "Node", &Vec::from_iter(nodes)))
             (choice("outcome", "Outcome", &["ok", "fail", "info"]))
             label { "Error contains" input name="error" size="14"; }
             button type="reset" { "Clear" }
         }
-    }
-}
-
-fn outcome(outcome: Outcome) -> &'static str {
-    match outcome {
-        Outcome::Ok => "ok",
-        Outcome::Fail => "fail",
-        Outcome::Info => "info",
     }
 }

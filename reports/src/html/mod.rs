@@ -18,8 +18,9 @@ mod violation;
 use crate::{
     ReportError,
     explanation::{Explanation, Question, Records, moments, with_records},
-    headline::{Headline, Tone},
+    headline::Headline,
     log_line::NodeLines,
+    paint::Ink,
     run::Run,
     text::{from_here, plural},
     write,
@@ -127,11 +128,7 @@ pub fn frame(policy: &str, head: Markup, body: Markup) -> Markup {
 }
 
 fn masthead(run: &Run, headline: &Headline) -> Markup {
-    let tone = match headline.tone {
-        Tone::Good => "good",
-        Tone::Doubt => "doubt",
-        Tone::Bad => "bad",
-    };
+    let tone = Ink::from(headline.tone).class();
     let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string());
     let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());

@@ -1,7 +1,7 @@
 //! The state of each node at one time. The script changes the time.
 
 use crate::{
-    explanation::{Records, is_in_force},
+    explanation::Records,
     fault_row::in_row,
     log_line::{LogLine, NodeLines},
     run::Run,
@@ -17,7 +17,7 @@ const RECENT: u64 = 200_000_000;
 /// Returns the table. Its first time is that of the first violation, or the end of the workload.
 pub fn table(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
     let time = run.first_violation().unwrap_or(run.workload_end).min(run.end);
-    let faults = run.faults.iter().filter(|fault| is_in_force(fault, (time, time)));
+    let faults = records.in_force((time, time));
     let has_messages = lines.iter().any(|node| !node.sent.is_empty());
     let faults: Vec<String> = faults.map(|fault| format!("{} {}", fault.nemesis, in_row(fault))).collect();
     html! {

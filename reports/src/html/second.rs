@@ -12,6 +12,7 @@ use crate::{
 };
 use harness::checker::{Witness, WitnessEvent, WitnessOperation};
 use maud::{Markup, html};
+use std::collections::BTreeSet;
 
 /// The length of time before and after the violation, in ns. What led to it comes before it.
 pub const BEFORE: u64 = 750_000_000;
@@ -142,9 +143,7 @@ impl Drawing<'_> {
     /// Returns the names of the nodes, and an empty one if a mark belongs to none.
     fn nodes(&self) -> Vec<&str> {
         let mut nodes: Vec<&str> = self.run.lanes.iter().map(|lane| lane.node.as_str()).collect();
-        let mut others: Vec<&str> = self.marks.iter().map(|mark| mark.node).collect();
-        others.sort_unstable();
-        others.dedup();
+        let mut others: BTreeSet<&str> = self.marks.iter().map(|mark| mark.node).collect();
         others.retain(|node| !nodes.contains(node));
         nodes.extend(others);
         nodes

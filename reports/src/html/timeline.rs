@@ -113,12 +113,7 @@ pub fn gradients() -> Markup {
 
 fn svg_bar(bar: &Bar) -> Markup {
     let (x, y, width) = (round(bar.left), round(bar.top), round(bar.right - bar.left));
-    let class = match (bar.accused, bar.operation.outcome.as_str()) {
-        (false, _) => "context",
-        (true, "ok") => "ok",
-        (true, "fail") => "fail",
-        (true, _) => "info",
-    };
+    let class = if bar.accused { bar.outcome().name() } else { "context" };
     let operation = bar.operation;
     let tip = format!(
         "process {}: {} ({}), {} to {}",

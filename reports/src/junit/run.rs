@@ -20,10 +20,6 @@ use std::{path::Path, time::Duration};
 /// # Errors
 /// If the file cannot be written.
 pub fn write(run: &Run, path: &Path) -> Result<(), ReportError> {
-    save(&report(run), path)
-}
-
-fn report(run: &Run) -> Report {
     let mut report = Report::new("whitewater");
     let mut suite = TestSuite::new(run.summary_line());
     if let Some(test) = &run.test {
@@ -43,7 +39,7 @@ fn report(run: &Run) -> Report {
         None => add(&mut suite, run, "verdict", error(&Headline::missing().reason, &run.notes.join("\n"))),
     }
     report.add_test_suite(suite);
-    report
+    save(&report, path)
 }
 
 fn add_cases(suite: &mut TestSuite, run: &Run, results: &Results) {

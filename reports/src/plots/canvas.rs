@@ -127,8 +127,9 @@ impl Canvas<'_> {
         self.area.draw(&PathElement::new(points, stroke(color, width))).map_err(PictureError::draw)
     }
 
-    /// Draws a dashed line through several points. `on` is the length of a dash and `off` that of a gap.
-    pub fn dashes(&self, points: &[(f64, f64)], (on, off): (f64, f64), color: Color, width: f64) -> Drawn {
+    /// Draws a dashed line. The lengths are those of a dash and of a gap. Without them, it is solid.
+    pub fn dashes(&self, points: &[(f64, f64)], lengths: Option<(f64, f64)>, color: Color, width: f64) -> Drawn {
+        let Some((on, off)) = lengths else { return self.line(points, color, width) };
         let (mut dash, mut rest, mut is_on) = (points.first().copied().into_iter().collect::<Vec<_>>(), on, true);
         for pair in points.windows(2) {
             let (mut from, to) = (pair[0], pair[1]);

@@ -5,7 +5,7 @@ use super::{
     Drawn, PictureError,
     canvas::{Align, Canvas, paint},
 };
-use crate::palette::{Color, GRID, INK, MUTED, PAPER};
+use crate::palette::{CURVES, GRID, INK, MUTED, PAPER};
 use std::path::Path;
 
 const WIDTH: f64 = 760.0;
@@ -17,15 +17,6 @@ const PLOT: f64 = 250.0;
 /// The height of a panel, including its title and its time axis.
 const PANEL: f64 = TITLE + PLOT + 56.0;
 const SMALL: f64 = 11.0;
-/// The colours of the curves, in order.
-const COLORS: [Color; 6] = [
-    Color(0xd5, 0x5e, 0x00),
-    Color(0xe6, 0x9f, 0x00),
-    Color(0xcc, 0x79, 0xa7),
-    Color(0x56, 0xb4, 0xe9),
-    Color(0x00, 0x9e, 0x73),
-    Color(0x00, 0x72, 0xb2),
-];
 
 /// A diagram with several curves.
 #[derive(Clone, Debug)]
@@ -80,7 +71,7 @@ fn draw_panel(canvas: &Canvas, panel: &Panel, axis: &Axis, top: f64) -> Drawn {
     }
     let middle = f64::midpoint(LEFT, RIGHT);
     canvas.text("time without a leader", (middle, bottom + 31.0), SMALL, INK, Align::Center)?;
-    for (curve, color) in panel.curves.iter().zip(COLORS.into_iter().cycle()) {
+    for (curve, color) in panel.curves.iter().zip(CURVES.into_iter().cycle()) {
         canvas.line(&outline(curve, axis, bottom), color, 1.75)?;
     }
     legend(canvas, &panel.curves, bottom)?;
@@ -110,7 +101,7 @@ fn legend(canvas: &Canvas, curves: &[Curve], bottom: f64) -> Drawn {
     let left = RIGHT - width - 46.0;
     let top = bottom - 10.0 - LINE * curves.len() as f64;
     canvas.rect((left - 8.0, top - 4.0), (RIGHT - 6.0, bottom - 6.0), PAPER, 0.85)?;
-    for (position, (curve, color)) in curves.iter().zip(COLORS.into_iter().cycle()).enumerate() {
+    for (position, (curve, color)) in curves.iter().zip(CURVES.into_iter().cycle()).enumerate() {
         let y = top + LINE * (position as f64 + 0.5);
         canvas.line(&[(left, y), (left + 22.0, y)], color, 2.5)?;
         canvas.text(&curve.label, (left + 29.0, y), SMALL, INK, Align::Left)?;

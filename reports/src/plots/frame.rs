@@ -73,13 +73,7 @@ impl<'a> Frame<'a> {
                     canvas.hatch(box_of.0, box_of.1, *color)?;
                     canvas.frame(box_of.0, box_of.1, *color, 0.5)?;
                 }
-                Key::Arrow(color, dashes) => {
-                    let line = [(x, y), (x + 16.0, y)];
-                    match dashes {
-                        Some(dashes) => canvas.dashes(&line, *dashes, *color, 1.4)?,
-                        None => canvas.line(&line, *color, 1.4)?,
-                    }
-                }
+                Key::Arrow(color, dashes) => canvas.dashes(&[(x, y), (x + 16.0, y)], *dashes, *color, 1.4)?,
                 Key::Words => x -= 20.0,
             }
             canvas.text(label, (x + 20.0, y), SMALL, INK, Align::Left)?;
@@ -135,7 +129,7 @@ impl<'a> Frame<'a> {
         let end = run.workload_end;
         if end > self.axis.start && end < self.axis.end {
             let x = self.axis.x(end);
-            canvas.dashes(&[(x, self.top), (x, bottom)], (4.0, 3.0), MUTED, 1.0)?;
+            canvas.dashes(&[(x, self.top), (x, bottom)], Some((4.0, 3.0)), MUTED, 1.0)?;
             let caption = "workload ends; then heal, recovery, final reads";
             let half = canvas.text_width(caption, SMALL) / 2.0;
             let x = x.clamp(self.axis.left + 200.0 + half, RIGHT - half);

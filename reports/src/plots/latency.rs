@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     axis::TimeAxis,
-    operation::{Functions, ShownOutcome, fate, latency_ms},
+    operation::{Functions, fate, latency_ms},
     palette::{self, MUTED},
     run::Run,
 };
@@ -81,8 +81,7 @@ impl Levels {
 
 /// Draws the operations. Failures and unknown outcomes are drawn last and larger, because they are rare and important.
 fn points(canvas: &Canvas, run: &Run, frame: &Frame, levels: &Levels, functions: &Functions) -> Drawn {
-    let crowd = run.operations.len();
-    let (radius, alpha) = match crowd {
+    let (radius, alpha) = match run.operations.len() {
         0..2_000 => (2.5, 0.7),
         2_000..10_000 => (2.0, 0.45),
         10_000..50_000 => (1.5, 0.3),
@@ -92,16 +91,13 @@ fn points(canvas: &Canvas, run: &Run, frame: &Frame, levels: &Levels, functions:
         let (x, y) = (frame.axis.x(operation.call_time), levels.y(latency_ms(operation, run.end)));
         canvas.marker(Marker::of(functions.position(&operation.f)), x, y, radius, color, alpha)
     };
-    for (wanted, radius, alpha) in [
-        (ShownOutcome::Ok, radius, alpha),
-        (ShownOutcome::Fail, radius + 0.8, 0.8),
-        (ShownOutcome::Info, radius + 1.2, 0.9),
-    ] {
+    for (wanted, radius, alpha) in
+        [(Outcome::Ok, radius, alpha), (Outcome::Fail, radius + 0.8, 0.8), (Outcome::Info, radius + 1.2, 0.9)]
+    {
         for operation in run.operations.iter().filter(|operation| fate(operation) == wanted) {
             let color = match wanted {
-                ShownOutcome::Ok => palette::function(functions.position(&operation.f)),
-                ShownOutcome::Fail => palette::outcome(Outcome::Fail),
-                ShownOutcome::Info => palette::outcome(Outcome::Info),
+                Outcome::Ok => palette::function(functions.position(&operation.f)),
+                other => palette::outcome(other),
             };
             draw(operation, color, radius, alpha)?;
         }

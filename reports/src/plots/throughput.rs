@@ -8,14 +8,14 @@ use super::{
 };
 use crate::{
     axis::{TimeAxis, count_ticks},
-    operation::{Bucket, Buckets},
+    operation::Buckets,
     palette::{self, INK, MUTED},
     run::Run,
     service::{self, Service},
     text::{count, duration},
 };
-use harness::history::Outcome;
-use std::{ops::Range, path::Path};
+use harness::history::{Outcome, merged};
+use std::path::Path;
 
 const PLOT: f64 = 280.0;
 const STRIP: f64 = 18.0;
@@ -31,7 +31,7 @@ pub fn draw(run: &Run, path: &Path) -> Result<bool, PictureError> {
         let buckets = Buckets::of(&run.operations, run.end);
         let title = format!("Completed operations a second, over {}", duration(buckets.width));
         frame.header(canvas, run, &title, &legend())?;
-        let most = buckets.buckets.iter().map(|bucket| bucket.ok.max(bucket.fail).max(bucket.info)).max().unwrap_or(0);
+        let most = buckets.buckets.iter().flatten().copied().max().unwrap_or(0);
         let levels = count_ticks(buckets.rate(most).ceil() as u64, 5);
         let highest = *levels.last().unwrap_or(&1) as f64;
         let y = |rate: f64| bottom - rate / highest * (PLOT - 10.0);
@@ -60,37 +60,22 @@ fn legend() -> Vec<(Key, String)> {
 
 fn areas(canvas: &Canvas, frame: &Frame, buckets: &Buckets, bottom: f64, y: impl Fn(f64) -> f64) -> Drawn {
     for outcome in [Outcome::Ok, Outcome::Fail, Outcome::Info] {
-        let value = |bucket: &Bucket| match outcome {
-            Outcome::Ok => bucket.ok,
-            Outcome::Fail => bucket.fail,
-            Outcome::Info => bucket.info,
-        };
+        let value = |position: u64| buckets.buckets[position as usize][outcome as usize];
         // Failures are rare, and a line at zero would only hide the axis.
-        for run in runs(&buckets.buckets, |bucket| outcome == Outcome::Ok || value(bucket) > 0) {
-            let x = |position: usize| frame.axis.x(position as u64 * buckets.width);
-            let mut outline = vec![(x(run.start), bottom)];
-            for position in run.clone() {
-                let height = y(buckets.rate(value(&buckets.buckets[position])));
+        let shown = (0..buckets.buckets.len() as u64).filter(|&position| outcome == Outcome::Ok || value(position) > 0);
+        for (start, end) in merged(shown.map(|position| (position, position + 1))) {
+            let x = |position: u64| frame.axis.x(position * buckets.width);
+            let mut outline = vec![(x(start), bottom)];
+            for position in start..end {
+                let height = y(buckets.rate(value(position)));
                 outline.extend([(x(position), height), (x(position + 1), height)]);
                 canvas.rect((x(position), height), (x(position + 1), bottom), palette::outcome(outcome), 0.14)?;
             }
-            outline.push((x(run.end), bottom));
+            outline.push((x(end), bottom));
             canvas.line(&outline, palette::outcome(outcome), 1.5)?;
         }
     }
     Ok(())
-}
-
-/// Returns the ranges of successive buckets for which `holds` returns true.
-fn runs(buckets: &[Bucket], holds: impl Fn(&Bucket) -> bool) -> Vec<Range<usize>> {
-    let mut runs: Vec<Range<usize>> = Vec::new();
-    for (position, _) in buckets.iter().enumerate().filter(|(_, bucket)| holds(bucket)) {
-        match runs.last_mut() {
-            Some(run) if run.end == position => run.end += 1,
-            _ => runs.push(position..position + 1),
-        }
-    }
-    runs
 }
 
 /// Draws a strip that shows when clients were served.

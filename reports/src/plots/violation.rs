@@ -84,14 +84,15 @@ fn start(violation: &Violation, left_out: usize) -> String {
 
 fn legend(timeline: &Timeline) -> Vec<(Key, String)> {
     let outcomes = [
-        (Outcome::Ok, "ok", "ok"),
-        (Outcome::Fail, "fail", "fail"),
-        (Outcome::Info, "info", "unknown: may take effect at any later time, or never"),
+        (Outcome::Ok, "ok"),
+        (Outcome::Fail, "fail"),
+        (Outcome::Info, "unknown: may take effect at any later time, or never"),
     ];
-    let is_there = |name: &str| timeline.bars.iter().any(|bar| bar.accused && bar.operation.outcome == name);
-    let outcomes = outcomes.into_iter().filter(|(_, name, _)| is_there(name));
+    let is_there =
+        |outcome: Outcome| timeline.bars.iter().any(|bar| bar.accused && bar.operation.outcome == outcome.name());
+    let outcomes = outcomes.into_iter().filter(|(outcome, _)| is_there(*outcome));
     let mut legend: Vec<(Key, String)> =
-        outcomes.map(|(outcome, _, words)| (Key::Field(palette::outcome(outcome)), words.into())).collect();
+        outcomes.map(|(outcome, words)| (Key::Field(palette::outcome(outcome)), words.into())).collect();
     if timeline.bars.iter().any(|bar| !bar.accused) {
         legend.push((Key::Field(CONTEXT), "other operations of the key, for context".into()));
     }
@@ -127,12 +128,7 @@ fn lanes(canvas: &Canvas, timeline: &Timeline, top: f64) -> Drawn {
 }
 
 fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Drawn {
-    let outcome = match bar.operation.outcome.as_str() {
-        "ok" => Outcome::Ok,
-        "fail" => Outcome::Fail,
-        _ => Outcome::Info,
-    };
-    let color = if bar.accused { palette::outcome(outcome) } else { CONTEXT };
+    let color = if bar.accused { palette::outcome(bar.outcome()) } else { CONTEXT };
     let ink = match bar.accused {
         true if bar.impossible => BAD,
         true => INK,
@@ -159,10 +155,7 @@ fn draw_bar(canvas: &Canvas, bar: &Bar, lanes_top: f64) -> Drawn {
 fn draw_arrow(canvas: &Canvas, arrow: &Arrow, lanes_top: f64) -> Drawn {
     let down = |points: &[(f64, f64)]| points.iter().map(|(x, y)| (*x, lanes_top + y)).collect::<Vec<_>>();
     let (color, dashes) = palette::precedence(arrow.by);
-    match dashes {
-        Some(dashes) => canvas.dashes(&down(&arrow.points), dashes, color, 1.2)?,
-        None => canvas.line(&down(&arrow.points), color, 1.2)?,
-    }
+    canvas.dashes(&down(&arrow.points), dashes, color, 1.2)?;
     canvas.polygon(&down(&arrow.head), color, 1.0)
 }
 

@@ -6,8 +6,8 @@ use super::{
     runs::{ListedRun, Runs, Speed, State},
 };
 use crate::{
-    Tone,
     html::frame,
+    paint::Ink,
     text::{count, duration, millis, plural},
 };
 use maud::{Markup, html};
@@ -127,14 +127,7 @@ fn verdict(state: &State) -> (String, &'static str) {
     match state {
         State::Running(_) => ("running".to_owned(), "muted"),
         State::Broken => ("no verdict".to_owned(), "doubt"),
-        State::Ended { headline, .. } => {
-            let tone = match headline.tone {
-                Tone::Good => "good",
-                Tone::Doubt => "doubt",
-                Tone::Bad => "bad",
-            };
-            (headline.word.to_lowercase(), tone)
-        }
+        State::Ended { headline, .. } => (headline.word.to_lowercase(), Ink::from(headline.tone).class()),
     }
 }
 
@@ -186,7 +179,7 @@ fn matches_filter(run: &ListedRun, filter: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Headline;
+    use crate::{Headline, Tone};
 
     fn run(name: &str, summary: &str, word: &'static str, latency_ms: f64) -> ListedRun {
         let headline = Headline { word, sign: "", tone: Tone::Good, reason: "<em>".to_owned() };

@@ -11,7 +11,7 @@ pub use arrow::Arrow;
 use crate::axis::TimeAxis;
 use harness::{
     checker::{Witness, WitnessOperation, WitnessOrder},
-    history::{event_number, numbered},
+    history::{Outcome, event_number, numbered},
 };
 
 /// The height of a bar.
@@ -128,6 +128,14 @@ impl<'a> Timeline<'a> {
 }
 
 impl<'a> Bar<'a> {
+    pub fn outcome(&self) -> Outcome {
+        match self.operation.outcome.as_str() {
+            "ok" => Outcome::Ok,
+            "fail" => Outcome::Fail,
+            _ => Outcome::Info,
+        }
+    }
+
     /// Creates the bar of an operation, without a vertical position and texts.
     fn new(operation: &'a WitnessOperation, axis: TimeAxis) -> Bar<'a> {
         // An operation with an unknown outcome may take effect long after its client has stopped waiting.

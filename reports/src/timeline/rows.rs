@@ -48,14 +48,8 @@ pub fn lay_out<'a>(
     shown.drain(FIRST.min(shown.len())..FIRST.min(shown.len()) + left_out);
     let axis = axis(shown.iter().copied(), run_end, left + COLUMN, right);
     // Each process has one lane. The lanes are in the order in which the cycle reaches the processes.
-    let mut processes: Vec<u64> = Vec::new();
-    shown.iter().for_each(|operation| {
-        if !processes.contains(&operation.process) {
-            processes.push(operation.process);
-        }
-    });
     let mut rows = shown.clone();
-    rows.sort_by_key(|operation| processes.iter().position(|process| *process == operation.process));
+    rows.sort_by_key(|operation| shown.iter().position(|first| first.process == operation.process));
 
     let links = links(evidence, &rows, (left_out > 0).then(|| (shown[FIRST - 1], shown[FIRST], left_out)));
     let mut timeline = Timeline { left_out, ..Timeline::empty(axis) };
