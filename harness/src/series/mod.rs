@@ -60,7 +60,7 @@ pub struct Series {
     pub wanted: Box<dyn Fn(&Symptom) -> bool>,
     /// Whether each outcome is reported, and each kept run gets its report.
     pub is_verbose: bool,
-    host: Arc<dyn Host>,
+    pub(crate) host: Arc<dyn Host>,
     interrupt: watch::Receiver<bool>,
     start: Instant,
     runtime: Runtime,

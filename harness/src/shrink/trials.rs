@@ -83,6 +83,7 @@ impl TrialRunner for Trials {
         let sign = if step.is_accepted { '✓' } else { '·' };
         let Rate { shown, trials } = step.rate;
         let (spent, change) = (step.spent.as_secs_f64(), &step.change);
-        crate::eprintln!("{spent:>7.1} s  {sign} {change:<34} shown in {shown} of {trials:<2}  {}", step.scenario);
+        let line = format!("{spent:>7.1} s  {sign} {change:<34} shown in {shown} of {trials:<2}  {}", step.scenario);
+        self.series.host.say(&line);
     }
 }
