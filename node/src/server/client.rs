@@ -421,10 +421,7 @@ impl Connection {
             ));
         }
         let query = Query::Versions { keys: keys.clone() };
-        let reply = match self.clients.handle.ask(|answer| Input::Read(query, answer)).await.await {
-            Ok(answer) => self.reply(answer),
-            Err(_) => ending(),
-        };
+        let reply = reply(self.clients.handle.ask(|answer| Input::Read(query, answer)).await.await);
         let Reply::Array(versions) = reply else { return reply };
         for (key, version) in keys.into_iter().zip(versions) {
             if let Reply::Integer(version) = version {
@@ -534,18 +531,9 @@ impl Connection {
             let reply = match next {
                 Pending::Reply(reply) => reply,
                 Pending::Read => results.next().unwrap_or_else(ending),
-                Pending::Answer(answer) => match answer.await {
-                    Ok(answer) => self.reply(answer),
-                    Err(_) => ending(),
-                },
-                Pending::SetNx(answer) => match answer.await {
-                    Ok(answer) => as_flag(self.reply(answer)),
-                    Err(_) => ending(),
-                },
-                Pending::Transaction(answer, replies) => match answer.await {
-                    Ok(answer) => merge(self.reply(answer), replies),
-                    Err(_) => ending(),
-                },
+                Pending::Answer(answer) => reply(answer.await),
+                Pending::SetNx(answer) => as_flag(reply(answer.await)),
+                Pending::Transaction(answer, replies) => merge(reply(answer.await), replies),
             };
             self.clients.metrics.count_request(&reply);
             output.add(reply).await?;
@@ -567,31 +555,32 @@ impl Connection {
             Reads::Stale => Input::StaleRead,
         };
         let answer = self.clients.handle.ask(|answer| input(query, answer)).await.await;
-        match answer.map_or_else(|_| ending(), |answer| self.reply(answer)) {
+        match reply(answer) {
             reply if count == 1 => [reply].into(),
             Reply::Array(replies) => replies.into(),
             refusal => smallvec![refusal; count],
         }
     }
+}
 
-    fn reply(&self, answer: Answer) -> Reply {
-        match answer {
-            Answer::Reply(reply) => reply,
-            // This is the format of Redis Cluster. The leader has all slots, so the slot does not matter, and is always
-            // 0.
-            Answer::NotLeader(Some(address)) => Reply::Error(format!("MOVED 0 {address}")),
-            Answer::NotLeader(None) => Reply::Error("CLUSTERDOWN no leader is known; not executed".to_owned()),
-            Answer::NotFounded(missing) => {
-                Reply::Error(format!("CLUSTERDOWN the cluster is not founded yet: waiting for {missing}; not executed"))
-            }
-            Answer::TooLong => {
-                Reply::Error("ERR the command is longer than an entry of the log may be; not executed".to_owned())
-            }
-            Answer::Full => Reply::Error("ERR no space is left on this node's disk; not executed".to_owned()),
-            Answer::Busy => Reply::Error("ERR too many writes are waiting to be committed; not executed".to_owned()),
-            Answer::Unknown => Reply::Error(
-                "UNKNOWN the leadership was lost before the outcome was known; it may take effect".to_owned(),
-            ),
+fn reply(answer: Result<Answer, oneshot::error::RecvError>) -> Reply {
+    let Ok(answer) = answer else { return ending() };
+    match answer {
+        Answer::Reply(reply) => reply,
+        // This is the format of Redis Cluster. The leader has all slots, so the slot does not matter, and is always
+        // 0.
+        Answer::NotLeader(Some(address)) => Reply::Error(format!("MOVED 0 {address}")),
+        Answer::NotLeader(None) => Reply::Error("CLUSTERDOWN no leader is known; not executed".to_owned()),
+        Answer::NotFounded(missing) => {
+            Reply::Error(format!("CLUSTERDOWN the cluster is not founded yet: waiting for {missing}; not executed"))
+        }
+        Answer::TooLong => {
+            Reply::Error("ERR the command is longer than an entry of the log may be; not executed".to_owned())
+        }
+        Answer::Full => Reply::Error("ERR no space is left on this node's disk; not executed".to_owned()),
+        Answer::Busy => Reply::Error("ERR too many writes are waiting to be committed; not executed".to_owned()),
+        Answer::Unknown => {
+            Reply::Error("UNKNOWN the leadership was lost before the outcome was known; it may take effect".to_owned())
         }
     }
 }

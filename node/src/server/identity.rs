@@ -21,6 +21,7 @@
 //!
 //! The file `identity` contains this data as lines of text.
 
+use super::lock;
 use crate::{
     raft::{Bugs, Configuration, Incarnation, NodeId},
     storage::{Disk, StorageError, read_text, replace_text},
@@ -31,7 +32,7 @@ use std::{
     fmt::Write as _,
     hash::{BuildHasher as _, RandomState},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex},
 };
 
 const FILE: &str = "identity";
@@ -203,7 +204,7 @@ impl Identity {
     pub fn admit(&self, from: NodeId, theirs: Stamp) -> Result<Option<Refusal>, StorageError> {
         let own = self.stamp.get();
         let refusal = |reason| Ok(Some(Refusal { by: self.own, reason }));
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         let joins = own.cluster == ClusterId::UNKNOWN.0 && theirs.cluster != own.cluster;
         if theirs.cluster != own.cluster && !joins {
             return refusal(Reason::Cluster { own: own.cluster, theirs: theirs.cluster });
@@ -243,7 +244,7 @@ impl Identity {
     /// If the configuration records another data directory under this node's name. Then this node is not the member
     /// that the other nodes expect.
     pub fn follow(&self, configuration: &Configuration) -> Result<(), Incarnation> {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.recorded.clone_from(&configuration.incarnations);
         state.members = configuration.members();
         match state.recorded.get(&self.own) {
@@ -255,7 +256,7 @@ impl Identity {
     /// Forgets all nodes that are not members of the configuration in force, which must be committed. If such a node is
     /// added again, it may have another data directory.
     pub fn forget_others(&self) {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         let State { kept, members, .. } = &mut *state;
         let before = kept.met.len();
         kept.met.retain(|id, _| members.contains(id));
@@ -270,7 +271,7 @@ impl Identity {
     /// Returns the configuration with the incarnations of this node and of all members that it has met. Incarnations
     /// that are recorded already do not change.
     pub fn enrol(&self, configuration: &Configuration) -> Configuration {
-        let (state, mut enrolled) = (self.state(), configuration.clone());
+        let (state, mut enrolled) = (lock(&self.state), configuration.clone());
         for id in configuration.members() {
             let met =
                 if id == self.own { Some(self.stamp.get().incarnation) } else { state.kept.met.get(&id).copied() };
@@ -285,7 +286,7 @@ impl Identity {
     /// configuration, because the one in force may be reverted.
     pub fn knows(&self, id: NodeId, committed: &Configuration) -> Option<Knowledge> {
         let recorded = committed.incarnations.get(&id).copied();
-        let incarnation = recorded.or_else(|| self.state().kept.met.get(&id).copied())?;
+        let incarnation = recorded.or_else(|| lock(&self.state).kept.met.get(&id).copied())?;
         Some(Knowledge { incarnation, is_recorded: recorded.is_some() })
     }
 
@@ -296,7 +297,7 @@ impl Identity {
 
     /// Returns whether this node may take part in the cluster.
     pub fn is_founded(&self) -> bool {
-        self.state().kept.is_founded
+        lock(&self.state).kept.is_founded
     }
 
     /// Allows this node to take part in the cluster, also after a restart.
@@ -304,13 +305,9 @@ impl Identity {
     /// # Errors
     /// If that cannot be stored durably.
     pub fn set_founded(&self) -> Result<(), StorageError> {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.kept.is_founded = true;
         state.write(self.own, self.stamp.get())
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

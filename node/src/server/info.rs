@@ -86,17 +86,17 @@ fn fields(own: NodeId, status: &NodeStatus, metrics: &Metrics) -> Vec<(&'static 
             if status.waiting_for.is_empty() {
                 "yes".to_owned()
             } else {
-                format!("waiting for {}", names(&status.waiting_for))
+                format!("waiting for {}", names(&status.waiting_for, ","))
             },
         ),
-        ("voters", names(&raft.configuration.voters)),
-        ("outgoing", names(&raft.configuration.outgoing)),
-        ("learners", names(&raft.configuration.learners)),
+        ("voters", names(&raft.configuration.voters, ",")),
+        ("outgoing", names(&raft.configuration.outgoing, ",")),
+        ("learners", names(&raft.configuration.learners, ",")),
         ("reads", read_mode_name(status.reads).to_owned()),
         ("frames_rejected", metrics.frames_rejected.get().to_string()),
     ]
 }
 
-fn names(nodes: &BTreeSet<NodeId>) -> String {
-    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(",")
+pub fn names(nodes: &BTreeSet<NodeId>, separator: &str) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(separator)
 }

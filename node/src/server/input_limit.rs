@@ -3,10 +3,8 @@
 //! Each request is limited by itself (`resp.rs`), but those of many clients together could fill the memory. If they
 //! exceed the limit, the largest one is refused.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use super::lock;
+use std::{collections::BTreeMap, sync::Mutex};
 use tokio::sync::oneshot;
 
 /// The unfinished requests of all connections.
@@ -42,7 +40,7 @@ impl InputLimit {
         // Most clients send whole requests, which need no entry.
         let refused = (bytes > 0).then(|| {
             let (refuse, refused) = oneshot::channel();
-            let mut unfinished = self.lock();
+            let mut unfinished = lock(&self.unfinished);
             unfinished.bytes += bytes;
             unfinished.requests.insert(connection, (bytes, refuse));
             while unfinished.bytes > self.bytes_max {
@@ -51,10 +49,6 @@ impl InputLimit {
             refused
         });
         UnfinishedRequest { limit: self, connection, refused }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Unfinished> {
-        self.unfinished.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -89,7 +83,7 @@ impl UnfinishedRequest<'_> {
 impl Drop for UnfinishedRequest<'_> {
     fn drop(&mut self) {
         if self.refused.is_some() {
-            self.limit.lock().remove(self.connection);
+            lock(&self.limit.unfinished).remove(self.connection);
         }
     }
 }
@@ -111,9 +105,9 @@ mod tests {
         assert!(is_refused(&mut one).await);
         assert!(!is_refused(&mut other).await && !is_refused(&mut nothing).await);
         drop((one, third));
-        assert_eq!(limit.lock().bytes, 30);
+        assert_eq!(lock(&limit.unfinished).bytes, 30);
         assert!(is_refused(&mut limit.count(5, 101)).await, "it is larger than the limit by itself");
         drop((other, nothing));
-        assert_eq!(limit.lock().bytes, 0);
+        assert_eq!(lock(&limit.unfinished).bytes, 0);
     }
 }

@@ -9,6 +9,7 @@ use super::{
     ServeError,
     founding::Founding,
     identity::Identity,
+    info::names,
     input::Input,
     peers::Peers,
     replica::{Answer, Counts},
@@ -19,12 +20,7 @@ use crate::{
     raft::{Configuration, EntryId, LogIndex, Message, NodeId, ReadMode, Role, Status, Term},
     transport::Introduction,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    future::Future,
-    pin::Pin,
-    time::Duration,
-};
+use std::{collections::BTreeMap, future::Future, pin::Pin, time::Duration};
 use tokio::sync::mpsc;
 
 /// The time between two introductions to the same founder.
@@ -74,7 +70,7 @@ impl<'a> WaitingFounder<'a> {
         self.peers.follow(self.configuration);
         let followed = self.identity.follow(self.configuration);
         debug_assert!(followed.is_ok(), "nothing is recorded of founders");
-        tracing::info!(waiting_for = names(self.founding.missing()), "founding");
+        tracing::info!(waiting_for = names(self.founding.missing(), ", "), "founding");
         let mut repeat = tokio::time::interval(REPEAT);
         while !self.founding.missing().is_empty() {
             tokio::select! {
@@ -97,7 +93,7 @@ impl<'a> WaitingFounder<'a> {
         match input {
             Input::Introduction(introduction, _) => {
                 self.founding.hear(&introduction);
-                tracing::debug!(by = %introduction.from, waiting_for = names(self.founding.missing()), "introduced");
+                tracing::debug!(by = %introduction.from, waiting_for = names(self.founding.missing(), ", "), "introduced");
                 let Introduction { from, asks, .. } = introduction;
                 if asks {
                     self.peers.introduce(from, &self.introduction(from), true);
@@ -117,7 +113,7 @@ impl<'a> WaitingFounder<'a> {
             | Input::StaleRead(_, client)
             | Input::Transfer(_, client)
             | Input::Change(_, client) => {
-                let _ = client.send(Answer::NotFounded(names(self.founding.missing())));
+                let _ = client.send(Answer::NotFounded(names(self.founding.missing(), ", ")));
             }
             Input::Status(asker) => {
                 let _ = asker.send(self.status());
@@ -153,9 +149,4 @@ impl<'a> WaitingFounder<'a> {
             counts: Counts::default(),
         }
     }
-}
-
-/// Returns the names as a list, such as `n2, n3`.
-fn names(nodes: &BTreeSet<NodeId>) -> String {
-    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
 }

@@ -81,7 +81,8 @@ use promise::Promise;
 use replica::Replica;
 use snapshot::{Preamble, Schedule, Snapshots};
 use stable::Stable;
-use std::{future::Future, io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{future::Future, io, net::SocketAddr, path::PathBuf, time::Duration};
 use tokio::{
     net::{TcpListener, TcpSocket},
     sync::mpsc,
@@ -214,10 +215,8 @@ async fn serve(arguments: Arguments) -> Result<(), ServeError> {
     let cluster = (!arguments.join).then(|| ClusterId::of(&arguments.cluster, &arguments.founders()));
     let identity = Arc::new(Identity::open(disk(), path, arguments.name, cluster, has_log, bugs)?);
     let begin = restore(path, &snapshots, recovered.snapshot)?;
-    let mut tracer = match &arguments.trace {
-        Some(path) => Some(Tracer::open(path, begin.last.index, begin.hash, &recovered.entries)?),
-        None => None,
-    };
+    let open_trace = |path| Tracer::open(path, begin.last.index, begin.hash, &recovered.entries);
+    let mut tracer = arguments.trace.as_deref().map(open_trace).transpose()?;
     if let Some(tracer) = &mut tracer {
         tracer.start(arguments.name, recovered.hard_state, last.index)?;
     }
@@ -249,10 +248,7 @@ async fn serve(arguments: Arguments) -> Result<(), ServeError> {
 
     let peers_listener = listen(arguments.listen, "peers")?;
     let clients_listener = listen(arguments.client, "clients")?;
-    let metrics_listener = match arguments.metrics {
-        Some(address) => Some(listen(address, "metrics")?),
-        None => None,
-    };
+    let metrics_listener = arguments.metrics.map(|address| listen(address, "metrics")).transpose()?;
     let (inputs, mut inbox) = mpsc::channel(input::INBOX_MAX);
     let deliver = {
         let (inputs, identity) = (inputs.clone(), identity.clone());
@@ -404,4 +400,8 @@ fn stop_signal() -> io::Result<impl Future<Output = ()> + Send> {
         }
     });
     Ok(async move { drop(signalled.await) })
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

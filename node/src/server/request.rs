@@ -494,18 +494,7 @@ fn edits(from: &[u8], to: &[u8]) -> usize {
     if from.len().abs_diff(to.len()) > 2 {
         return usize::MAX;
     }
-    // The distances from the letters of `from` that were processed so far to each prefix of `to`.
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (position, letter) in from.iter().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = position + 1;
-        for (column, other) in to.iter().enumerate() {
-            let replaced = diagonal + usize::from(letter != other);
-            diagonal = row[column + 1];
-            row[column + 1] = replaced.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[to.len()]
+    strsim::generic_levenshtein(&from.to_vec(), &to.to_vec())
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@
 //! A leader must serve clients and send heartbeats, and can commit an entry without its own disk. So it executes a
 //! write itself only while it seems to have a single client, which waits for this write.
 
-use super::mistakes::write_lazily;
+use super::{lock, mistakes::write_lazily};
 use crate::{
     crash_point::{CrashPoint, reach},
     raft::{Bugs, Entry, EntryId, Write},
@@ -20,7 +20,7 @@ use crate::{
 use std::{
     io,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex,
         mpsc::{Receiver, Sender, channel},
     },
     time::{Duration, Instant},
@@ -143,10 +143,6 @@ impl Stable {
 /// Returns a write without data, which is durable as soon as all earlier writes are.
 fn nothing(number: u64) -> Write {
     Write { number, hard_state: None, truncate_from: None, snapshot: None, entries: Vec::new() }
-}
-
-fn lock(wal: &Mutex<Wal>) -> MutexGuard<'_, Wal> {
-    wal.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn write_all(
