@@ -14,6 +14,7 @@ pub(crate) use tail::Tail;
 use crate::{
     client::Endpoint,
     disk::{NodeDisk, Wound},
+    future::within,
     lock, machine,
     net::{Pipes, Post, ProxyThread},
     store::RunDir,
@@ -35,7 +36,6 @@ use std::{
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
-use tokio::time::timeout;
 
 /// The least time that a node gets for a restart, however quick its system is.
 const RESTART_LIMIT_MIN: Duration = Duration::from_secs(15);
@@ -184,8 +184,7 @@ impl Cluster {
         let (nodes, start) = (self.endpoints(), self.now());
         loop {
             let left = limit.saturating_sub(self.now() - start);
-            let prepared = timeout(left + POLL, self.system.prepare(&nodes)).await;
-            match prepared.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            match within(left + POLL, self.system.prepare(&nodes)).await {
                 Ok(()) => return Ok(()),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
                 Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
@@ -441,11 +440,8 @@ impl Cluster {
 
     fn status(&self, client: SocketAddr) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
         let limit = self.status_timeout();
-        let answer = self.system.status(client, limit);
-        async move {
-            // This enforces the limit for systems that do not observe it. The others have a better error.
-            let answer = timeout(limit + POLL, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            answer.inspect_err(machine::note)
-        }
+        // This enforces the limit for systems that do not observe it. The others have a better error.
+        let answer = within(limit + POLL, self.system.status(client, limit));
+        async move { answer.await.inspect_err(machine::note) }
     }
 }

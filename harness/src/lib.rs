@@ -58,6 +58,7 @@
 //!
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
+mod as_text;
 pub mod client;
 pub mod clock;
 pub mod cluster;

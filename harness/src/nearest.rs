@@ -14,6 +14,17 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Stri
     }
 }
 
+/// Returns the one of `all` that has this name, or an error that suggests the nearest name. `kind` is their noun.
+pub(crate) fn find_named<'a, T: Copy>(
+    kind: &str,
+    name: &str,
+    all: impl IntoIterator<Item = T> + Clone,
+    name_of: impl Fn(T) -> &'a str,
+) -> Result<T, String> {
+    let found = all.clone().into_iter().find(|one| name_of(*one) == name);
+    found.ok_or_else(|| format!("no {kind} is named `{name}`{}", nearest(name, all.into_iter().map(name_of))))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,6 +5,7 @@ mod history;
 mod named;
 mod states;
 
+pub(crate) use directory::empty_folder;
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};

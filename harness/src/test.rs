@@ -23,8 +23,9 @@ use std::{
 /// The name of a node's main process, for faults that hit only one process.
 pub const MAIN_PROCESS: &str = "main";
 
-/// A test: all parameters that determine a run. It is saved as `test.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// A test: all parameters that determine a run. It is saved as `test.json`. The default has no nodes and no
+/// times, so start from [`Test::example`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Test {
     /// The version of this format: 1.
     pub version: u32,
@@ -364,61 +365,23 @@ impl Test {
         Test {
             version: 1,
             system: "raft".to_string(),
-            system_file: None,
-            maelstrom: None,
-            stated_conventions: None,
-            variant: None,
-            roles: vec![],
-            role: None,
-            process: None,
-            keep_data: KeepData::Always,
             workload: "register".to_string(),
-            functions: Vec::new(),
-            consistency: None,
-            may_lose_commits: false,
-            nemesis: vec![],
-            skip_faults: vec![],
-            network: NetworkKind::Proxies,
-            file_system: FileSystem::default(),
             nodes: 3,
             concurrency: 6,
             rate: Some(200.0),
             time_limit_ms: 1_000,
             operation_timeout_ms: 500,
-            swarm: false,
             nemesis_interval_ms: 1_000,
-            nemesis_duration_ms: None,
-            end_after_faults_ms: None,
-            pacing: None,
-            nemesis_intensity: None,
-            beyond_contract: false,
-            leave_broken: false,
-            fail_fast: false,
             recovery_ms: 5_000,
             election_timeout_ms_min: 150,
             election_timeout_ms_max: 300,
-            fail_over_ms: None,
             heartbeat_ms: 50,
-            snapshot_bytes: None,
-            reads: None,
-            elections_max: None,
             seed: 7,
-            bugs: vec![],
             out: PathBuf::from("runs"),
             program: PathBuf::from("whitewater"),
-            binaries: BTreeMap::new(),
-            upgrade_to: BTreeMap::new(),
             program_version: "0.0.0".to_string(),
             reproduce: "whitewater test --seed 7".to_string(),
-            replay_of: None,
-            host: String::new(),
-            clients: None,
-            stops: vec![],
-            awaits_files: false,
-            equipment: BTreeSet::new(),
-            notes_events: false,
-            shares_machine: false,
-            confirms_outages: false,
+            ..Test::default()
         }
     }
 

@@ -3,6 +3,12 @@
 
 /// The word in the error of an `increment` whose session has expired.
 pub const EXPIRED: &str = "EXPIRED";
+/// The function of a step that reads. All other steps of a transaction write.
+pub(super) const READ: &str = "r";
+/// The key of the counter from which unique ids are drawn.
+pub(super) const IDS: &str = "ids";
+/// The value of a lock that is held.
+pub(super) const HELD: &str = "held";
 
 /// The type of the data that a workload uses. With the function and the value of an operation, it determines what a
 /// client does.

@@ -4,7 +4,7 @@
 use crate::{client::connect, outcome};
 use bytes::{BufMut, Bytes, BytesMut};
 use h2::client::SendRequest;
-use http::{HeaderMap, Method, Request, Uri, Version, header};
+use http::{HeaderMap, Request, Uri, Version, header};
 use std::{io, net::SocketAddr};
 use tokio::task::AbortHandle;
 
@@ -66,10 +66,8 @@ impl Channel {
     pub async fn open(address: SocketAddr) -> io::Result<Channel> {
         let handshake = h2::client::handshake(connect(address).await?);
         let (requests, connection) = handshake.await.map_err(io::Error::other)?;
-        let connection = tokio::spawn(async move {
-            // Calls that wait for an answer get the error as well.
-            let _ = connection.await;
-        });
+        // Calls that wait for an answer get the error of this task as well.
+        let connection = tokio::spawn(connection);
         Ok(Channel { requests, authority: address.to_string(), connection: connection.abort_handle() })
     }
 
@@ -84,15 +82,13 @@ impl Channel {
     /// Returns an error if there is no answer, or if the server reports an error.
     pub async fn call(&mut self, method: &str, message: &[u8]) -> Result<Vec<u8>, CallError> {
         let uri = Uri::builder().scheme("http").authority(self.authority.as_str()).path_and_query(method).build();
-        let uri = uri.map_err(|_| CallError::Garbled("the method has no proper name"))?;
-        let mut request = Request::new(());
-        *request.method_mut() = Method::POST;
-        *request.version_mut() = Version::HTTP_2;
-        *request.uri_mut() = uri;
-        request.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static("application/grpc"));
-        request.headers_mut().insert(header::TE, header::HeaderValue::from_static("trailers"));
+        let request = uri.and_then(|uri| {
+            let post = Request::post(uri).version(Version::HTTP_2);
+            post.header(header::CONTENT_TYPE, "application/grpc").header(header::TE, "trailers").body(())
+        });
+        let request = request.map_err(|_| CallError::Garbled("the method has no proper name"))?;
 
-        ready(&mut self.requests).await?;
+        std::future::poll_fn(|context| self.requests.poll_ready(context)).await?;
         let (response, mut body) = self.requests.send_request(request, false)?;
         let mut frame = BytesMut::with_capacity(PREFIX_BYTES + message.len());
         frame.put_u8(0);
@@ -121,11 +117,6 @@ impl Drop for Channel {
     fn drop(&mut self) {
         self.connection.abort();
     }
-}
-
-/// Waits until the connection accepts another request.
-async fn ready(requests: &mut SendRequest<Bytes>) -> Result<(), h2::Error> {
-    std::future::poll_fn(|context| requests.poll_ready(context)).await
 }
 
 fn check_status(headers: &HeaderMap) -> Result<(), CallError> {
@@ -190,7 +181,9 @@ fn take_field<'a>(message: &mut &'a [u8]) -> Option<(u64, Field<'a>)> {
     Some((key >> 3, field))
 }
 
-fn take_number(message: &mut &[u8]) -> Option<u64> {
+/// Removes a number of variable length: each byte has seven bits, the lowest first, and the highest bit says whether
+/// more follow.
+pub(crate) fn take_number(message: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
         let (&byte, rest) = message.split_first()?;

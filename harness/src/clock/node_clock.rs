@@ -6,13 +6,13 @@ use super::{
     tracer::Tracer,
     vdso::Vdso,
 };
-use crate::threads::has_ended;
+use crate::{lock, threads::has_ended};
 use nix::time::ClockId;
 use std::{
     io,
     process::Command,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc, Mutex,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     thread,
@@ -64,7 +64,7 @@ impl NodeClock {
         thread::Builder::new().name("clock".to_owned()).spawn(move || {
             while let Some(clock) = kept.upgrade().filter(|clock| !clock.is_following.load(Relaxed)) {
                 // A process that has just started may not have its final memory yet. It is tried again.
-                let _ = clock.adopt_all(&clock.lock());
+                let _ = clock.adopt_all(&lock(&clock.state));
                 drop(clock);
                 thread::sleep(STEP);
             }
@@ -81,7 +81,7 @@ impl NodeClock {
 
     /// Makes processes that the harness has just started read this clock, if possible before they read any other.
     pub fn adopt(&self, pids: &[u32]) {
-        let (state, start) = (self.lock(), Instant::now());
+        let (state, start) = (lock(&self.state), Instant::now());
         for pid in pids {
             while self.adopt_one(*pid, &state).is_err() && start.elapsed() < STEP {
                 thread::sleep(LOADING_STEP);
@@ -125,7 +125,7 @@ impl NodeClock {
 
     /// Sets the wall clock right, and the speed of the monotonic clock.
     pub fn mend(&self) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         *state = RIGHT;
         // This fails only if the tracer was killed.
         let _ = self.tracer.change(state.wall, state.monotonic_rate);
@@ -136,19 +136,19 @@ impl NodeClock {
     /// # Errors
     /// Returns an error if it cannot be measured now.
     pub fn strayed(&self) -> io::Result<Duration> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         self.measure(&mut state)?;
         Ok(Duration::from_nanos(state.strayed_ns.unsigned_abs()))
     }
 
     /// Returns how much the monotonic clock had gained or lost since it was last mended, at the last measurement.
     pub(crate) fn monotonic_strayed(&self) -> Duration {
-        Duration::from_nanos(self.lock().monotonic_ns.map_or(0, |[first, last]| first.abs_diff(last)))
+        Duration::from_nanos(lock(&self.state).monotonic_ns.map_or(0, |[first, last]| first.abs_diff(last)))
     }
 
     /// Returns how far the wall clock would be set back if it were mended now.
     pub(crate) fn ahead(&self) -> Duration {
-        let wall = self.lock().wall.counted_from(read_ns(ClockId::CLOCK_REALTIME));
+        let wall = lock(&self.state).wall.counted_from(read_ns(ClockId::CLOCK_REALTIME));
         Duration::from_nanos((wall.shown_ns - wall.since_ns).max(0).unsigned_abs())
     }
 
@@ -164,7 +164,7 @@ impl NodeClock {
     }
 
     fn change(&self, change: impl FnOnce(&mut State)) -> io::Result<()> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let mut changed = State { wall: state.wall.counted_from(read_ns(ClockId::CLOCK_REALTIME)), ..*state };
         change(&mut changed);
         self.adopt_all(&state)?;
@@ -205,10 +205,6 @@ impl NodeClock {
             Some(error) if errors.len() + 1 == pids.len() => Err(error),
             _ => Ok(()),
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

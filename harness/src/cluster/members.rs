@@ -3,6 +3,7 @@
 use super::Cluster;
 use crate::{
     lock,
+    store::empty_folder,
     test::{NodeSpec, PeerSpec},
     world::WorldError,
 };
@@ -24,18 +25,8 @@ impl Cluster {
     pub(crate) async fn erase(&self, node: &str) -> Result<(), WorldError> {
         let (_dead_already, spec) = (self.kill(node).await, self.spec(node));
         self.prepare_data(spec)?;
-        let erase = || {
-            for entry in fs::read_dir(&spec.data)? {
-                let entry = entry?;
-                if entry.file_type()?.is_dir() {
-                    fs::remove_dir_all(entry.path())
-                } else {
-                    fs::remove_file(entry.path())
-                }?;
-            }
-            self.system.setup_mark(&self.test, spec).map_or(Ok(()), fs::remove_file)
-        };
-        match erase() {
+        let remove_mark = |()| self.system.setup_mark(&self.test, spec).map_or(Ok(()), fs::remove_file);
+        match empty_folder(&spec.data, &[]).and_then(remove_mark) {
             Err(source) if source.kind() != io::ErrorKind::NotFound => {
                 return Err(WorldError::File { node: node.to_owned(), path: spec.data.clone(), source });
             }

@@ -1,6 +1,6 @@
 //! The faults of a disk, and what they have done so far.
 
-use super::{DiskAction, DiskStep, Loss, lock};
+use super::{DiskAction, DiskStep, Loss, is_meant, lock};
 use nix::errno::Errno;
 use std::{
     collections::BTreeMap,
@@ -108,7 +108,7 @@ impl Faults {
     /// Counts a step. Returns whether it is the one at which the processes are killed, which then begins.
     pub fn reach(&self, action: DiskAction, path: &Path) -> bool {
         let mut state = lock(&self.state);
-        let Some(step) = state.step.as_mut().filter(|step| step.action == action && step.concerns(path)) else {
+        let Some(step) = state.step.as_mut().filter(|step| step.action == action && is_meant(&step.file, path)) else {
             return false;
         };
         step.passing = step.passing.saturating_sub(1);

@@ -3,7 +3,6 @@
 use std::{
     collections::BTreeSet,
     ffi::OsString,
-    mem,
     time::{Duration, Instant},
 };
 
@@ -100,9 +99,5 @@ impl Journal {
 
     pub fn take(&mut self, selection: &Selection) -> Vec<Entry> {
         self.entries.extract_if(.., |entry| selection.contains(&entry.number)).collect()
-    }
-
-    pub fn take_all(&mut self) -> Vec<Entry> {
-        mem::take(&mut self.entries)
     }
 }

@@ -36,11 +36,7 @@ pub(crate) use usage::{DiskError, refusal};
 pub use watch::{FileEvent, Hold};
 pub(crate) use wound::Wound;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use crate::lock;
 
 /// The nemeses for which earlier versions served disks. Now a nemesis says itself whether it needs them.
 pub const NEMESES: [&str; 3] = ["power", "disk", "file-crash"];
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}

@@ -68,7 +68,7 @@ impl Names {
 
     /// Undoes the changes that are not stored.
     pub fn lose_power(&mut self) {
-        for name in self.journal.take_all().into_iter().flat_map(|entry| entry.names).rev() {
+        for name in self.journal.take(&self.journal.all()).into_iter().flat_map(|entry| entry.names).rev() {
             self.set(name.directory, &name.name, name.before);
         }
         // A directory that has lost its name takes the names in it along.

@@ -61,6 +61,16 @@ struct Server(Arc<Volume>);
 /// A function that sends a result with a reply of this type.
 type Answer<R, T> = fn(R, Result<T, Error>);
 
+/// Answers with the error of a result, or else as the last argument says. The types of replies share no trait for that.
+macro_rules! answer {
+    ($reply:ident, $result:expr, $value:pat => $send:expr) => {
+        match $result {
+            Ok($value) => $send,
+            Err(error) => $reply.error(code(error)),
+        }
+    };
+}
+
 impl Server {
     /// Refuses a call that real file systems serve.
     fn refuse(&self, call: &'static str, error: Error) -> Error {
@@ -87,23 +97,6 @@ impl Server {
             let result = if reached.hold(false) { work(&volume) } else { Err(Error::EIO) };
             answer(reply, result.inspect(|_| _ = reached.hold(true)));
         });
-    }
-
-    /// Syncs a file or directory. A sync that takes long has a thread of its own, and delays no other request.
-    fn sync(&self, request: &Request, file: INodeNo, is_data_only: bool, reply: ReplyEmpty) {
-        if let reached @ Some(_) = self.count(request, DiskAction::Sync, file, None) {
-            let work = move |volume: &Volume| volume.finish_sync(volume.begin_sync(file.0, is_data_only));
-            return self.serve(reached, (empty, reply), work);
-        }
-        let volume = Arc::clone(&self.0);
-        let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
-        let finish = move || empty(reply, volume.finish_sync(sync));
-        if is_slow { drop(thread::spawn(finish)) } else { finish() }
-    }
-
-    fn remove(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let (reached, name) = (self.count(request, DiskAction::Delete, parent, Some(name)), name.to_owned());
-        self.serve(reached, (empty, reply), move |volume| volume.remove(parent.0, &name));
     }
 }
 
@@ -161,10 +154,7 @@ impl Filesystem for Server {
     }
 
     fn readlink(&self, _: &Request, ino: INodeNo, reply: ReplyData) {
-        match self.0.target(ino.0) {
-            Ok(target) => reply.data(target.as_os_str().as_bytes()),
-            Err(error) => reply.error(code(error)),
-        }
+        answer!(reply, self.0.target(ino.0), target => reply.data(target.as_os_str().as_bytes()));
     }
 
     fn mknod(
@@ -198,11 +188,12 @@ impl Filesystem for Server {
     }
 
     fn unlink(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        self.remove(request, parent, name, reply);
+        let (reached, name) = (self.count(request, DiskAction::Delete, parent, Some(name)), name.to_owned());
+        self.serve(reached, (empty, reply), move |volume| volume.remove(parent.0, &name));
     }
 
     fn rmdir(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        self.remove(request, parent, name, reply);
+        self.unlink(request, parent, name, reply);
     }
 
     fn symlink(&self, _: &Request, parent: INodeNo, name: &OsStr, target: &Path, owner: Owner, reply: ReplyEntry) {
@@ -303,10 +294,7 @@ impl Filesystem for Server {
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        match self.0.read(ino.0, offset, size as usize) {
-            Ok(bytes) => reply.data(&bytes),
-            Err(error) => reply.error(code(error)),
-        }
+        answer!(reply, self.0.read(ino.0, offset, size as usize), bytes => reply.data(&bytes));
     }
 
     fn write(
@@ -321,10 +309,7 @@ impl Filesystem for Server {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        match self.0.write(ino.0, offset, data) {
-            Ok(()) => reply.written(data.len() as u32),
-            Err(error) => reply.error(code(error)),
-        }
+        answer!(reply, self.0.write(ino.0, offset, data), () => reply.written(data.len() as u32));
     }
 
     fn fallocate(
@@ -345,10 +330,8 @@ impl Filesystem for Server {
     }
 
     fn lseek(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: i64, whence: i32, reply: ReplyLseek) {
-        match self.0.seek(ino.0, offset, if whence == libc::SEEK_HOLE { Whence::SeekHole } else { Whence::SeekData }) {
-            Ok(offset) => reply.offset(offset),
-            Err(error) => reply.error(code(error)),
-        }
+        let whence = if whence == libc::SEEK_HOLE { Whence::SeekHole } else { Whence::SeekData };
+        answer!(reply, self.0.seek(ino.0, offset, whence), offset => reply.offset(offset));
     }
 
     fn getxattr(&self, _: &Request, ino: INodeNo, name: &OsStr, size: u32, reply: ReplyXattr) {
@@ -388,12 +371,20 @@ impl Filesystem for Server {
         reply.error(code(self.refuse(call, Error::ENOTTY)));
     }
 
-    fn fsync(&self, request: &Request, ino: INodeNo, _: FileHandle, datasync: bool, reply: ReplyEmpty) {
-        self.sync(request, ino, datasync, reply);
+    /// A sync that takes long has a thread of its own, and delays no other request.
+    fn fsync(&self, request: &Request, file: INodeNo, _: FileHandle, is_data_only: bool, reply: ReplyEmpty) {
+        if let reached @ Some(_) = self.count(request, DiskAction::Sync, file, None) {
+            let work = move |volume: &Volume| volume.finish_sync(volume.begin_sync(file.0, is_data_only));
+            return self.serve(reached, (empty, reply), work);
+        }
+        let volume = Arc::clone(&self.0);
+        let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
+        let finish = move || empty(reply, volume.finish_sync(sync));
+        if is_slow { drop(thread::spawn(finish)) } else { finish() }
     }
 
-    fn fsyncdir(&self, request: &Request, ino: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        self.sync(request, ino, false, reply);
+    fn fsyncdir(&self, request: &Request, ino: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
+        self.fsync(request, ino, handle, false, reply);
     }
 
     fn readdir(&self, _: &Request, ino: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {
@@ -414,7 +405,7 @@ impl Filesystem for Server {
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
         let has_space = self.0.report_space();
         let free = |blocks| if has_space { blocks } else { 0 };
-        match statvfs(self.0.folder()) {
+        match statvfs(&self.0.folder) {
             Ok(below) => reply.statfs(
                 below.blocks(),
                 free(below.blocks_free()),
@@ -483,17 +474,12 @@ fn code(error: Error) -> Errno {
 }
 
 fn entry(reply: ReplyEntry, file: Result<Metadata, Error>) {
-    match file {
-        Ok(file) => reply.entry(&TTL, &described(&file), Generation(0)),
-        Err(error) => reply.error(code(error)),
-    }
+    answer!(reply, file, file => reply.entry(&TTL, &described(&file), Generation(0)));
 }
 
 fn created(reply: ReplyCreate, file: Result<Metadata, Error>) {
-    match file {
-        Ok(file) => reply.created(&TTL, &described(&file), Generation(0), FileHandle(0), FopenFlags::FOPEN_KEEP_CACHE),
-        Err(error) => reply.error(code(error)),
-    }
+    let flags = FopenFlags::FOPEN_KEEP_CACHE;
+    answer!(reply, file, file => reply.created(&TTL, &described(&file), Generation(0), FileHandle(0), flags));
 }
 
 /// Answers a caller that has room for `size` bytes. With none, it asks how many it needs.
@@ -507,15 +493,9 @@ fn sized(reply: ReplyXattr, size: u32, bytes: Result<Vec<u8>, Error>) {
 }
 
 fn attributes(reply: ReplyAttr, file: Result<Metadata, Error>) {
-    match file {
-        Ok(file) => reply.attr(&TTL, &described(&file)),
-        Err(error) => reply.error(code(error)),
-    }
+    answer!(reply, file, file => reply.attr(&TTL, &described(&file)));
 }
 
 fn empty(reply: ReplyEmpty, result: Result<(), Error>) {
-    match result {
-        Ok(()) => reply.ok(),
-        Err(error) => reply.error(code(error)),
-    }
+    answer!(reply, result, () => reply.ok());
 }

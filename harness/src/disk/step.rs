@@ -24,12 +24,6 @@ pub struct DiskStep {
     pub passing: u64,
 }
 
-impl DiskStep {
-    pub(super) fn concerns(&self, path: &Path) -> bool {
-        is_meant(&self.file, path)
-    }
-}
-
 /// Returns whether a pattern describes a file, given its path from the data directory. The pattern is compared with the
 /// file's name, or with the path if it contains a `/`. `*` stands for any letters.
 pub fn is_meant(pattern: &str, path: &Path) -> bool {
@@ -54,8 +48,7 @@ mod tests {
         ] {
             assert_eq!(matches(pattern, name), expected, "{pattern} {name}");
         }
-        let step = |file: &str| DiskStep { action: DiskAction::Sync, file: file.to_owned(), passing: 1 };
         let path = Path::new("member/wal/0.wal");
-        assert!(step("*.wal").concerns(path) && step("member/*").concerns(path) && !step("wal/*").concerns(path));
+        assert!(is_meant("*.wal", path) && is_meant("member/*", path) && !is_meant("wal/*", path));
     }
 }

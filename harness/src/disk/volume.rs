@@ -29,7 +29,7 @@ use std::{
 /// A file system. Files and directories have numbers, which are never used again.
 pub(super) struct Volume {
     /// The folder on the disk below that has the bytes of each file.
-    folder: PathBuf,
+    pub folder: PathBuf,
     pub file_system: FileSystem,
     pub faults: Faults,
     // Locked before the state.
@@ -142,10 +142,6 @@ impl Volume {
             self.usage().note_error(ROOT);
         }
         has_space
-    }
-
-    pub fn folder(&self) -> &Path {
-        &self.folder
     }
 
     pub fn metadata(&self, file: u64) -> Result<Metadata, Errno> {

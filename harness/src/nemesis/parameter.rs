@@ -24,6 +24,13 @@ pub struct Parameter {
     pub drawn: Domain,
 }
 
+impl Parameter {
+    /// Creates a parameter of which every allowed value can be drawn.
+    pub(super) const fn new(name: &'static str, summary: &'static str, values: Domain) -> Parameter {
+        Parameter { name, summary, allowed: values, drawn: values }
+    }
+}
+
 /// A set of values. Ranges include both ends.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Domain {

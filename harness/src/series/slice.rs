@@ -1,8 +1,8 @@
 //! The part of a series that one machine runs, and its outcomes as a file, so that `merge` can combine those of all.
 
 use super::Outcome;
-use crate::words::plural;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use crate::{as_text::serde_as_text, words::plural};
+use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
     fmt,
@@ -39,17 +39,7 @@ impl fmt::Display for Slice {
     }
 }
 
-impl Serialize for Slice {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Slice {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Slice, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
-    }
-}
+serde_as_text!(Slice, Slice::from_str);
 
 impl FromStr for Slice {
     type Err = String;

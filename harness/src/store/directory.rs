@@ -8,7 +8,7 @@ use std::{
     io::{self, Write},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{SystemTime, UNIX_EPOCH},
 };
 
 /// The maximum length of the part of a directory's name that lists the nemeses. The length of file names is limited,
@@ -72,16 +72,21 @@ impl RunDir {
     /// If a file cannot be deleted.
     pub fn keep_results(&self) -> io::Result<()> {
         let kept = [self.test(), self.system_file(), self.schedule(), self.results()];
-        for entry in fs::read_dir(self.path())? {
-            let entry = entry?;
-            match (kept.contains(&entry.path()), entry.file_type()?.is_dir()) {
-                (true, _) => {}
-                (false, true) => fs::remove_dir_all(entry.path())?,
-                (false, false) => fs::remove_file(entry.path())?,
-            }
-        }
-        Ok(())
+        empty_folder(self.path(), &kept)
     }
+}
+
+/// Deletes all files and folders in a folder, except those that are `kept`.
+pub(crate) fn empty_folder(folder: &Path, kept: &[PathBuf]) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        match (kept.contains(&entry.path()), entry.file_type()?.is_dir()) {
+            (true, _) => {}
+            (false, true) => fs::remove_dir_all(entry.path())?,
+            (false, false) => fs::remove_file(entry.path())?,
+        }
+    }
+    Ok(())
 }
 
 /// Creates a folder with this name, or with `-2`, `-3`, ... after it if the name is taken.
@@ -165,37 +170,13 @@ fn run_name(test: &Test, now: SystemTime) -> String {
 
 /// Returns the time as `20260131T235959Z`. This form can be sorted, and needs no quoting in a shell.
 fn utc(now: SystemTime) -> String {
-    let seconds = now.duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs();
-    let (days, second) = (seconds / 86_400, seconds % 86_400);
-    let (year, month, day) = date(days);
-    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
-    format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
-}
-
-/// Returns the year, the month and the day of a day that is counted from 1970-01-01.
-fn date(mut day: u64) -> (u64, u64, u64) {
-    let is_leap = |year: u64| year.is_multiple_of(4) && !year.is_multiple_of(100) || year.is_multiple_of(400);
-    let mut year = 1970;
-    loop {
-        let days = if is_leap(year) { 366 } else { 365 };
-        if day < days {
-            break;
-        }
-        (day, year) = (day - days, year + 1);
-    }
-    let february = if is_leap(year) { 29 } else { 28 };
-    for (month, days) in (1..).zip([31, february, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]) {
-        if day < days {
-            return (year, month, day + 1);
-        }
-        day -= days;
-    }
-    unreachable!("a day of the year lies in a month")
+    humantime::format_rfc3339_seconds(now.max(UNIX_EPOCH)).to_string().replace(['-', ':'], "")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
 
     fn test(out: &Path, nemesis: &[&str]) -> Test {
         let nemesis = nemesis.iter().map(ToString::to_string).collect();

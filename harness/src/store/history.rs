@@ -2,14 +2,13 @@
 
 use super::{HistoryError, Recorded, read_history};
 use crate::history::{Event, EventIndex, EventType, Operation, Pairing, Process, RecordError};
-use crate::memory::free_bytes;
-use crate::outcome::Completion;
+use crate::{lock, memory::free_bytes, outcome::Completion};
 use serde_json::Value;
 use std::{
     fs::File,
     io::{self, Write},
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::Mutex,
 };
 
 /// The buffer is written to the file as soon as it contains at least this many bytes.
@@ -21,6 +20,7 @@ const BUFFER_BYTES: usize = 8 << 10;
 /// The position and the time of an event are assigned under the same lock under which its line is written. So the order
 /// of the lines is the order of the events, and the times never decrease.
 pub struct HistoryWriter {
+    /// After a panic of a writer, the last line may be incomplete. The reader then reports it.
     inner: Mutex<Inner>,
     clock: Box<dyn Fn() -> u64 + Send + Sync>,
     path: PathBuf,
@@ -142,7 +142,7 @@ impl HistoryWriter {
     /// # Errors
     /// If the file cannot be written.
     pub fn flush(&self) -> io::Result<()> {
-        self.lock().flush()
+        lock(&self.inner).flush()
     }
 
     /// Writes everything to stable storage.
@@ -150,7 +150,7 @@ impl HistoryWriter {
     /// # Errors
     /// If the file cannot be written.
     pub fn sync(&self) -> io::Result<()> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         inner.flush()?;
         inner.file.sync_all()
     }
@@ -158,7 +158,7 @@ impl HistoryWriter {
     /// Returns the history so far, with the same result as [`read_history`]. Later events are only in the file. This
     /// function must be called only once.
     pub fn recorded(&self) -> Recorded {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         // If an event could not be written, judge only what is in the file, so that every result can be checked against
         // the file.
         if inner.failed.is_some() {
@@ -177,13 +177,13 @@ impl HistoryWriter {
     /// Returns the operations so far. Open operations have no completion.
     pub fn so_far(&self) -> Vec<Operation> {
         // Only the copy is made under the lock.
-        let pairing = self.lock().pairing.clone();
+        let pairing = lock(&self.inner).pairing.clone();
         pairing.unwrap_or_default().finish()
     }
 
     /// Assigns the event its position and time, and writes it.
     fn record(&self, mut event: Event) -> io::Result<Event> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let time = (self.clock)().max(inner.time);
         (event.index, event.time) = (inner.next, time);
         serde_json::to_writer(&mut inner.buffer, &event)?;
@@ -199,11 +199,6 @@ impl HistoryWriter {
             inner.contradiction = Some((event.index, error));
         }
         Ok(event)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        // After a panic of a writer, the last line may be incomplete. The reader then reports it.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

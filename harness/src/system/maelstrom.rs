@@ -62,10 +62,6 @@ impl MaelstromSystem {
         Some(format!("{program} begins with `{}`, {reason}", line.trim_end().escape_debug()))
     }
 
-    fn post(&self) -> Option<Post> {
-        lock(&self.post).clone()
-    }
-
     fn data(&self) -> DataType {
         match self.settings.workload.as_str() {
             "echo" => DataType::Echo,
@@ -134,7 +130,7 @@ impl System for MaelstromSystem {
     }
 
     fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        let post = self.post();
+        let post = lock(&self.post).clone();
         Box::pin(async move {
             let delay = post.ok_or(io::ErrorKind::NotConnected)?.delay(client.port().into()).await;
             delay.map_or_else(|| Ok(NodeStatus::default()), |reason| Err(io::Error::other(reason)))
@@ -142,7 +138,8 @@ impl System for MaelstromSystem {
     }
 
     fn client(&self, spec: ClientSpec, _: Arc<dyn RespMapping>) -> Box<dyn Client> {
-        Box::new(PipedClient { post: self.post().expect("clients use a cluster that was started"), spec })
+        let post = lock(&self.post).clone().expect("clients use a cluster that was started");
+        Box::new(PipedClient { post, spec })
     }
 
     fn offers(&self, data: DataType, _: &str) -> bool {

@@ -75,29 +75,29 @@ impl ProgramClient {
 
     async fn perform(&mut self, operation: &Invocation, limit: Duration) -> Result<Completion, CallError> {
         self.answered_by = None;
-        self.prepare().await;
-        let Some(mut program) = self.program.take() else {
-            // Nothing was sent to the system.
-            return Err(CallError::Unavailable(self.start_error.take().unwrap_or_default()));
-        };
         let data = self.spec.data;
         let kind = request_type(data, &operation.f).unwrap_or(&operation.f);
-        let reply = program.ask(self.message(kind, fields(data, operation)), limit).await?;
-        self.program = Some(program);
+        let reply = self.ask(kind, fields(data, operation), limit).await?;
         let named = |node| Endpoint::named(&self.spec.nodes, node).or_else(|| Endpoint::named(&self.others, node));
         self.answered_by = reply.node().and_then(named).map(|node| node.name.clone());
         completion(data, operation, reply)
     }
 
+    async fn ask(&mut self, kind: &str, body: Value, limit: Duration) -> Result<Reply, CallError> {
+        self.prepare().await;
+        let Some(mut program) = self.program.take() else {
+            // Nothing was sent to the system.
+            return Err(CallError::Unavailable(self.start_error.take().unwrap_or_default()));
+        };
+        let reply = program.ask(self.message(kind, body), limit).await?;
+        self.program = Some(program);
+        Ok(reply)
+    }
+
     /// Asks the program for the leader, and returns the name or the address that it gives, or nothing.
     pub(crate) async fn leader(&mut self, limit: Duration) -> io::Result<String> {
         let failed = |error: String| io::Error::other(format!("the request `leader` has failed: {error}"));
-        self.prepare().await;
-        let mut program = self.program.take().ok_or_else(|| failed(self.start_error.take().unwrap_or_default()))?;
-        let reply = program.ask(self.message("leader", json!({})), limit).await;
-        let reply = reply.map_err(|error| failed(error.to_string()))?;
-        self.program = Some(program);
-        match reply {
+        match self.ask("leader", json!({}), limit).await.map_err(|error| failed(error.to_string()))? {
             Reply::Done(fields) => match fields.get("leader") {
                 Some(Value::String(leader)) => Ok(leader.clone()),
                 Some(Value::Null) => Ok(String::new()),

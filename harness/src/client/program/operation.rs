@@ -2,7 +2,7 @@
 
 use super::message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Reply};
 use crate::{
-    client::DataType,
+    client::{DataType, data::READ},
     history::Invocation,
     number,
     outcome::{CallError, Completion},
@@ -32,21 +32,13 @@ pub const REQUESTS: [&str; 19] = [
     "list_committed_offsets",
 ];
 
-/// The function of a step that reads. All other steps of a transaction write.
-const READ: &str = "r";
-
 /// Returns the type of the request for an operation, or `None` if the protocol has none.
 pub fn request_type(data: DataType, function: &str) -> Option<&str> {
     match data {
-        DataType::Register | DataType::Counter | DataType::Set | DataType::Queue | DataType::UniqueIds => {
-            Some(function)
-        }
-        DataType::Echo | DataType::Broadcast | DataType::GrowingSet | DataType::Sum { .. } | DataType::Log => {
-            Some(function)
-        }
         DataType::ListAppend | DataType::RwRegister | DataType::RegisterGroup => Some("txn"),
         DataType::Bank(_) => Some(if function == "read" { "balances" } else { function }),
         DataType::Lock | DataType::SessionCounter => None,
+        _ => Some(function),
     }
 }
 

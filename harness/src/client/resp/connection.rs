@@ -21,9 +21,7 @@ impl RespConnection {
         let mut connection = RespConnection { stream: connect(address).await?, reader: ReplyReader::default() };
         if let Some(greeting) = greeting {
             // A connection on which the greeting was refused must not be used.
-            if let Reply::Error(refusal) = connection.exchange(greeting).await.map_err(io::Error::other)? {
-                return Err(io::Error::other(refusal));
-            }
+            connection.ask(greeting).await?;
         }
         Ok(connection)
     }
@@ -31,6 +29,14 @@ impl RespConnection {
     /// Returns whether the connection is open and has no unexpected data.
     pub fn is_quiet(&self) -> bool {
         self.reader.is_empty() && is_quiet(&self.stream)
+    }
+
+    /// Sends a command that is no operation, so that it does not matter whether an error is definite.
+    pub async fn ask(&mut self, command: &Command) -> io::Result<Reply> {
+        match self.exchange(command).await.map_err(io::Error::other)? {
+            Reply::Error(error) => Err(io::Error::other(error)),
+            reply => Ok(reply),
+        }
     }
 
     /// Sends a command and returns its result.

@@ -1,13 +1,9 @@
 //! The effect of each operation on the values of its keys.
 
 use super::values::Values;
-use crate::{client::DataType, history::Invocation, outcome::Completion};
+use crate::client::data::{DataType, HELD, IDS};
+use crate::{history::Invocation, outcome::Completion};
 use serde_json::{Value, json};
-
-/// The key of the counter from which unique ids are drawn.
-const IDS: &str = "ids";
-/// The value of a lock that is held.
-const HELD: &str = "held";
 
 /// Performs an operation on values, and returns its completion. Returns `None` if the values are not of the type that
 /// the operation needs, or if there is no such operation.

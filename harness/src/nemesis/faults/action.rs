@@ -23,7 +23,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 }]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let (cluster, actions, mut notes) = (context.cluster, context.cluster.system().actions(), Vec::new());
+    let (cluster, actions) = (context.cluster, context.cluster.system().actions());
     let named = planned.parameters.name(ACTION.name).map(|name| actions.iter().find(|action| action.name == name));
     let Some(action) = named.unwrap_or_else(|| actions.get(planned.random as usize % actions.len().max(1))) else {
         fault.evidence.note = "the system has no such action".to_owned();
@@ -49,8 +49,8 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     // A leader that is being removed is reserved, and still takes actions.
     let is_free = |node: &str| is_at_leader || !context.reservations.is_held(node, Reservation::Killed);
-    let chosen = context.choose_awaited("ran", |node| runs(node) && is_free(node), &planned, fault, &mut notes).await;
-    let Some((planned, nodes)) = chosen else { return };
+    let chosen = context.choose_awaited("ran", |node| runs(node) && is_free(node), &planned, fault).await;
+    let Some(Choice { planned, nodes, mut notes }) = chosen else { return };
     // A node that has just been started may not be ready.
     join_all(nodes.iter().map(|node| cluster.wait_answering(node, cluster.test().fail_over()))).await;
 

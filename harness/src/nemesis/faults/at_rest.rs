@@ -79,7 +79,6 @@ pub(super) const WIPE: FaultKind = FaultKind {
 };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, damage: Damage) {
-    let mut notes = Vec::new();
     // The members must not change while one of them has lost its data. The others forget a node when it is removed.
     // When it is added again, they could accept its empty directory as the right one, and then mistake the restored
     // copy for another node's.
@@ -96,7 +95,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         fault.evidence.note = "the members of the beginning could not be brought back".to_owned();
         return;
     }
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
     fault.started = Some(context.now());
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));

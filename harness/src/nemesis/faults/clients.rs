@@ -23,8 +23,8 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let links = context.cluster.links();
     let lives = |node: &str| context.lives(node);
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = &context.choose_awaited("lived", lives, planned, fault, &mut notes).await else {
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_awaited("lived", lives, planned, fault).await
+    else {
         return;
     };
     if nodes.iter().any(|node| !links.can_cut_clients(node)) {
@@ -32,18 +32,18 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         return;
     }
     fault.links_impaired = links.counters().into_keys().collect();
-    let before = links.client_counters(nodes);
+    let before = links.client_counters(&nodes);
     fault.started = Some(context.now());
-    links.cut_clients(nodes);
+    links.cut_clients(&nodes);
     fault.evidence.effect = Effect::Indeterminate;
     fault.evidence.note = format!("clients cut off from {} nodes", nodes.len());
-    context.keep_in_force(planned, fault).await;
+    context.keep_in_force(&planned, fault).await;
     let (mended, left): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| context.mends(node));
     links.restore_clients(&mended);
     fault.healed = left.is_empty().then(|| context.now());
     left.iter().for_each(|node| notes.push(format!("clients are left cut off from {node}")));
 
-    let after = links.client_counters(nodes);
+    let after = links.client_counters(&nodes);
     let connections = after.connections_cut - before.connections_cut;
     let bytes = after.bytes_dropped - before.bytes_dropped;
     fault.evidence.effect = if bytes > 0 { Effect::Installed } else { Effect::Indeterminate };

@@ -37,15 +37,7 @@ const JUMP: FaultKind = FaultKind {
     name: "jump",
     summary: "the clocks of nodes jump ahead or back",
     needs: Need::Clock,
-    parameters: &[
-        BY,
-        Parameter {
-            name: "direction",
-            summary: "which way",
-            allowed: Domain::Words(&["ahead", "back"]),
-            drawn: Domain::Words(&["ahead", "back"]),
-        },
-    ],
+    parameters: &[BY, Parameter::new("direction", "which way", Domain::Words(&["ahead", "back"]))],
     aims: Aims::Nodes(&[Leader, Leader, Leader, One, One, Minority, Majority, All]),
     processes: Processes::Untouched,
     purposes: &[(Any, 1.0)],
@@ -135,8 +127,7 @@ async fn inject(
     fault: &mut Fault,
     inner_fault: fn(&Parameters) -> InnerFault,
 ) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     fault.started = Some(context.now());
     let victims = context.inject_inside(&nodes, &inner_fault(&planned.parameters), &mut notes).await;
     fault.evidence.effect = Effect::Indeterminate;

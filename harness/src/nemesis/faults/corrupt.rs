@@ -89,7 +89,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 
     let balances = settle(context, &before).await;
     let felt = LinkEvidence { what: "messages", how: "corrupted", count: |link| link.messages_corrupted };
-    rule::weigh(context, fault, &felt, &counters);
+    rule::weigh(fault, &felt, &counters, &network.counters());
     let sum = |part: fn(&Balance) -> u64| balances.values().map(part).sum::<u64>();
     let (rejected, unaccounted) = (sum(|balance| balance.rejected), sum(|balance| balance.unaccounted));
     let unexplained = sum(|balance| balance.unexplained);

@@ -41,8 +41,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 }]);
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
     let (point, passing) = (planned.parameters.word("point"), planned.parameters.count("passing"));
     fault.summary += &format!(" at {point}");

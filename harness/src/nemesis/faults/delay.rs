@@ -32,12 +32,11 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
             allowed: Domain::Time(Duration::ZERO, Duration::from_secs(60)),
             drawn: Domain::Time(Duration::from_millis(1), Duration::from_millis(50)),
         },
-        Parameter {
-            name: "distribution",
-            summary: "uniform and normal make the delay shorter or longer; exponential and pareto only longer",
-            allowed: DISTRIBUTIONS,
-            drawn: DISTRIBUTIONS,
-        },
+        Parameter::new(
+            "distribution",
+            "uniform and normal make the delay shorter or longer; exponential and pareto only longer",
+            DISTRIBUTIONS,
+        ),
     ],
     aims: Aims::Links(SHAPES),
     processes: Processes::Untouched,

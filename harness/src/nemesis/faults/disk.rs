@@ -46,27 +46,23 @@ const SLOW_SYNC: FaultKind = FaultKind {
 const FULL: FaultKind = FaultKind {
     name: "full",
     summary: "a node's disk is full",
-    needs: Need::Disk,
-    parameters: &[Parameter {
-        name: "refuses",
-        summary: "which writes fail: those that make a file longer, or all",
-        allowed: Domain::Words(&["growth", EVERY_WRITE]),
-        drawn: Domain::Words(&["growth", EVERY_WRITE]),
-    }],
-    aims: Aims::Nodes(&[Leader, Leader, One, Minority, Majority, All]),
-    processes: Processes::MayEnd,
+    parameters: &[Parameter::new(
+        "refuses",
+        "which writes fail: those that make a file longer, or all",
+        Domain::Words(&["growth", EVERY_WRITE]),
+    )],
     purposes: &[(Any, 2.0), (DiskError, 1.0)],
     traits: Traits { words: WORDS, ..Traits::NONE },
     inject: |context, planned, fault| {
         let full = InnerFault::FullDisk { fails_all_writes: planned.parameters.word("refuses") == EVERY_WRITE };
         Box::pin(inject(context, planned, fault, full, WRITES_REFUSED))
     },
+    ..SLOW_SYNC
 };
 
 const FAIL_SYNC: FaultKind = FaultKind {
     name: "fail-sync",
     summary: "syncs of a node's disk fail; the node has to stop itself",
-    needs: Need::Disk,
     parameters: &[Parameter {
         name: "syncs",
         summary: "the number of syncs that fail",
@@ -74,10 +70,9 @@ const FAIL_SYNC: FaultKind = FaultKind {
         drawn: Domain::Count(1, 3),
     }],
     aims: Aims::Nodes(&[Leader, Leader, One, Minority, Majority]),
-    processes: Processes::MayEnd,
-    purposes: &[(Any, 2.0), (DiskError, 1.0)],
     traits: Traits { loses_unsynced: true, words: WORDS, ..Traits::NONE },
     inject: |context, planned, fault| Box::pin(fail(context, planned, fault)),
+    ..FULL
 };
 
 /// Injects a disk fault that a node survives. The node counts the effects of the fault under the name `counted`.
@@ -88,8 +83,7 @@ async fn inject(
     inner_fault: InnerFault,
     counted: &str,
 ) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let before = counts(context, &nodes, counted).await;
     // A program that others wrote may stop when its disk is full.
     let may_stop = |node: &&String| counted == WRITES_REFUSED && context.cluster.disk(node).is_some();
@@ -182,8 +176,7 @@ async fn counts(context: &NemesisContext<'_>, nodes: &[String], counted: &str) -
 /// Injects failing syncs, which a node must not survive: the data that it tried to make durable is lost, and it must
 /// not continue as if it were durable. The sync of a snapshot may fail without harm, though. Then the node lives on.
 async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
     fault.started = Some(context.now());
     // Reserve the nodes immediately, so that no other fault that ends processes chooses them as well.

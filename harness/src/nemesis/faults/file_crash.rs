@@ -12,12 +12,11 @@ use std::os::unix::process::ExitStatusExt;
 /// How long a node may take to die after it has reached the step.
 const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
 const PARAMETERS: &[Parameter] = &[
-    Parameter {
-        name: "file",
-        summary: "the files that count: a name, or with a `/` a path from the data directory; `*` stands for any letters",
-        allowed: Domain::Files,
-        drawn: Domain::Files,
-    },
+    Parameter::new(
+        "file",
+        "the files that count: a name, or with a `/` a path from the data directory; `*` stands for any letters",
+        Domain::Files,
+    ),
     Parameter {
         name: "passing",
         summary: "how many times the node does this after the fault began; it dies at the last of them",
@@ -55,8 +54,7 @@ const BEFORE_RENAME: FaultKind = FaultKind {
 };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, action: DiskAction) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
     let (file, passing) = (planned.parameters.files("file").to_owned(), planned.parameters.count("passing"));
     fault.summary += &format!(" of {file}");

@@ -16,12 +16,11 @@ pub(super) const FAMILY: Family = Family {
 const FLIP: FaultKind = FaultKind {
     name: "flip-file",
     needs: Need::UnknownFiles,
-    parameters: &[Parameter {
-        name: "file",
-        summary: "the files from which one is chosen: a name, or with a `/` a path from the data directory; `*` stands for any letters",
-        allowed: Domain::Files,
-        drawn: Domain::Files,
-    }],
+    parameters: &[Parameter::new(
+        "file",
+        "the files from which one is chosen: a name, or with a `/` a path from the data directory; `*` stands for any letters",
+        Domain::Files,
+    )],
     // A node usually goes on with such damage, and may notice it later.
     processes: Processes::MayEnd,
     purposes: &[(Any, 1.0)],

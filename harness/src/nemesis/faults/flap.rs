@@ -55,7 +55,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     fault.healed = Some(context.now());
     let felt = LinkEvidence { what: "messages", how: "dropped", count: |link| link.messages_dropped };
-    rule::weigh(context, fault, &felt, &before);
+    rule::weigh(fault, &felt, &before, &network.counters());
     fault.evidence.numbers.insert("cuts".to_owned(), cuts);
     fault.evidence.note += &format!(", cut {cuts} times{note}");
 }

@@ -105,10 +105,9 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         // The data of a node cannot be deleted while another fault works on it.
         let is_free = |node: &str| !(rejoins && context.reservations.is_held(node, Reservation::Killed));
         let is_eligible = |node: &str| founders.contains(node) && is_free(node);
-        let Some((_, nodes)) = context.choose_awaited("lived", is_eligible, planned, fault, &mut notes).await else {
-            return;
-        };
-        wanted.retain(|node| !nodes.contains(node));
+        let Some(choice) = context.choose_awaited("lived", is_eligible, planned, fault).await else { return };
+        wanted.retain(|node| !choice.nodes.contains(node));
+        notes = choice.notes;
     }
     if wish != Wish::Shrink {
         let spare = &cluster.spares()[0];
@@ -258,21 +257,17 @@ impl<'a> Operator<'a> {
                 // The core is being chosen from the nodes that may vote now, so the members must not change any more.
                 return Err("the workload was over".to_owned());
             }
-            match cluster.leader_status().await {
+            let asked = match cluster.leader_status().await {
                 Some((_, status)) if is_reached(&status, wanted) => {
                     self.context.vote(wanted.clone());
                     return Ok(());
                 }
-                Some((leader, status)) => {
-                    if let Err(error) = self.next_change(&leader, &status, wanted).await {
-                        last = error;
-                        self.context.cluster.sleep(PAUSE).await;
-                    }
-                }
-                None => {
-                    last = "nobody leads".to_owned();
-                    self.context.cluster.sleep(PAUSE).await;
-                }
+                Some((leader, status)) => self.next_change(&leader, &status, wanted).await,
+                None => Err("nobody leads".to_owned()),
+            };
+            if let Err(error) = asked {
+                last = error;
+                cluster.sleep(PAUSE).await;
             }
         }
         Err(last)

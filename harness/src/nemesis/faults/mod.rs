@@ -50,7 +50,7 @@ use super::{
     Target::*,
     Traits, Variation, Whom, Words,
     injection::{
-        NemesisContext, POLL_NS, Victim,
+        Choice, NemesisContext, POLL_NS, Victim,
         rule::{self, LinkEffect, LinkEvidence, SHAPES, left_note},
     },
     plan::role::PROCESS,

@@ -2,11 +2,7 @@
 //! them.
 
 use super::*;
-use crate::{
-    history::Link,
-    net::{LinkCounters, grudge::Shape},
-};
-use std::collections::BTreeMap;
+use crate::{history::Link, net::grudge::Shape};
 
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "partition",
@@ -41,29 +37,14 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.healed = left.is_empty().then(|| context.now());
 
     let after = network.counters();
-    weigh(fault, &before, &after);
+    let felt = LinkEvidence { what: "messages", how: "dropped", count: |link| link.messages_dropped };
+    rule::weigh(fault, &felt, &before, &after);
+    let bytes = fault.links_cut.iter().map(|link| after[link].bytes_dropped - before[link].bytes_dropped).sum();
+    fault.evidence.numbers.insert("bytes_dropped".to_owned(), bytes);
+    fault.evidence.numbers.insert("links_cut".to_owned(), fault.links_cut.len() as u64);
+    if fault.evidence.effect == Effect::Indeterminate {
+        fault.evidence.note = format!("nobody sent anything on the {} links that were cut", fault.links_cut.len());
+    }
     fault.evidence.note += &left_note(&left);
     fault.evidence.note += &chosen.note;
-}
-
-/// Records what was dropped while the links were cut.
-fn weigh(fault: &mut Fault, before: &BTreeMap<Link, LinkCounters>, after: &BTreeMap<Link, LinkCounters>) {
-    let numbers = &mut fault.evidence.numbers;
-    let (mut messages, mut bytes, mut links) = (0, 0, 0);
-    for link in &fault.links_cut {
-        let dropped = after[link].messages_dropped - before[link].messages_dropped;
-        messages += dropped;
-        bytes += after[link].bytes_dropped - before[link].bytes_dropped;
-        links += usize::from(dropped > 0);
-        numbers.insert(format!("{link} dropped"), dropped);
-    }
-    numbers.insert("messages_dropped".to_owned(), messages);
-    numbers.insert("bytes_dropped".to_owned(), bytes);
-    numbers.insert("links_cut".to_owned(), fault.links_cut.len() as u64);
-    let cut = fault.links_cut.len();
-    (fault.evidence.effect, fault.evidence.note) = if messages > 0 {
-        (Effect::Installed, format!("{messages} messages dropped on {links} of {cut} links"))
-    } else {
-        (Effect::Indeterminate, format!("nobody sent anything on the {cut} links that were cut"))
-    };
 }

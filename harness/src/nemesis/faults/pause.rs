@@ -24,8 +24,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
     let cluster = context.cluster;
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = &context.choose_living(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_living(planned, fault).await else { return };
 
     fault.started = Some(context.now());
     nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Paused));
@@ -48,7 +47,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.evidence.note = format!("{} of {} processes read back as stopped", stopped.len(), nodes.len());
     fault.evidence.numbers.insert("processes_stopped".to_owned(), stopped.len() as u64);
     let since = cluster.now();
-    context.keep_in_force(planned, fault).await;
+    context.keep_in_force(&planned, fault).await;
     if cluster.now() - since < NOTICEABLE {
         fault.evidence.effect = Effect::Indeterminate;
         fault.evidence.note += " for less than a millisecond";

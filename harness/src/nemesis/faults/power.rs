@@ -71,8 +71,7 @@ const SUBSET: FaultKind = FaultKind {
 };
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, loss: Loss) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = context.choose_listeners(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
     fault.started = Some(context.now());
     context.expect_deaths(&nodes);

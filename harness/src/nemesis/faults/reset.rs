@@ -33,14 +33,11 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let before = network.counters();
     network.reset(&fault.links);
     context.tell(fault);
-    while context.wait_until(planned.end_ns.min(context.now() + every.as_nanos() as u64)).await {
-        if context.now() >= planned.end_ns {
-            break;
-        }
+    while context.pass(&planned, every).await && context.now() < planned.end_ns {
         network.reset(&fault.links);
     }
     fault.healed = Some(context.now());
     let felt = LinkEvidence { what: "connections", how: "reset", count: |link| link.resets };
-    rule::weigh(context, fault, &felt, &before);
+    rule::weigh(fault, &felt, &before, &network.counters());
     fault.evidence.note += &note;
 }

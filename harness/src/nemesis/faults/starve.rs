@@ -39,11 +39,10 @@ struct Starved {
 }
 
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
-    let mut notes = Vec::new();
-    let Some((planned, nodes)) = &context.choose_living(planned, fault, &mut notes).await else { return };
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_living(planned, fault).await else { return };
 
     context.begin(fault, "under way");
-    let starved = join_all(nodes.iter().map(|node| starve(context, planned, node))).await;
+    let starved = join_all(nodes.iter().map(|node| starve(context, &planned, node))).await;
 
     let (mut stops, mut shares, mut is_felt, mut is_healed) = (0, Vec::new(), false, true);
     for (node, one) in nodes.iter().zip(starved) {

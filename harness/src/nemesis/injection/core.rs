@@ -8,9 +8,9 @@
 //! then.
 
 use super::run::NemesisContext;
-use crate::{history::Link, seed};
+use crate::{history::Link, lock, seed};
 use rand::seq::SliceRandom;
-use std::{collections::BTreeSet, sync::PoisonError};
+use std::collections::BTreeSet;
 
 impl NemesisContext<'_> {
     /// Returns whether the run is over and the remaining damage is to be left in place.
@@ -43,22 +43,17 @@ impl NemesisContext<'_> {
             let nodes: Vec<String> = self.cluster.nodes().iter().chain(self.cluster.spares()).cloned().collect();
             let needs = test.roles.first().map(|role| role.needs).unwrap_or_default();
             let quorum = |voters: BTreeSet<String>| (voters.iter().cloned().collect(), needs.of(voters.len()));
-            let quorums: Vec<_> =
-                self.voters().into_iter().map(quorum).chain(test.quorums().into_iter().skip(1)).collect();
+            let voters = lock(&self.voters).clone();
+            let quorums: Vec<_> = voters.into_iter().map(quorum).chain(test.quorums().into_iter().skip(1)).collect();
             let core = choose(&nodes, &quorums, harm, test.seed);
             self.sink.core_chosen(&core);
             core
         })
     }
 
-    /// Returns every set of voters that may be in force.
-    fn voters(&self) -> Vec<BTreeSet<String>> {
-        self.voters.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
     /// Adds a set of voters that may be in force from now on, besides those already known.
     pub fn may_vote(&self, voters: BTreeSet<String>) {
-        let mut known = self.voters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.voters);
         if !known.contains(&voters) {
             known.push(voters);
         }
@@ -66,7 +61,7 @@ impl NemesisContext<'_> {
 
     /// Records the set of voters that a leader has reported, and discards all others.
     pub fn vote(&self, voters: BTreeSet<String>) {
-        *self.voters.lock().unwrap_or_else(PoisonError::into_inner) = vec![voters];
+        *lock(&self.voters) = vec![voters];
     }
 }
 

@@ -3,12 +3,11 @@
 use super::{Domain, Parameter, PlannedFault, run::NemesisContext};
 
 /// A parameter that every kind of fault can have.
-pub(crate) const EPISODE: Parameter = Parameter {
-    name: "episode",
-    summary: "in all faults with this name, n1 is the node that leads when the first of them begins",
-    allowed: Domain::Name,
-    drawn: Domain::Name,
-};
+pub(crate) const EPISODE: Parameter = Parameter::new(
+    "episode",
+    "in all faults with this name, n1 is the node that leads when the first of them begins",
+    Domain::Name,
+);
 
 impl NemesisContext<'_> {
     /// Replaces the names in a fault of an episode by those of the nodes that they stand for.

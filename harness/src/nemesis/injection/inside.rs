@@ -1,6 +1,6 @@
 //! Shared functions for faults that a node injects into itself on request.
 
-use super::{PlannedFault, Reservation, run::NemesisContext};
+use super::{Choice, NemesisContext, PlannedFault, Reservation};
 use crate::{
     future::join_all,
     history::Fault,
@@ -34,13 +34,8 @@ impl NemesisContext<'_> {
     }
 
     /// Chooses nodes as [`NemesisContext::choose_awaited`] does, among those that can receive commands.
-    pub async fn choose_listeners(
-        &self,
-        planned: &PlannedFault,
-        fault: &mut Fault,
-        notes: &mut Vec<String>,
-    ) -> Option<(PlannedFault, Vec<String>)> {
-        self.choose_awaited("ran", |node| self.listens(node), planned, fault, notes).await
+    pub async fn choose_listeners(&self, planned: &PlannedFault, fault: &mut Fault) -> Option<Choice> {
+        self.choose_awaited("ran", |node| self.listens(node), planned, fault).await
     }
 
     /// Injects the same fault in all of these nodes, and returns those that accepted it. The errors of the others are

@@ -15,4 +15,4 @@ use super::{
 };
 use crate::cluster::reservation::{Reservation, Reservations};
 pub(super) use inside::Victim;
-pub(super) use run::{NemesisContext, POLL_NS};
+pub(super) use run::{Choice, NemesisContext, POLL_NS};

@@ -29,6 +29,8 @@ pub(crate) const fn probability(mild: f64, severe: f64) -> Parameter {
     }
 }
 
+type Counters = BTreeMap<Link, LinkCounters>;
+
 /// The effect of a fault on its links.
 pub(crate) struct LinkEffect {
     pub rule: Rule,
@@ -78,7 +80,7 @@ pub(crate) async fn inject(
     let left: Vec<Link> = fault.links.iter().filter(|link| !context.mends_link(link)).cloned().collect();
     network.remove_rule_from(rule, &|link| !left.contains(link));
     fault.healed = left.is_empty().then(|| context.now());
-    weigh(context, fault, &ruling.felt, &before);
+    weigh(fault, &ruling.felt, &before, &network.counters());
     fault.evidence.note += &note;
     fault.evidence.note += &left_note(&left);
 }
@@ -108,15 +110,9 @@ pub(crate) async fn begin(
     Some((chosen.note, planned))
 }
 
-/// Records in the evidence what the links have counted since `before`.
-pub(crate) fn weigh(
-    context: &NemesisContext<'_>,
-    fault: &mut Fault,
-    felt: &LinkEvidence,
-    before: &BTreeMap<Link, LinkCounters>,
-) {
+/// Records in the evidence what the links have counted between two readings.
+pub(crate) fn weigh(fault: &mut Fault, felt: &LinkEvidence, before: &Counters, after: &Counters) {
     let LinkEvidence { what, how, count } = felt;
-    let after = context.cluster.links().counters();
     let numbers = &mut fault.evidence.numbers;
     let (mut sum, mut links) = (0, 0);
     for link in &fault.links {

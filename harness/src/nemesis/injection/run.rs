@@ -75,6 +75,13 @@ pub async fn run_requested(
     requests.for_each_concurrent(None, |planned| context.live_from_now(planned).map(drop)).await;
 }
 
+/// The nodes that a fault has waited for, its plan with the updated end, and remarks on the choice.
+pub(crate) struct Choice {
+    pub planned: PlannedFault,
+    pub nodes: Vec<String>,
+    pub notes: Vec<String>,
+}
+
 /// The state that the faults of a run share.
 pub(crate) struct NemesisContext<'a> {
     pub cluster: &'a Cluster,
@@ -117,9 +124,7 @@ impl<'a> NemesisContext<'a> {
             stages: watch::Sender::new(vec![Stage::Waiting; faults]),
         }
     }
-}
 
-impl NemesisContext<'_> {
     async fn live_from_now(&self, planned: PlannedFault) -> Fault {
         let now = self.now();
         let planned = PlannedFault { start_ns: planned.start_ns + now, end_ns: planned.end_ns + now, ..planned };
@@ -229,8 +234,8 @@ impl NemesisContext<'_> {
         nodes
     }
 
-    /// Waits until a node is eligible, chooses the nodes as [`NemesisContext::choose`] does, and returns them with the
-    /// plan, whose end is updated. Returns `None` if no node could be chosen, and records the reason in the fault.
+    /// Waits until a node is eligible, and chooses the nodes as [`NemesisContext::choose`] does.
+    /// Returns `None` if no node could be chosen, and records the reason in the fault.
     /// `lived` is the verb for this reason, such as "ran", and describes what makes a node eligible.
     pub async fn choose_awaited(
         &self,
@@ -238,26 +243,21 @@ impl NemesisContext<'_> {
         is_eligible: impl Fn(&str) -> bool,
         planned: &PlannedFault,
         fault: &mut Fault,
-        notes: &mut Vec<String>,
-    ) -> Option<(PlannedFault, Vec<String>)> {
+    ) -> Option<Choice> {
         let planned = self.await_victim(lived, &is_eligible, planned, fault).await?;
-        let nodes = self.choose(&is_eligible, &planned, fault, notes).await;
+        let mut notes = Vec::new();
+        let nodes = self.choose(&is_eligible, &planned, fault, &mut notes).await;
         if nodes.is_empty() {
             fault.evidence.note = format!("the last node that {lived} was hit by another fault at that moment");
             return None;
         }
-        Some((planned, nodes))
+        Some(Choice { planned, nodes, notes })
     }
 
     /// Chooses nodes as [`NemesisContext::choose_awaited`] does, among those whose process is running or stopped.
-    pub async fn choose_living(
-        &self,
-        planned: &PlannedFault,
-        fault: &mut Fault,
-        notes: &mut Vec<String>,
-    ) -> Option<(PlannedFault, Vec<String>)> {
+    pub async fn choose_living(&self, planned: &PlannedFault, fault: &mut Fault) -> Option<Choice> {
         let is_alive = |node: &str| self.lives(node) && !self.reservations.is_held(node, Reservation::Killed);
-        self.choose_awaited("lived", is_alive, planned, fault, notes).await
+        self.choose_awaited("lived", is_alive, planned, fault).await
     }
 
     /// Reports that a fault is in force, and waits until its planned end, or until the run is stopped.

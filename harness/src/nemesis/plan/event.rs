@@ -1,7 +1,8 @@
 //! The events of a node that a fault can wait for, and their words in a schedule.
 
+use crate::as_text::serde_as_text;
 use crate::disk::{DiskAction, FileEvent};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde::{Deserialize, Serialize};
 use std::fmt;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,18 +72,7 @@ impl fmt::Display for Event {
     }
 }
 
-impl Serialize for Event {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Event {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Event, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        Event::parse(&text).ok_or_else(|| de::Error::custom(format!("`{text}` is no event")))
-    }
-}
+serde_as_text!(Event, |text| Event::parse(text).ok_or_else(|| format!("`{text}` is no event")));
 
 /// An event that a run has seen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,26 +9,16 @@ use crate::{
 use rand::seq::SliceRandom;
 
 /// A parameter that every kind of fault can have.
-pub(crate) const ROLE: Parameter = Parameter {
-    name: "role",
-    summary: "the role among whose nodes the targets are chosen",
-    allowed: Domain::Name,
-    drawn: Domain::Name,
-};
+pub(crate) const ROLE: Parameter =
+    Parameter::new("role", "the role among whose nodes the targets are chosen", Domain::Name);
 
-pub(crate) const PROCESS: Parameter = Parameter {
-    name: "process",
-    summary: "the only process of each node to hit: `main`, or the name of another one; by default, all are hit",
-    allowed: Domain::Name,
-    drawn: Domain::Name,
-};
+pub(crate) const PROCESS: Parameter = Parameter::new(
+    "process",
+    "the only process of each node to hit: `main`, or the name of another one; by default, all are hit",
+    Domain::Name,
+);
 
-pub(crate) const ACTION: Parameter = Parameter {
-    name: "name",
-    summary: "the action; by default, a random one",
-    allowed: Domain::Name,
-    drawn: Domain::Name,
-};
+pub(crate) const ACTION: Parameter = Parameter::new("name", "the action; by default, a random one", Domain::Name);
 
 /// Gives each drawn fault that needs one an action. No action comes again before all others have had their turn.
 pub(super) fn assign_actions(faults: &mut [PlannedFault], actions: &[Action], seed: u64) {

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     history::{Fault, Link},
-    nearest,
+    nearest::{find_named, nearest},
     net::grudge::Shape,
     seed,
     span::Span,
@@ -164,9 +164,8 @@ impl PlannedFault {
     pub(crate) fn checked(mut self, test: &Test) -> Result<PlannedFault, String> {
         let names = test.node_names();
         let ends = self.links.iter().flat_map(|link| [link.from.as_str(), link.to.as_str()]);
-        let named = self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node));
-        if let Some(unknown) = named.into_iter().find(|node| !names.iter().any(|name| name == node)) {
-            return Err(format!("no node is named `{unknown}`{}", nearest(unknown, names.iter().map(String::as_str))));
+        for node in self.nodes.iter().map(String::as_str).chain(ends).chain(self.when.iter().filter_map(Wait::node)) {
+            find_named("node", node, &names, String::as_str)?;
         }
         if let Some(link) = self.links.iter().find(|link| link.from == link.to) {
             return Err(format!("`links` has one from {0} to {0}; a link joins two nodes", link.from));
@@ -304,15 +303,10 @@ impl ScheduledFault {
     /// Finds the kind of the fault.
     fn kind(&self) -> Result<&'static FaultKind, String> {
         let nemesis = self.nemesis.as_str();
-        let family = Family::find(nemesis).ok_or_else(|| {
-            format!("no nemesis is named `{nemesis}`{}", nearest(nemesis, FAMILIES.iter().map(|family| family.name)))
-        })?;
+        let family = find_named("nemesis", nemesis, FAMILIES, |family| family.name)?;
         let names = || family.kinds.iter().map(|kind| kind.name);
         match (&self.kind, family.kinds) {
-            (Some(name), kinds) => {
-                let found = kinds.iter().find(|kind| kind.name == name);
-                found.copied().ok_or_else(|| format!("no {nemesis} is named `{name}`{}", nearest(name, names())))
-            }
+            (Some(name), kinds) => find_named(nemesis, name, kinds, |kind| kind.name).copied(),
             (None, [kind]) => Ok(kind),
             (None, _) => {
                 Err(format!("a {nemesis} fault needs a `kind`: one of {}", names().collect::<Vec<_>>().join(", ")))
@@ -335,14 +329,14 @@ impl ScheduledFault {
                     Err(format!("a {name} has `nodes` or `links`, and not both"))
                 }
                 Some(_) if !self.nodes.is_empty() => Err(format!("a {name} has a `shape` or `nodes`, and not both")),
-                Some(shape) => known("shape", shape, &Shape::ALL, Shape::name).map(Aim::Links),
+                Some(shape) => find_named("shape", shape, Shape::ALL, Shape::name).map(Aim::Links),
                 None if is_named => Ok(Aim::Named),
                 None => Err(format!("a {name} needs one of `shape`, `nodes` and `links`")),
             },
             Aims::Nodes(_) => match &self.target {
                 _ if self.shape.is_some() => Err(format!("a {name} has no `shape`; it has a `target` or `nodes`")),
                 _ if !self.links.is_empty() => Err(format!("a {name} has no `links`; it has a `target` or `nodes`")),
-                Some(target) => known("target", target, &Target::ALL, Target::name).map(Aim::Nodes),
+                Some(target) => find_named("target", target, Target::ALL, Target::name).map(Aim::Nodes),
                 None if is_named => Ok(Aim::Named),
                 None => Err(format!("a {name} needs a `target` or `nodes`")),
             },
@@ -361,12 +355,6 @@ impl ScheduledFault {
         parameters.extend(Parameters::complete(&GENERAL, &self.parameters, random, intensity)?);
         Ok(parameters)
     }
-}
-
-/// Returns the element of `all` with this name, or an error that suggests the nearest name.
-fn known<T: Copy>(kind: &str, name: &str, all: &[T], name_of: impl Fn(T) -> &'static str) -> Result<T, String> {
-    let found = all.iter().copied().find(|one| name_of(*one) == name);
-    found.ok_or_else(|| format!("no {kind} is named `{name}`{}", nearest(name, all.iter().map(|one| name_of(*one)))))
 }
 
 impl Serialize for Number {

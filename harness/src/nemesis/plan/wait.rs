@@ -2,8 +2,8 @@
 //! only on times.
 
 use super::event::{Event, after};
-use crate::{nearest, span::Span};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use crate::{as_text::serde_as_text, nearest, span::Span};
+use serde::{Deserialize, Deserializer, de};
 use std::{fmt, str::FromStr, time::Duration};
 
 /// A condition for the start of a fault.
@@ -132,17 +132,7 @@ impl FromStr for Wait {
     }
 }
 
-impl Serialize for Wait {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Wait {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Wait, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
-    }
-}
+serde_as_text!(Wait, Wait::from_str);
 
 /// Deserializes a single condition, or a list of them.
 pub(super) fn one_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Wait>, D::Error> {

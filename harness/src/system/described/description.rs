@@ -3,7 +3,7 @@
 use super::{command::CommandLine, ready::Ready, template::Template};
 use crate::{
     client::program::REQUESTS,
-    nearest,
+    nearest::find_named,
     span::Span,
     system::{ActionTarget, LogRules},
     test::{Needs, Role},
@@ -31,7 +31,7 @@ pub struct Description {
     pub(super) roles: BTreeMap<String, NodeDescription>,
     #[serde(default)]
     pub(super) cluster: ClusterDescription,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "actions")]
     pub(super) actions: BTreeMap<String, ActionDescription>,
     pub(super) members: Option<MembersDescription>,
     #[serde(default)]
@@ -91,29 +91,21 @@ pub struct MembersDescription {
 }
 
 #[derive(Clone, Debug, Deserialize)]
-#[serde(from = "Either<CommandLine, ActionTable>")]
+#[serde(deny_unknown_fields, expecting = "a command as a list of words, or a table with `command`")]
 pub struct ActionDescription {
     pub command: CommandLine,
+    #[serde(default)]
     pub target: ActionTarget,
     pub role: Option<String>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, expecting = "a command as a list of words, or a table with `command`")]
-struct ActionTable {
-    command: CommandLine,
-    #[serde(default)]
-    target: ActionTarget,
-    role: Option<String>,
-}
-
-impl From<Either<CommandLine, ActionTable>> for ActionDescription {
-    fn from(written: Either<CommandLine, ActionTable>) -> ActionDescription {
-        match written {
-            Either::List(command) => ActionDescription { command, target: ActionTarget::One, role: None },
-            Either::Other(ActionTable { command, target, role }) => ActionDescription { command, target, role },
-        }
-    }
+/// Deserializes actions, each of which is a table or only its command.
+fn actions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, ActionDescription>, D::Error> {
+    let action = |(name, written)| match written {
+        Either::List(command) => (name, ActionDescription { command, target: ActionTarget::One, role: None }),
+        Either::Other(action) => (name, action),
+    };
+    Ok(BTreeMap::deserialize(deserializer)?.into_iter().map(action).collect())
 }
 
 /// The values for `{variant:NAME}`.
@@ -268,11 +260,7 @@ impl TryFrom<String> for OperationName {
     type Error = String;
 
     fn try_from(name: String) -> Result<OperationName, String> {
-        if REQUESTS.contains(&name.as_str()) {
-            Ok(OperationName(name))
-        } else {
-            Err(format!("no operation is named `{name}`{}", nearest(&name, REQUESTS)))
-        }
+        find_named("operation", &name, REQUESTS, |known| known).map(|_| OperationName(name))
     }
 }
 

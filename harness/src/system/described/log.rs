@@ -4,10 +4,7 @@ use std::{
     fs::{self, File},
     io::{self, Read, Seek, SeekFrom},
     path::{Path, PathBuf},
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
-    },
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
 };
 
 /// How much of a file counts as its end.
@@ -15,12 +12,12 @@ const LAST_LINES: usize = 20;
 const LAST_BYTES: u64 = 1 << 20;
 
 /// The output of a node since its last start.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Log {
     /// The files of the standard output and the standard error, and where the output since the start begins.
     files: [(PathBuf, u64); 2],
     /// Whether the text was found, so that a growing file is not searched again and again.
-    is_found: Arc<AtomicBool>,
+    is_found: AtomicBool,
 }
 
 impl Log {
@@ -32,7 +29,7 @@ impl Log {
             let length = fs::metadata(&path).map_or(0, |metadata| metadata.len());
             (path, length)
         });
-        Log { files, is_found: Arc::default() }
+        Log { files, is_found: AtomicBool::default() }
     }
 
     /// Returns whether the output contains a text, or has contained it before.

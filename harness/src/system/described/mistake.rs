@@ -5,7 +5,7 @@ use super::{
     description::{Access, Description, NodeDescription},
     template::Template,
 };
-use crate::{nearest, system::ActionTarget, test::Needs};
+use crate::{nearest, nearest::find_named, system::ActionTarget, test::Needs};
 use std::time::Duration;
 
 /// A mistake, with its place in the file.
@@ -118,11 +118,8 @@ impl Description {
     }
 
     fn check_role(&self, path: &[&str], role: &str) -> Result<(), Mistake> {
-        let names = || self.nodes().map(|(name, _)| name);
-        if names().any(|name| name == role) {
-            return Ok(());
-        }
-        mistake(path, format!("no role is named `{role}`{}", nearest(role, names())))
+        let names: Vec<&str> = self.nodes().map(|(name, _)| name).collect();
+        find_named("role", role, names, |name| name).map(drop).or_else(|sentence| mistake(path, sentence))
     }
 
     fn check_command(&self, path: &[&str], command: &CommandLine) -> Result<(), Mistake> {

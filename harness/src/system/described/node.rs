@@ -14,6 +14,7 @@ use crate::{
         ClientSpec, DataType, Endpoint, ReadConsistency, http,
         program::{ClientLog, ProgramClient, ProgramCommand},
     },
+    future::within,
     span::Span,
     system::NodeStatus,
 };
@@ -60,8 +61,8 @@ pub struct Node {
 #[derive(Default)]
 pub struct Questions {
     is_ready: AtomicBool,
-    ready: Probe<io::Result<String>>,
-    leader: Probe<io::Result<String>>,
+    ready: Probe,
+    leader: Probe,
     client: Arc<Mutex<Option<ProgramClient>>>,
 }
 
@@ -93,8 +94,7 @@ impl Node {
 
     pub async fn status(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
         let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
-        let checked = timeout_at(deadline, self.check_ready()).await;
-        let checked = checked.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        let checked = within(limit, self.check_ready()).await;
         checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
         let (asked, what) = match &leader {
             None => return Ok(NodeStatus::default()),
@@ -124,7 +124,7 @@ impl Node {
                     sleep(if answer.is_ok() { Duration::ZERO } else { READY_PAUSE }).await;
                     answer
                 };
-                self.questions.ready.ask(|| Box::pin(question)).await?;
+                self.questions.ready.ask(question).await?;
                 self.questions.is_ready.store(true, Relaxed);
                 Ok(())
             }
@@ -149,7 +149,7 @@ impl Node {
         // A program may wait for a connection that a fault has broken. It is replaced after this time.
         let limit = self.client_start_limit / 4;
         let question = async move { client.lock().await.get_or_insert(new).leader(limit).await };
-        self.questions.leader.ask(|| Box::pin(question)).await
+        self.questions.leader.ask(question).await
     }
 
     /// Returns the values for commands that must reach the node whatever the faults of clients are.

@@ -1,10 +1,11 @@
 //! Operations as requests to etcd: a range for a read of one key, and transactions for everything else. The field
 //! numbers are those in etcd's `rpc.proto` and `kv.proto`.
 
+use super::message::{Message, bytes, number};
 use crate::{
     client::{
         ClientSpec, Connection, DataType, ReadConsistency,
-        grpc::{Channel, Field, fields, put_bytes, put_number},
+        grpc::Channel,
         resp::RespMapping,
         versioned::{self, Found, Versioned, VersionedStore},
     },
@@ -14,7 +15,7 @@ use crate::{
 use std::{collections::BTreeMap, sync::Arc};
 use tokio::time::Instant;
 
-pub(super) const RANGE: &str = "/etcdserverpb.KV/Range";
+const RANGE: &str = "/etcdserverpb.KV/Range";
 const TXN: &str = "/etcdserverpb.KV/Txn";
 /// The target of a comparison: the revision in which the key was last changed, or 0 if it does not exist.
 const MOD_REVISION: u64 = 2;
@@ -75,18 +76,12 @@ impl VersionedStore for EtcdConnection {
 
 /// Encodes a `RangeRequest` for one key.
 fn range_request(key: &str, is_stale: bool) -> Vec<u8> {
-    let mut range = message(1, key.as_bytes());
-    put_number(&mut range, 7, u64::from(is_stale));
-    range
+    [bytes(1, key.as_bytes()), number(7, is_stale.into())].concat()
 }
 
 /// Encodes a `TxnRequest` with a `RangeRequest` for each key.
 fn read_request(keys: &[String], is_stale: bool) -> Vec<u8> {
-    let mut request = Vec::new();
-    for key in keys {
-        put_bytes(&mut request, 2, &message(1, &range_request(key, is_stale)));
-    }
-    request
+    keys.iter().flat_map(|key| bytes(2, &bytes(1, &range_request(key, is_stale)))).collect()
 }
 
 /// Encodes a `TxnRequest` that compares revisions, and with a `PutRequest` for each value.
@@ -94,65 +89,31 @@ fn write_request(found: &Found, values: &BTreeMap<String, Vec<u8>>) -> Vec<u8> {
     let mut request = Vec::new();
     for (key, found) in found {
         // The comparison is `EQUAL` by default.
-        let mut compare = Vec::new();
-        put_number(&mut compare, 2, MOD_REVISION);
-        put_bytes(&mut compare, 3, key.as_bytes());
-        put_number(&mut compare, 6, found.version);
-        put_bytes(&mut request, 1, &compare);
+        let compare = [number(2, MOD_REVISION), bytes(3, key.as_bytes()), number(6, found.version)].concat();
+        request.extend(bytes(1, &compare));
     }
     for (key, value) in values {
-        let mut put = message(1, key.as_bytes());
-        put_bytes(&mut put, 2, value);
-        put_bytes(&mut request, 2, &message(2, &put));
+        let put = [bytes(1, key.as_bytes()), bytes(2, value)].concat();
+        request.extend(bytes(2, &bytes(2, &put)));
     }
     request
-}
-
-/// Encodes a message with one field.
-pub(super) fn message(field: u64, bytes: &[u8]) -> Vec<u8> {
-    let mut message = Vec::new();
-    put_bytes(&mut message, field, bytes);
-    message
 }
 
 /// Returns whether the comparisons of a transaction held, according to its `TxnResponse`. Returns `None` if it is not
 /// well-formed.
 fn has_succeeded(response: &[u8]) -> Option<bool> {
-    let fields: Option<Vec<_>> = fields(response).collect();
-    Some(fields?.contains(&(2, Field::Number(1))))
+    Some(Message::parse(response)?.number(2) == 1)
 }
 
 /// Returns the result of each `RangeResponse` in a `TxnResponse`. Returns `None` if it is not well-formed.
 fn values(response: &[u8]) -> Option<Vec<Versioned>> {
-    let results = embedded(response, 3)?;
-    results.into_iter().map(|result| value(embedded(result, 1)?.first()?)).collect()
+    Message::parse(response)?.repeated(3).map(|result| value(Message::parse(result)?.repeated(1).next()?)).collect()
 }
 
 /// Returns the only key of a `RangeResponse`, which may have none.
 fn value(range: &[u8]) -> Option<Versioned> {
-    let mut found = Versioned::default();
-    for key in embedded(range, 2)? {
-        for field in fields(key) {
-            match field? {
-                (3, Field::Number(revision)) => found.version = revision,
-                (5, Field::Bytes(value)) => found.value = value.to_vec(),
-                _ => {}
-            }
-        }
-    }
-    Some(found)
-}
-
-/// Returns all embedded messages with a field number.
-fn embedded(message: &[u8], number: u64) -> Option<Vec<&[u8]>> {
-    let mut found = Vec::new();
-    for field in fields(message) {
-        match field? {
-            (field, Field::Bytes(bytes)) if field == number => found.push(bytes),
-            _ => {}
-        }
-    }
-    Some(found)
+    let key = Message::parse(Message::parse(range)?.bytes(2))?;
+    Some(Versioned { version: key.number(3), value: key.bytes(5).to_vec() })
 }
 
 #[cfg(test)]

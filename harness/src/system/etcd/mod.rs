@@ -4,17 +4,18 @@
 //! be no proxies between them.
 
 mod client;
+mod message;
 mod operator;
 mod status;
 
 use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
+    future::within,
     test::{Equipment, Test},
 };
 use client::EtcdConnection;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
-use tokio::time::timeout;
 
 const PROGRAM: Program = Program { name: "etcd", package: "etcd-server" };
 /// The database size in bytes above which etcd refuses writes. It is sufficient for long measurements.
@@ -93,7 +94,7 @@ impl System for EtcdSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move { timeout(limit, status::ask(client)).await.map_err(|_| io::ErrorKind::TimedOut)? })
+        Box::pin(within(limit, status::ask(client)))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
@@ -106,7 +107,7 @@ impl System for EtcdSystem {
 
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         let (action, member) = (action.to_owned(), node.control);
-        Box::pin(async move { timeout(ACTION_LIMIT, operator::act(&action, member)).await? })
+        Box::pin(async move { within(ACTION_LIMIT, operator::act(&action, member)).await })
     }
 
     fn membership(&self) -> Option<&dyn Membership> {
@@ -116,8 +117,7 @@ impl System for EtcdSystem {
 
 impl Membership for EtcdSystem {
     fn change(&self, leader: SocketAddr, change: &Change<'_>, limit: Duration) -> BoxFuture<'static, io::Result<()>> {
-        let changed = operator::change(leader, change.into());
-        Box::pin(async move { timeout(limit, changed).await? })
+        Box::pin(within(limit, operator::change(leader, change.into())))
     }
 
     fn joining(&self) -> Joining {

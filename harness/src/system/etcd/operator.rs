@@ -1,8 +1,8 @@
 //! The requests of an operator: maintenance, and changes of the members. The field numbers are those in etcd's `rpc.proto`.
 
-use super::client::{RANGE, message};
+use super::message::{Message, bytes, number};
 use crate::{
-    client::grpc::{Channel, Field, fields, put_bytes, put_number},
+    client::grpc::Channel,
     future::join_all,
     system::{ActionTarget, Change},
 };
@@ -35,9 +35,8 @@ pub(super) async fn act(action: &str, member: SocketAddr) -> io::Result<()> {
     let mut channel = Channel::open(member).await?;
     match action {
         "compact" => {
-            let mut request = number(1, header(&mut channel).await?.1);
-            // The answer comes only when the old revisions are deleted.
-            put_number(&mut request, 2, 1);
+            // With the second field, the answer comes only when the old revisions are deleted.
+            let request = [number(1, header(&mut channel).await?.1), number(2, 1)].concat();
             call(&mut channel, "KV/Compact", &request).await.map(drop)
         }
         "defragment" => call(&mut channel, "Maintenance/Defragment", b"").await.map(drop),
@@ -55,7 +54,7 @@ pub(super) async fn act(action: &str, member: SocketAddr) -> io::Result<()> {
             let fill = |_| async {
                 let mut channel = Channel::open(member).await?;
                 for _ in 0..FILL_ENTRIES / FILL_CONNECTIONS {
-                    call(&mut channel, "KV/Put", &message(1, KEY)).await?;
+                    call(&mut channel, "KV/Put", &bytes(1, KEY)).await?;
                 }
                 Ok(())
             };
@@ -100,9 +99,7 @@ pub(super) async fn change(leader: SocketAddr, wish: Wish) -> io::Result<()> {
             for learner in members.iter().filter(|member| member.is_learner) {
                 call(&mut channel, "Cluster/MemberRemove", &number(1, learner.id)).await?;
             }
-            let mut request = number(2, 1);
-            put_bytes(&mut request, 1, url.as_bytes());
-            ("Cluster/MemberAdd", request)
+            ("Cluster/MemberAdd", [number(2, 1), bytes(1, url.as_bytes())].concat())
         }
         Wish::Promote(name) if !named(&name)?.is_learner => return Ok(()),
         Wish::Promote(name) => ("Cluster/MemberPromote", number(1, named(&name)?.id)),
@@ -118,53 +115,25 @@ async fn members(channel: &mut Channel) -> io::Result<Vec<Member>> {
     // etcd 3.4 lists the members without asking a majority. A read waits until the member has applied all entries.
     header(channel).await?;
     let answer = call(channel, "Cluster/MemberList", b"").await?;
-    let mut members = Vec::new();
-    for field in parsed(&answer)? {
-        let (2, Field::Bytes(bytes)) = field else { continue };
-        let mut member = Member { id: 0, name: String::new(), peer_url: String::new(), is_learner: false };
-        for field in parsed(bytes)? {
-            match field {
-                (1, Field::Number(id)) => member.id = id,
-                (2, Field::Bytes(name)) => member.name = String::from_utf8_lossy(name).into_owned(),
-                (3, Field::Bytes(url)) => member.peer_url = String::from_utf8_lossy(url).into_owned(),
-                (5, Field::Number(flag)) => member.is_learner = flag != 0,
-                _ => {}
-            }
-        }
-        members.push(member);
-    }
-    Ok(members)
+    let member = |member| {
+        let member = parsed(member)?;
+        let text = |field| String::from_utf8_lossy(member.bytes(field)).into_owned();
+        Ok(Member { id: member.number(1), name: text(2), peer_url: text(3), is_learner: member.number(5) != 0 })
+    };
+    parsed(&answer)?.repeated(2).map(member).collect()
 }
 
 /// Returns the ID of the member and the revision, from a linearizable read.
 async fn header(channel: &mut Channel) -> io::Result<(u64, u64)> {
-    let answer = channel.call(RANGE, &message(1, KEY)).await.map_err(io::Error::other)?;
-    let header = parsed(&answer)?.into_iter().find_map(|field| match field {
-        (1, Field::Bytes(header)) => Some(header),
-        _ => None,
-    });
-    let (mut member, mut revision) = (0, 0);
-    for field in parsed(header.unwrap_or_default())? {
-        match field {
-            (2, Field::Number(id)) => member = id,
-            (3, Field::Number(number)) => revision = number,
-            _ => {}
-        }
-    }
-    Ok((member, revision))
+    let answer = call(channel, "KV/Range", &bytes(1, KEY)).await?;
+    let header = parsed(parsed(&answer)?.bytes(1))?;
+    Ok((header.number(2), header.number(3)))
 }
 
 async fn call(channel: &mut Channel, method: &str, request: &[u8]) -> io::Result<Vec<u8>> {
     channel.call(&format!("/etcdserverpb.{method}"), request).await.map_err(io::Error::other)
 }
 
-fn parsed(message: &[u8]) -> io::Result<Vec<(u64, Field<'_>)>> {
-    fields(message).collect::<Option<_>>().ok_or_else(|| io::Error::other("the answer is no message"))
-}
-
-/// Encodes a message with one field.
-fn number(field: u64, value: u64) -> Vec<u8> {
-    let mut message = Vec::new();
-    put_number(&mut message, field, value);
-    message
+fn parsed(message: &[u8]) -> io::Result<Message<'_>> {
+    Message::parse(message).ok_or_else(|| io::Error::other("the answer is no message"))
 }

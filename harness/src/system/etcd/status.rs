@@ -1,9 +1,7 @@
 //! The status of a member.
 
-use crate::{
-    client::grpc::{Channel, Field, fields},
-    system::NodeStatus,
-};
+use super::message::Message;
+use crate::{client::grpc::Channel, system::NodeStatus};
 use std::{io, net::SocketAddr};
 
 pub(super) async fn ask(client: SocketAddr) -> io::Result<NodeStatus> {
@@ -15,26 +13,17 @@ pub(super) async fn ask(client: SocketAddr) -> io::Result<NodeStatus> {
 /// Parses a `StatusResponse`. Returns `None` if it is not well-formed. The field numbers are those in etcd's
 /// `rpc.proto`.
 fn status(answer: &[u8]) -> Option<NodeStatus> {
-    let (mut own, mut leader, mut status) = (0, 0, NodeStatus::default());
-    for field in fields(answer) {
-        match field? {
-            (1, Field::Bytes(header)) => {
-                for field in fields(header) {
-                    if let (2, Field::Number(member)) = field? {
-                        own = member;
-                    }
-                }
-            }
-            (4, Field::Number(member)) => leader = member,
-            (5, Field::Number(index)) => status.commit = index,
-            (6, Field::Number(term)) => status.term = term,
-            (7, Field::Number(index)) => status.applied = index,
-            _ => {}
-        }
-    }
-    status.role = if leader != 0 && leader == own { "leader" } else { "follower" }.to_owned();
-    status.leader = (leader != 0).then(|| format!("{leader:x}"));
-    Some(status)
+    let answer = Message::parse(answer)?;
+    let own = Message::parse(answer.bytes(1))?.number(2);
+    let leader = answer.number(4);
+    Some(NodeStatus {
+        role: if leader != 0 && leader == own { "leader" } else { "follower" }.to_owned(),
+        leader: (leader != 0).then(|| format!("{leader:x}")),
+        commit: answer.number(5),
+        term: answer.number(6),
+        applied: answer.number(7),
+        ..NodeStatus::default()
+    })
 }
 
 #[cfg(test)]

@@ -8,11 +8,11 @@ mod status;
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, DataType, Endpoint, resp::RespMapping},
+    future::within,
     test::Test,
 };
 use client::StreamConnection;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
-use tokio::time::timeout;
 
 const SERVER: Program = Program { name: "nats-server", package: "nats-server" };
 /// The port at which a server reports its status.
@@ -57,13 +57,12 @@ impl System for NatsSystem {
     }
 
     fn prepare(&self, nodes: &[Endpoint]) -> BoxFuture<'static, io::Result<()>> {
-        let created = client::create_first_stream(nodes[0].address, nodes.len());
-        Box::pin(async move { timeout(CREATION_TIMEOUT, created).await.map_err(|_| io::ErrorKind::TimedOut)? })
+        Box::pin(within(CREATION_TIMEOUT, client::create_first_stream(nodes[0].address, nodes.len())))
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         let server = (client.ip(), MONITORING_PORT).into();
-        Box::pin(async move { timeout(limit, status::ask(server)).await.map_err(|_| io::ErrorKind::TimedOut)? })
+        Box::pin(within(limit, status::ask(server)))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

@@ -1,6 +1,8 @@
 //! Describes the messages between nodes. Their encoding never changes (`node/src/raft/message.rs`), so only the first
 //! fields are read here.
 
+use crate::client::grpc::take_number;
+
 /// The first byte of a frame that contains a message.
 const MESSAGE: u8 = 3;
 /// The length of the sender's stamp, which follows it.
@@ -9,29 +11,29 @@ const STAMP_BYTES: usize = 16;
 /// Returns a description such as `entries 12 to 14 in term 2`, or `None` if this is no message of the protocol.
 pub(super) fn describe(frame: &[u8]) -> Option<String> {
     let (&kind, rest) = frame.split_first()?;
-    let mut fields = Fields(rest.get(STAMP_BYTES..).filter(|_| kind == MESSAGE)?);
-    let [_from, _to, term, body] = fields.take()?;
+    let fields = &mut rest.get(STAMP_BYTES..).filter(|_| kind == MESSAGE)?;
+    let [_from, _to, term, body] = take_numbers(fields)?;
     let what = match body {
-        0 => format!("asks for a pre-vote for term {}", fields.one()?),
+        0 => format!("asks for a pre-vote for term {}", take_number(fields)?),
         1 => {
-            let [next, granted] = fields.take()?;
+            let [next, granted] = take_numbers(fields)?;
             format!("{} a pre-vote for term {next}", granting(granted))
         }
         2 => "asks for a vote".to_owned(),
-        3 => format!("{} the vote", granting(fields.one()?)),
+        3 => format!("{} the vote", granting(take_number(fields)?)),
         4 => {
-            let [_, before, count] = fields.take()?;
+            let [_, before, count] = take_numbers(fields)?;
             match count {
                 0 => "heartbeat".to_owned(),
                 1 => format!("entry {}", before + 1),
                 _ => format!("entries {} to {}", before + 1, before + count),
             }
         }
-        5 => format!("accepts up to entry {}", fields.one()?),
-        6 => format!("has no matching entry {}", fields.one()?),
+        5 => format!("accepts up to entry {}", take_number(fields)?),
+        6 => format!("has no matching entry {}", take_number(fields)?),
         7 => "asks to start an election".to_owned(),
         8 => {
-            let [_, last] = fields.take()?;
+            let [_, last] = take_numbers(fields)?;
             format!("part of the snapshot up to entry {last}")
         }
         9 => "took a part of a snapshot".to_owned(),
@@ -46,24 +48,12 @@ fn granting(granted: u64) -> &'static str {
     if granted == 0 { "refuses" } else { "grants" }
 }
 
-/// Numbers of variable length: each byte has seven bits, the lowest first, and the highest bit says whether more follow.
-struct Fields<'a>(&'a [u8]);
-
-impl Fields<'_> {
-    fn one(&mut self) -> Option<u64> {
-        let length = self.0.iter().position(|byte| byte & 0x80 == 0)? + 1;
-        let (number, rest) = self.0.split_at(length);
-        self.0 = rest;
-        (length <= 10).then(|| number.iter().rev().fold(0, |value, byte| value << 7 | u64::from(byte & 0x7f)))
+fn take_numbers<const N: usize>(bytes: &mut &[u8]) -> Option<[u64; N]> {
+    let mut numbers = [0; N];
+    for number in &mut numbers {
+        *number = take_number(bytes)?;
     }
-
-    fn take<const N: usize>(&mut self) -> Option<[u64; N]> {
-        let mut fields = [0; N];
-        for field in &mut fields {
-            *field = self.one()?;
-        }
-        Some(fields)
-    }
+    Some(numbers)
 }
 
 #[cfg(test)]

@@ -18,12 +18,12 @@ use crate::{
         Client, ClientSpec, Command, DataType, Reply,
         resp::{OperationClient, RespConnection, RespMapping},
     },
+    future::within,
     program,
     test::Test,
 };
 use client::RaftMapping;
 use std::{collections::BTreeSet, io, net::SocketAddr, process, sync::Arc, time::Duration};
-use tokio::time::timeout;
 
 /// The name of the program for which a test may name another file.
 const PROGRAM: &str = "whitewater";
@@ -134,23 +134,21 @@ impl System for RaftSystem {
 
 impl Membership for RaftSystem {
     fn change(&self, leader: SocketAddr, change: &Change<'_>, limit: Duration) -> BoxFuture<'static, io::Result<()>> {
-        let words = match change {
+        let command = match *change {
             Change::Add(node, peer, client) => {
-                vec!["ADD".to_owned(), node.to_string(), peer.to_string(), client.to_string()]
+                Command::new(["RAFT", "ADD", node, &peer.to_string(), &client.to_string()])
             }
-            Change::Promote(node) => vec!["PROMOTE".to_owned(), node.to_string()],
-            Change::Remove(node) => vec!["REMOVE".to_owned(), node.to_string()],
-            Change::Transfer(node) => vec!["TRANSFER".to_owned(), node.to_string()],
+            Change::Promote(node) => Command::new(["RAFT", "PROMOTE", node]),
+            Change::Remove(node) => Command::new(["RAFT", "REMOVE", node]),
+            Change::Transfer(node) => Command::new(["RAFT", "TRANSFER", node]),
         };
-        let command = Command::new(std::iter::once("RAFT".to_owned()).chain(words));
         Box::pin(async move { ask(leader, command, limit).await.map(drop) })
     }
 }
 
 /// Sends a command to a node, and returns the elements of its answer as text. There are none if the answer is `OK`.
 async fn ask(client: SocketAddr, command: Command, limit: Duration) -> io::Result<Vec<String>> {
-    let exchange =
-        async { RespConnection::open(client, None).await?.exchange(&command).await.map_err(io::Error::other) };
+    let exchange = async { RespConnection::open(client, None).await?.ask(&command).await };
     let text = |field| match field {
         Reply::Bulk(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
         Reply::Simple(text) => Ok(text),
@@ -158,10 +156,9 @@ async fn ask(client: SocketAddr, command: Command, limit: Duration) -> io::Resul
         Reply::Nil => Ok(String::new()),
         other => Err(invalid(format!("a field is {other:?}"))),
     };
-    match timeout(limit, exchange).await.map_err(|_| io::ErrorKind::TimedOut)?? {
+    match within(limit, exchange).await? {
         Reply::Array(fields) => fields.into_iter().map(text).collect(),
         Reply::Simple(word) if word == "OK" => Ok(Vec::new()),
-        Reply::Error(error) => Err(io::Error::other(error)),
         other => Err(invalid(format!("it is {other:?}"))),
     }
 }

@@ -12,11 +12,11 @@ mod status;
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, Endpoint, resp::RespMapping},
+    future::within,
     test::Test,
 };
 use client::RedisClient;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
-use tokio::time::timeout;
 
 /// The program is also Sentinel.
 const SERVER: Program = Program { name: "redis-server", package: "redis-server" };
@@ -72,7 +72,7 @@ impl System for RedisSentinelSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move { timeout(limit, status::status(client)).await.map_err(|_| io::ErrorKind::TimedOut)? })
+        Box::pin(within(limit, status::status(client)))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

@@ -74,11 +74,7 @@ pub(super) async fn time(server: SocketAddr) -> io::Result<Duration> {
 
 /// Sends one command to a server or a Sentinel.
 async fn ask<const N: usize>(address: SocketAddr, words: [&str; N]) -> io::Result<Reply> {
-    let mut connection = RespConnection::open(address, None).await?;
-    match connection.exchange(&Command::new(words)).await.map_err(io::Error::other)? {
-        Reply::Error(error) => Err(io::Error::other(error)),
-        answer => Ok(answer),
-    }
+    RespConnection::open(address, None).await?.ask(&Command::new(words)).await
 }
 
 /// Returns the number of the last fail-over in an answer to `SENTINEL MASTER`, which consists of names and values.

@@ -9,6 +9,7 @@ mod transaction;
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, Endpoint, resp::RespMapping},
+    future::within,
     test::Test,
 };
 use client::ZooKeeperConnection;
@@ -22,7 +23,6 @@ use std::{
     sync::Arc,
     time::Duration,
 };
-use tokio::time::timeout;
 use transaction::Step;
 
 const JAVA: Program = Program { name: "java", package: "default-jre-headless" };
@@ -81,7 +81,7 @@ impl System for ZooKeeperSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move { timeout(limit, status::ask(client)).await.map_err(|_| io::ErrorKind::TimedOut)? })
+        Box::pin(within(limit, status::ask(client)))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

@@ -3,14 +3,11 @@
 
 use super::value::{elements, is_ok, word};
 use crate::{
-    client::{Command, Reply},
+    client::{Command, Reply, data::HELD},
     history::Invocation,
     outcome::Completion,
 };
 use serde_json::{Value, json};
-
-/// The value of a lock that is held.
-const HELD: &str = "held";
 
 pub(super) fn command(operation: &Invocation) -> Option<Command> {
     let key = word(&operation.value[0]);

@@ -2,15 +2,12 @@
 
 use super::value::{element, elements, is_ok, number, word};
 use crate::{
-    client::{Command, DataType, Reply},
+    client::{Command, DataType, Reply, data::IDS},
     history::Invocation,
     number::unquoted,
     outcome::Completion,
 };
 use serde_json::json;
-
-/// The key of the counter from which unique ids are drawn.
-const IDS: &str = "ids";
 
 pub(super) fn command(data: DataType, operation: &Invocation) -> Option<Command> {
     let (key, argument) = (word(&operation.value[0]), &operation.value[1]);

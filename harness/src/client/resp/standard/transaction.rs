@@ -2,14 +2,11 @@
 
 use super::value::{element, elements, is_ok, word};
 use crate::{
-    client::{Command, DataType, Reply},
+    client::{Command, DataType, Reply, data::READ},
     history::Invocation,
     outcome::Completion,
 };
 use serde_json::{Value, json};
-
-/// The function of a step that reads. All other steps write.
-const READ: &str = "r";
 
 pub(super) fn command(data: DataType, operation: &Invocation) -> Option<Command> {
     let step = |step: &Value| {
