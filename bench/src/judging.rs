@@ -4,7 +4,7 @@
 use harness::{
     checker::{
         Budget, Verdict,
-        linearizability::{Decision, Wanted, decide},
+        linearizability::{Decision, decide_register},
         objects::{CasRegister, Entry, NEVER, RegisterOp},
     },
     history::EventType,
@@ -72,7 +72,7 @@ impl GeneratedHistory {
     pub fn judge(&self, budget: Budget) -> Result<Judged, String> {
         let share = Budget { steps: (budget.steps / self.keys.len().max(1) as u64).max(1), ..budget };
         let start = Instant::now();
-        let decisions = parallel::map(&self.keys, |key| decide(&key.register, &key.entries, share, Wanted::Verdict).0);
+        let decisions = parallel::map(&self.keys, |key| decide_register(&key.register, &key.entries, share));
         let taken = start.elapsed();
         let (mut verdict, mut reason) = (Verdict::Valid, None);
         for (key, decision) in self.keys.iter().zip(decisions) {

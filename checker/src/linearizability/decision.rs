@@ -10,6 +10,7 @@ use super::monitors::Answer;
 use super::prospect::has_avoiders;
 use super::relevant::relevant;
 use super::search::{Found, search, search_with_foresight};
+use crate::objects::{CasRegister, RegisterOp};
 use crate::{
     Budget,
     objects::{Entry, Object, OpKind},
@@ -66,6 +67,11 @@ pub fn decide<O: Checkable>(model: &O, entries: &[Entry<O::Op>], budget: Budget,
     };
     // The search has already confirmed a violation that a monitor found, so two engines agree.
     (certified(model, entries, decision, true), steps)
+}
+
+/// [`decide`] for registers. It is compiled with this crate, so it is fast even if its caller is not optimised.
+pub fn decide_register(register: &CasRegister, entries: &[Entry<RegisterOp>], budget: Budget) -> Decision {
+    decide(register, entries, budget, Wanted::Verdict).0
 }
 
 /// Returns a violation only if its certificate is valid. `is_seconded` means that two engines found the violation,

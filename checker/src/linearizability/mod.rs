@@ -29,7 +29,7 @@ mod specification;
 pub use certificate::{Proof, certify, prove};
 pub use checkable::Checkable;
 pub use combine::combine;
-pub use decision::{Decision, Wanted, decide};
+pub use decision::{Decision, Wanted, decide, decide_register};
 pub use key::KeyVerdict;
 pub use minimal::Core;
 pub use monitors::Answer;

@@ -78,7 +78,11 @@ impl Space {
         let time_limit = Some(self.at_least(length));
         let settings = Settings { seed, workload, time_limit, nodes: Some(3), rate, ..Settings::default() };
         let (test, _) = self.planner.plan(settings).map_err(Failure::bad_input)?;
-        Ok(Proposal::new("trial", (Test { nemesis: Vec::new(), pacing: None, ..test }, Vec::new())))
+        // These trials only measure. They may be too short for each function, and no verdict rests on them.
+        Ok(Proposal::new(
+            "trial",
+            (Test { nemesis: Vec::new(), functions: Vec::new(), pacing: None, ..test }, Vec::new()),
+        ))
     }
 
     /// Returns this length, or the shortest one that the election timeout allows.

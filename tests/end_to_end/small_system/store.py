@@ -45,6 +45,9 @@ def on_disk(sync=os.fsync, folder=DATA):
                 execute(values, json.loads(line))
             except ValueError:
                 continue  # A torn write, which was not acknowledged.
+    # A kill may have left a change that is not synced. Clients must not read what a power failure can take.
+    if values and sync is os.fsync:
+        sync(log)
 
     def answer(request):
         if request["type"] != "read":
