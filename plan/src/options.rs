@@ -31,7 +31,7 @@ pub struct TestOptions {
     #[arg(long, value_name = "NAME=PATH", value_delimiter = ',')]
     #[serde(deserialize_with = "name_list")]
     pub upgrade_to: Option<Vec<String>>,
-    /// What clients do
+    /// The operations that clients perform
     #[arg(long, value_name = "NAME")]
     pub workload: Option<String>,
     /// The promise of the system, such as snapshot-isolation or eventual. Anomalies that it allows are counted, and are no violation

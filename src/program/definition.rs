@@ -78,7 +78,6 @@ fn with_defaults(test: clap::Command) -> clap::Command {
     })
 }
 
-/// What to do.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Test a cluster under faults, and write a report

@@ -1,5 +1,5 @@
-//! What a search may vary in one variant of a system, and the trials that it draws from that. An option that the user has
-//! given, or that the variant sets, is never varied.
+//! Draws the trials for one variant of a system. A search never varies an option that the user has given, or that the
+//! variant sets.
 
 use super::{Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, cause, multiple};
 use crate::{

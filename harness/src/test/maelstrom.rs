@@ -1,7 +1,7 @@
 //! The settings of nodes that speak Maelstrom's protocol on their standard input and output: the table `maelstrom` of a
 //! system file.
 
-use super::{Conventions, Test};
+use super::Conventions;
 use crate::{nearest, span::Span};
 use serde::{Deserialize, Serialize};
 use std::{
@@ -117,13 +117,6 @@ impl Default for Maelstrom {
             limits: Limits::default(),
             printed: Printed::default(),
         }
-    }
-}
-
-impl Test {
-    /// See [`Maelstrom::as_maelstrom`].
-    pub fn is_as_maelstrom(&self) -> bool {
-        self.maelstrom.as_ref().is_some_and(|nodes| nodes.as_maelstrom)
     }
 }
 

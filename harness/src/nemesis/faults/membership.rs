@@ -234,7 +234,7 @@ impl<'a> Operator<'a> {
                     let asked = self.ask(leader, &Change::Transfer(target)).await;
                     last = asked.err().unwrap_or_else(|| format!("{leader} leads"));
                 }
-                None => last = "nobody leads".to_owned(),
+                None => last = "no node leads".to_owned(),
             }
             // The old leader answers as soon as it is a follower. The new one may need a moment to learn that it leads.
             self.context.cluster.sleep(PAUSE).await;
@@ -263,7 +263,7 @@ impl<'a> Operator<'a> {
                     return Ok(());
                 }
                 Some((leader, status)) => self.next_change(&leader, &status, wanted).await,
-                None => Err("nobody leads".to_owned()),
+                None => Err("no node leads".to_owned()),
             };
             if let Err(error) = asked {
                 last = error;

@@ -43,7 +43,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.evidence.numbers.insert("bytes_dropped".to_owned(), bytes);
     fault.evidence.numbers.insert("links_cut".to_owned(), fault.links_cut.len() as u64);
     if fault.evidence.effect == Effect::Indeterminate {
-        fault.evidence.note = format!("nobody sent anything on the {} links that were cut", fault.links_cut.len());
+        fault.evidence.note = format!("no node sent anything on the {} links that were cut", fault.links_cut.len());
     }
     fault.evidence.note += &left_note(&left);
     fault.evidence.note += &chosen.note;
