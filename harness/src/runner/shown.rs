@@ -65,10 +65,12 @@ fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec
         let is_reading_transaction = operation.f == "txn" && operation.only_reads();
         kinds.entry((&operation.f, is_reading_transaction)).or_default().push(operation);
     }
-    let untried: Vec<_> = demanded.iter().filter(|name| kinds.keys().all(|(tried, _)| tried != name)).collect();
-    let untried = untried
-        .into_iter()
-        .map(|name| (format!("no `{name}` was tried, so none was tested: the run had too few operations"), is_strict));
+    // Transactions that only read do not stand for those that write.
+    let untried = demanded.iter().filter(|name| !kinds.contains_key(&(name.as_str(), false))).map(|name| {
+        let which = if name == "txn" { " that writes" } else { "" };
+        (format!("no `{name}`{which} was tried, so none was tested: the run had too few operations"), is_strict)
+    });
+    let untried = Vec::from_iter(untried);
     kinds.retain(|_, tries| tries.iter().all(|operation| operation.outcome != Outcome::Ok));
     let sentence = |((function, only_reads), tries): ((&str, bool), Vec<&Operation>)| {
         let which = match (function, only_reads) {
@@ -178,6 +180,19 @@ mod tests {
         assert_eq!(gaps(&["read", "cas"], Some(0.0), EventType::Ok), [], "clients only read at the end");
         assert!(matches!(gaps(&["read"], None, EventType::Fail)[..], [(_, true)]));
         assert!(matches!(gaps(&[], None, EventType::Fail)[..], [(_, false)]));
+    }
+
+    #[test]
+    fn transactions_that_only_read_prove_nothing() {
+        let gaps = |step: &str| {
+            let mut record = record(Vec::new(), &[(1, 2, EventType::Ok)]);
+            record.operations[0].f = "txn".into();
+            record.operations[0].input = serde_json::json!([[step, "k", null]]).into();
+            untested_operations(&record, &Test { functions: vec!["txn".to_owned()], ..Test::example() })
+        };
+        let untried = "no `txn` that writes was tried, so none was tested: the run had too few operations";
+        assert_eq!(gaps("r"), [(untried.to_owned(), true)]);
+        assert_eq!([gaps("w"), gaps("append")], [[], []]);
     }
 
     #[test]
