@@ -91,6 +91,8 @@ struct RegisterGenerator {
     /// The time of the last operation of each client. A process and its successors are one client.
     last_ns: Vec<u64>,
     has_cas: bool,
+    /// Whether a compare-and-set has succeeded. A run needs one, and a reader may be the only client that is served.
+    has_swapped: bool,
     /// Whether an unknown outcome retires keys. Without traces, a lost write is found only if nothing overwrites it.
     preserves: bool,
 }
@@ -105,6 +107,7 @@ impl RegisterGenerator {
             value: 0,
             last_ns: vec![0; test.concurrency.max(1)],
             has_cas: true,
+            has_swapped: false,
             preserves: test.pacing.is_some(),
         }
     }
@@ -119,7 +122,8 @@ impl RegisterGenerator {
     fn reads(&mut self, process: ProcessId, now_ns: u64) -> f64 {
         let client = process as usize % self.last_ns.len();
         let idle_ns = now_ns.saturating_sub(std::mem::replace(&mut self.last_ns[client], now_ns));
-        let is_reader = self.last_ns.len() > 1 && rng(self.seed, &format!("register/{process}")).random_bool(1.0 / 3.0);
+        let has_readers = self.last_ns.len() > 1 && (self.has_swapped || !self.has_cas);
+        let is_reader = has_readers && rng(self.seed, &format!("register/{process}")).random_bool(1.0 / 3.0);
         // The share of writes grows with the time since the last operation, so that a reader writes equally often at
         // any rate.
         if is_reader { 1.0 - (idle_ns as f64 / READER_WRITES_EVERY_NS).min(READER_WRITES_MAX) } else { 0.4 }
@@ -157,6 +161,7 @@ impl Generator for RegisterGenerator {
     fn complete(&mut self, completion: &Event) {
         let Some(key) = completion.value[0].as_str() else { return };
         let value = &completion.value[1];
+        self.has_swapped |= completion.f == CAS && completion.kind == EventType::Ok;
         match (completion.f.as_str(), completion.kind) {
             (READ | WRITE, EventType::Ok) => self.keys.saw(key, value),
             (CAS, EventType::Ok) => self.keys.saw(key, &value[1]),

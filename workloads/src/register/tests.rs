@@ -122,6 +122,9 @@ fn some_processes_read_most_of_the_time_and_write_once_a_second_at_any_rate() {
     const SECONDS: u64 = 100;
     for rate in [1, 50] {
         let mut generator = RegisterGenerator::new(&test(8));
+        assert!((0..10).all(|process| generator.reads(process, 0) < 0.5), "no reader before the first cas");
+        let cas = Invocation::new(CAS, json!(["k0", [1, 2]]));
+        generator.complete(&event(&cas, Completion::ok(cas.value.clone()), 0));
         let mut writes = [0u64; 10];
         for number in 0..SECONDS * rate {
             for process in 0..10 {
