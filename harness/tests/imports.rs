@@ -216,6 +216,21 @@ fn neither_the_commands_nor_the_modules_of_plan_form_a_cycle() {
 }
 
 #[test]
+fn a_cycle_is_noticed_also_through_an_exported_item() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let cycles = |last: &str| {
+        let files =
+            [("mod", "pub use a::Item;"), ("a", "use super::b;"), ("b", "use crate::commands::{c};"), ("c", last)];
+        for (name, code) in files {
+            fs::write(folder.path().join(format!("{name}.rs")), code).expect("a file");
+        }
+        in_cycles(folder.path().to_str().expect("a path"), "commands::")
+    };
+    assert_eq!(cycles("use std::fs;"), [""; 0]);
+    assert_eq!(cycles("use super::Item;"), ["a", "b", "c"]);
+}
+
+#[test]
 fn what_is_known_of_one_system_stands_in_its_own_module() {
     let workspace = workspace();
     let mut offences = Vec::new();

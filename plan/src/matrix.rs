@@ -37,6 +37,7 @@ pub fn matrix(options: &TestOptions, times: u32) -> Result<Vec<Proposal>, String
                     nemesis: nemesis.as_ref().map(|names| names.split('+').map(str::to_owned).collect()),
                     ..TestOptions::default()
                 })?;
+                promise::workload(&test).map(|workload| offered(workload, &*planner.system)).transpose()?;
                 let nemesis = nemesis.clone().unwrap_or_else(|| "schedule".to_owned());
                 cells.push(Proposal { label: format!("{nemesis}, {}", test.workload), nemesis, test, faults });
             }
@@ -147,6 +148,7 @@ mod tests {
     fn wrong_names_and_parts_are_refused() {
         assert!(tests("--nemesis kill+partitoin").expect_err("a typo").contains("did you mean `partition`"));
         assert!(tests("--workload register,sett").expect_err("a typo").contains("`set`"));
+        assert!(tests("--system etcd --workload set,session").expect_err("no sessions").ends_with("does not offer"));
         for part in ["0/3", "slice:4/3", "1", "slice:1", "1/0"] {
             assert!(part.parse::<Slice>().expect_err("no part").contains("1/3"), "{part}");
         }

@@ -110,10 +110,9 @@ impl Run {
         let Some(test) = &self.test else { return "a run without a plan (no test.json)".into() };
         let nemesis = if test.nemesis.is_empty() { "no faults".to_owned() } else { test.nemesis.join(", ") };
         let length = crate::text::duration(test.time_limit_ms.saturating_mul(1_000_000));
-        let mut line = format!(
-            "{} · {} · {nemesis} · {} nodes · {} clients · {length}",
-            test.system, test.workload, test.nodes, test.concurrency
-        );
+        let nodes = crate::text::plural(test.nodes as u64, "node", "nodes");
+        let clients = crate::text::plural(test.concurrency as u64, "client", "clients");
+        let mut line = format!("{} · {} · {nemesis} · {nodes} · {clients} · {length}", test.system, test.workload);
         for (role, nodes) in test.nodes_by_role().into_iter().filter(|_| test.roles.len() > 1) {
             line += &format!(" · {}: {}", role.name, nodes.join(" "));
         }

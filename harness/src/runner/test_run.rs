@@ -31,6 +31,7 @@ use crate::{
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
     system::{self, Profile, System},
     test::{KeepData, NetworkKind, Pacing, Test},
+    words::plural,
     workload::Workload,
     world::{UnexpectedExit, WorldError},
 };
@@ -258,9 +259,10 @@ pub fn summary(test: &Test) -> String {
     let roles = test.nodes_by_role().into_iter().map(|(role, nodes)| format!("{} {}", role.name, nodes.join(" ")));
     let roles =
         if test.roles.len() > 1 { format!(" ({})", roles.collect::<Vec<_>>().join(", ")) } else { String::new() };
-    let (nodes, clients) = (test.nodes, test.concurrency);
+    let (nodes, clients) =
+        (plural(test.nodes as u64, "node", "nodes"), plural(test.concurrency as u64, "client", "clients"));
     let more = if test.pacing == Some(Pacing::Open) { OR_MORE } else { "" };
-    format!("{system} · {workload} · {nemesis} · {nodes} nodes{roles} · {clients} clients · {limit}{more}")
+    format!("{system} · {workload} · {nemesis} · {nodes}{roles} · {clients} · {limit}{more}")
 }
 
 /// The data that all phases of a run use.
