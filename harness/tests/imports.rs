@@ -409,7 +409,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // The setting for operations per second.
     ("harness/src/search/space.rs", "rate"),
     ("plan/src/reproduce.rs", "rate"),
-    // The clients, as an end of links or as a column.
+    // The clients, as an end of links, as a column or in a count.
+    ("harness/src/runner/test_run.rs", "clients"),
+    ("reports/src/run.rs", "clients"),
     ("harness/src/net/switch/mod.rs", "clients"),
     ("reports/src/html/messages.rs", "clients"),
     ("bench/src/experiment", "clients"),

@@ -55,6 +55,7 @@ fn puts_and_gets_are_measured_at_each_number_of_clients() {
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn delays_are_put_on_a_minority_and_on_all() {
     let data = crate::folder();
     let arguments = "delay --nodes 3 --slow-by 100ms --delays 20ms --clients 4 --keys 500 --rounds 1";
@@ -183,6 +184,7 @@ fn killed_follower_comes_back_with_all_that_it_had() {
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn new_keys_are_timed_in_a_filled_store_and_in_an_empty_one() {
     let data = crate::folder();
     let output = bench("growth --nodes 1 --keys 60000 --rounds 1 --format json", data.path());

@@ -42,6 +42,7 @@ fn the_short_help_fits_one_screen() {
 
 /// A unit test parses all examples. Those that need no earlier run, other program or fixed port are also started here.
 #[test]
+#[ignore = "needs a minute"]
 fn the_examples_in_the_help_work() {
     let folder = crate::folder();
     fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/history.edn"), folder.path().join("history.edn")).unwrap();

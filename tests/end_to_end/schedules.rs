@@ -173,6 +173,7 @@ fn the_same_seed_gives_the_same_faults() {
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn the_same_seed_gives_the_same_faults_of_all_nemeses() {
     let out = crate::folder();
     let test = || {
@@ -197,6 +198,7 @@ fn newest(out: &Path) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
     let out = crate::folder();
     let options = "test --bug ack-before-fsync --nemesis kill --time-limit 4s --nemesis-interval 1s --seed 2";

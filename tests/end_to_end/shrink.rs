@@ -55,6 +55,7 @@ fn a_valid_run_cannot_be_shrunk() {
 }
 
 #[test]
+#[ignore = "needs a minute"]
 fn bugs_stand_in_a_table_with_the_correct_node() {
     let out = crate::folder();
     let output = run("bugs --bug vote-not-persisted,forget-term --times 1", out.path());

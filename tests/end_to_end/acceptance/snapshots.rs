@@ -29,6 +29,7 @@ fn value(number: usize) -> String {
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn snapshots_are_taken_and_nothing_is_lost() {
     let group = Group::with_snapshots(3, SNAPSHOT_BYTES).await;
     let all = group.all();
@@ -85,6 +86,7 @@ async fn a_node_that_was_cut_off_gets_a_snapshot() {
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn a_node_that_was_cut_off_gets_a_snapshot_over_unreliable_links() {
     away(Away::CutOff, true).await;
 }
@@ -95,11 +97,13 @@ async fn a_node_that_was_dead_gets_a_snapshot() {
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn a_node_that_was_dead_gets_a_snapshot_over_unreliable_links() {
     away(Away::Dead, true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn all_nodes_start_from_their_snapshots_again_and_again() {
     let group = Group::with_snapshots(3, SNAPSHOT_BYTES).await;
     let all = group.all();

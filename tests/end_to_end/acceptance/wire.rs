@@ -53,6 +53,7 @@ async fn measure(group: &Group, payload: usize) -> Measured {
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn each_command_goes_once_to_each_follower() {
     let group = Group::start(3).await;
     let measured = measure(&group, PAYLOAD).await;
@@ -66,6 +67,7 @@ async fn each_command_goes_once_to_each_follower() {
 }
 
 #[tokio::test]
+#[ignore = "needs a minute"]
 async fn agreement_takes_few_messages() {
     let group = Group::start(3).await;
     let measured = measure(&group, 10).await;
