@@ -57,7 +57,7 @@ pub fn history_lines(out: &Path) -> usize {
     std::fs::read_to_string(out.join("latest/history.jsonl")).map_or(0, |text| text.lines().count())
 }
 
-fn signal(child: &Child, signal: Signal) {
+pub fn signal(child: &Child, signal: Signal) {
     kill(Pid::from_raw(child.id() as i32), signal).expect("the program is running");
 }
 

@@ -2,7 +2,7 @@
 //! under test.
 
 use super::{
-    endings::{history_lines, wait_for},
+    endings::{history_lines, signal, wait_for},
     latest, processes_of, results, stderr, stdout, whitewater,
 };
 use harness::store::read_history;
@@ -87,18 +87,20 @@ fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
     let program = out.path().join("whitewater");
     fs::copy(env!("CARGO_BIN_EXE_whitewater"), &program).unwrap();
     let mut command = Command::new(&program);
-    command.args(["test", "--nemesis", "kill", "--nemesis-interval", "1s", "--time-limit", "4s", "--out"]);
-    let child = command.arg(out.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    command.args(["test", "--nemesis", "kill", "--nemesis-interval", "1s", "--time-limit", "5m", "--rate", "150"]);
+    let child = command.arg("--out").arg(out.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     wait_for("a history", || history_lines(out.path()) > 50);
     fs::remove_file(&program).unwrap();
     fs::copy("/bin/false", &program).unwrap();
-    wait_for("a node that was killed", || {
-        fs::read_to_string(out.path().join("latest/history.jsonl")).unwrap().contains("heal-kill")
-    });
-    let nodes = processes_of(out.path());
-    assert!(nodes.iter().any(|command| command.contains("whitewater node --name")), "{nodes:?}");
+    let restarts = || fs::read_to_string(out.path().join("latest/history.jsonl")).unwrap().matches("heal-kill").count();
+    let before = restarts();
+    wait_for("nodes that were killed since then", || restarts() > before + 1);
+    // The next fault may have killed all nodes.
+    wait_for("a node", || processes_of(out.path()).iter().any(|command| command.contains("whitewater node --name")));
+    signal(&child, nix::sys::signal::SIGINT);
     let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    assert_eq!(output.status.code(), Some(130), "{}\n{}", stdout(&output), stderr(&output));
+    assert_eq!(results(&latest(out.path()))["verdict"], "valid");
 }
 
 #[test]
