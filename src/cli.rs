@@ -325,6 +325,9 @@ pub struct ReplayOptions {
     /// The number of runs
     #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub times: u32,
+    /// For a deterministic run: stop all nodes at this time of the report, such as 2.5s, to read their files or attach a debugger
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["times", "targets", "file_system"])]
+    pub stop_at: Option<Span>,
     /// Which nodes the faults hit
     #[arg(long, value_name = "WHOM", default_value = "recorded")]
     pub targets: ReplayTargets,
@@ -401,6 +404,9 @@ pub struct BugsOptions {
     /// How the nodes are connected, as for `test`
     #[arg(long, value_name = "KIND", default_value = "proxies")]
     pub network: NetworkKind,
+    /// Run each test in a simulation, as for `test`
+    #[arg(long)]
+    pub deterministic: bool,
     /// The number of runs with each bug. Each run is also done once without the bug
     #[arg(long, value_name = "N", default_value = "10", value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub times: u32,

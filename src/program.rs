@@ -79,6 +79,7 @@ fn dispatch(chosen: Command) -> Result<u8, Failure> {
         Command::Doctor(options) => commands::doctor::run(&options).map(Exit::code),
         Command::Completions(options) => Ok(commands::completions::run(&options, command()).code()),
         Command::Man(options) => commands::completions::write_manual(&options, command()).map(Exit::code),
+        Command::Simulate(options) => commands::simulate::run(&options).map(Exit::code),
         Command::Node(arguments) => commands::node::run(arguments),
     }
 }

@@ -47,6 +47,10 @@ impl RunDir {
     pub fn schedule(&self) -> PathBuf {
         self.0.join("schedule.json")
     }
+    /// The inputs and the fingerprint of a deterministic run.
+    pub fn simulation(&self) -> PathBuf {
+        self.0.join("simulation.json")
+    }
     /// Returns the path of the events of the nodes. Only the trials of a search have it.
     pub fn events(&self) -> PathBuf {
         self.0.join("events.json")

@@ -78,6 +78,9 @@ pub struct Test {
     /// The kind of network between the nodes.
     #[serde(default)]
     pub network: NetworkKind,
+    /// Whether the test runs in a simulation, where the seed decides everything, and all times are virtual.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deterministic: bool,
     /// What a power failure may take from the disks that the harness serves.
     #[serde(default = "FileSystem::unnamed")]
     pub file_system: FileSystem,
@@ -313,6 +316,15 @@ impl Test {
         self.maelstrom.as_deref().map_or_else(usual, Maelstrom::conventions)
     }
 
+    /// Returns the lines of the nodes that the run prints.
+    pub(crate) fn printed(&self) -> Printed {
+        self.maelstrom.as_ref().map(|nodes| nodes.printed).unwrap_or_default()
+    }
+
+    pub(crate) fn set_printed(&mut self, printed: Printed) {
+        self.maelstrom.iter_mut().for_each(|nodes| nodes.printed = printed);
+    }
+
     /// See [`Conventions::demands_service`].
     pub fn demands_service(&self) -> bool {
         self.conventions().demands_service
@@ -321,6 +333,14 @@ impl Test {
     /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
     pub(crate) fn has_probes(&self) -> bool {
         !self.is_idle() && self.conventions().allows_probes
+    }
+
+    /// # Errors
+    /// If the times of a run say nothing about the speed of the system.
+    pub fn check_real_time(&self) -> Result<(), String> {
+        let refusal =
+            "the speed of a deterministic run cannot be compared: its times are virtual, and computing takes none";
+        if self.deterministic { Err(refusal.to_owned()) } else { Ok(()) }
     }
 
     /// Returns whether clients do nothing until the final reads.

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "as_text crash future lock machine mask memory nearest number parallel pattern program seed shell span statistics threads view words";
+const HELPERS: &str = "as_text copy crash future lock machine mask memory nearest number parallel pattern program seed shell span statistics threads view words";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -35,7 +35,8 @@ const HARNESS: &[(&str, &str)] = &[
         "runner",
         "checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
-    ("doctor", "checker client clock cluster history runner store system test workload world"),
+    ("simulation", "checker exit nemesis runner store test world"),
+    ("doctor", "checker client clock cluster exit history runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test"),
     ("search", "checker disk exit history nemesis series shrink store system test"),

@@ -66,6 +66,10 @@ pub struct TestOptions {
     /// How the nodes are connected: through `proxies`, or in a `sandbox` in which each node has an IP address of its own [default: proxies, if the system can use them]
     #[arg(long, value_name = "KIND")]
     pub network: Option<NetworkKind>,
+    /// Run all programs in a simulation, on virtual time, so that a seed always gives the same run
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
+    pub deterministic: bool,
     /// The file system whose losses a power failure imitates, for all systems but `raft`: `ext4` loses the least, `ordered` more, and `posix` the most
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
@@ -181,7 +185,7 @@ macro_rules! for_all_settings {
 
 for_all_settings! {
     system binary upgrade_to workload consistency may_lose_commits nemesis skip_faults role process schedule variant
-    network file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
+    network deterministic file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
     end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
     snapshot_bytes reads max_elections seed bug config out keep_data
 }

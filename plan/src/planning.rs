@@ -107,6 +107,7 @@ pub(crate) fn validated(
         keep_data: settings.keep_data.expect(BUILT_IN),
         workload: workload.to_owned(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
+        deterministic: settings.deterministic,
         may_lose_commits: settings.may_lose_commits,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,

@@ -87,9 +87,11 @@ impl Recipe {
         self.test_options().ok().and_then(|options| options.workload).unwrap_or_else(|| REGISTER.to_owned())
     }
 
-    /// Returns what connects the nodes.
-    pub fn network(&self) -> NetworkKind {
-        self.test_options().ok().and_then(|options| options.network).unwrap_or_default()
+    /// Returns the options that say where the nodes run, each after a space, unless they have their defaults.
+    pub fn world(&self) -> String {
+        let options = self.test_options().unwrap_or_default();
+        let network = (options.network == Some(NetworkKind::Sandbox)).then_some(" --network sandbox");
+        network.into_iter().chain(options.deterministic.then_some(" --deterministic")).collect()
     }
 
     /// Returns a short description of the faults, followed by the workload if it is not `register`.

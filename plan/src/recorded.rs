@@ -4,6 +4,7 @@ use crate::{planning, schedule::ScheduleFile};
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
+    simulation::Record,
     store::{RunDir, folder_of, missing, read_json, read_text},
     test::Test,
 };
@@ -66,6 +67,18 @@ impl Recorded {
     pub fn results(&self) -> Result<&Results, String> {
         let missing = || format!("{} ended before it was judged: it has no results.json", self.folder.display());
         self.results.as_ref().ok_or_else(missing)
+    }
+
+    /// Returns the test and the faults of a replay. Those of a deterministic run are exactly its own.
+    ///
+    /// # Errors
+    /// As for [`Recorded::plan`].
+    pub fn again(&self, targets: Targets) -> Result<(Test, Vec<PlannedFault>), String> {
+        let test = Test { replay_of: Some(self.folder.clone()), ..self.test.clone() };
+        match test.deterministic && targets == Targets::Recorded {
+            true => Record::read(&RunDir::new(self.folder.as_path()))?.test(&test),
+            false => Ok((test, self.plan(targets)?)),
+        }
     }
 
     /// Returns the faults of the run, to inject them again. `targets` determines which nodes and links they hit then.

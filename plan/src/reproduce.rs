@@ -70,6 +70,7 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
         ("max_elections", test.elections_max.map(|most| most.to_string()).unwrap_or_default()),
         ("keep_data", test.keep_data.name().to_owned()),
         ("seed", test.seed.to_string()),
+        ("deterministic", test.deterministic.to_string()),
         ("may_lose_commits", test.may_lose_commits.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),

@@ -40,7 +40,7 @@ pub struct Change {
 impl Previous {
     /// Finds the last valid run of the same plan among the folders beside that of the run.
     pub fn find(run: &Run) -> Option<Previous> {
-        let plan = plan(run.test.as_ref()?);
+        let plan = plan(run.test.as_ref().filter(|test| test.check_real_time().is_ok())?);
         let own = run.dir.path().canonicalize().ok()?;
         let (folder, own) = (own.parent()?, own.file_name()?);
         let names = fs::read_dir(folder).ok()?.flatten().map(|entry| entry.file_name());

@@ -113,6 +113,7 @@ impl Run {
         let nodes = crate::text::plural(test.nodes as u64, "node", "nodes");
         let clients = crate::text::plural(test.concurrency as u64, "client", "clients");
         let mut line = format!("{} · {} · {nemesis} · {nodes} · {clients} · {length}", test.system, test.workload);
+        line.extend(test.deterministic.then_some(" · deterministic: all times are virtual"));
         for (role, nodes) in test.nodes_by_role().into_iter().filter(|_| test.roles.len() > 1) {
             line += &format!(" · {}: {}", role.name, nodes.join(" "));
         }
@@ -133,6 +134,20 @@ impl Run {
         let results = self.results.as_ref().map(|results| results.reproduce.as_str());
         let test = self.test.as_ref().map(|test| test.reproduce.as_str());
         results.filter(|command| !command.is_empty()).or(test).filter(|command| !command.is_empty())
+    }
+
+    /// Returns the words that have started the program of this run.
+    pub(crate) fn program(&self) -> &str {
+        let started = self.reproduce().unwrap_or_default();
+        let end =
+            [" maelstrom test ", " test ", " replay "].into_iter().filter_map(|command| started.find(command)).min();
+        end.map_or("whitewater", |end| &started[..end])
+    }
+
+    /// Returns the command that stops a replay at a time, if the run is deterministic. `name` is its quoted folder.
+    pub(crate) fn stop_command(&self, name: &str, time: Option<u64>) -> Option<String> {
+        let time = time.filter(|_| self.test.as_ref().is_some_and(|test| test.deterministic))?;
+        Some(format!("{} replay {name} --stop-at {:.6}s", self.program(), time as f64 / 1e9))
     }
 
     /// Returns whether a node has reported a term. A system without terms reports 0.

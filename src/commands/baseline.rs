@@ -50,6 +50,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let baseline = &options.comparison.baseline;
     let planner = Planner::new(&options.test).map_err(Failure::bad_input)?;
     let (first, _) = planner.plan(&TestOptions::default()).map_err(Failure::bad_input)?;
+    first.check_real_time().map_err(Failure::bad_input)?;
     let earlier = match baseline.as_slice() {
         [folder] if Path::new(folder).is_dir() => Some(read_runs(Path::new(folder)).map_err(Failure::bad_input)?),
         _ => None,

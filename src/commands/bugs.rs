@@ -28,10 +28,19 @@ pub fn run(options: &BugsOptions) -> Result<Exit, Failure> {
         return search_all(options, &bugs);
     }
     let workloads = registry::WORKLOADS.find_all("workload", &options.workload).map_err(Failure::bad_input)?;
-    let &BugsOptions { seed, times, replays, network, .. } = options;
-    enter_network(network)?;
-    let runs =
-        Runs { seed, times, replays, network, out: folder(&options.out, "bugs")?, tell_correct: remember_violation };
+    let &BugsOptions { seed, times, replays, network, deterministic, .. } = options;
+    if !options.deterministic {
+        enter_network(network)?;
+    }
+    let runs = Runs {
+        seed,
+        times,
+        replays,
+        network,
+        deterministic,
+        out: folder(&options.out, "bugs")?,
+        tell_correct: remember_violation,
+    };
     let rows = runs.measure(&mut series(Keep::Nothing, options.jobs.unwrap_or(1))?, &bugs, &workloads)?;
     options.format.print(&rows, || bugs::table(&rows))?;
     if rows.iter().flat_map(|row| row.with_bug.iter().chain(&row.correct)).any(|run| run.folder.is_some()) {
@@ -53,11 +62,19 @@ struct Row {
 /// Lets `search` look for each bug, and prints the table. Returns [`Exit::Nothing`] if a bug was not found.
 fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
     let network = if options.black_box { NetworkKind::Sandbox } else { options.network };
-    enter_network(network)?;
+    if !options.deterministic {
+        enter_network(network)?;
+    }
     let (out, mut rows) = (folder(&options.out, "bugs")?, Vec::new());
     for (bug, seed) in bugs.iter().zip((0..).map(|number: u64| options.seed.wrapping_add(number << 16))) {
         let blind = bugs::blind_options(bug).map_err(Failure::trouble)?;
-        let test = TestOptions { network: Some(network), seed: Some(seed), out: Some(out.join(bug)), ..blind };
+        let test = TestOptions {
+            network: Some(network),
+            deterministic: options.deterministic,
+            seed: Some(seed),
+            out: Some(out.join(bug)),
+            ..blind
+        };
         let &BugsOptions { budget, black_box, jobs, format, .. } = options;
         let (state, _) =
             search(&SearchOptions { budget, accept: None, resume: None, black_box, jobs, slice: None, test, format })?;

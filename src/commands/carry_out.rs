@@ -3,16 +3,17 @@
 
 use crate::{
     Failure,
-    exit::Exit,
     interrupt::{self, is_interrupted},
 };
 use harness::{
+    checker::Results,
     future::BoxFuture,
     machine::Mend,
     nemesis::PlannedFault,
     runner::{self, Observer, RunError},
     series::{Ended, Host, Keep, Series},
     shell::quote,
+    simulation,
     store::{RunDir, new_folder},
     test::{NetworkKind, Test},
     world::sandbox,
@@ -42,6 +43,11 @@ pub fn enter_network(network: NetworkKind) -> Result<(), Failure> {
         NetworkKind::Proxies | NetworkKind::Pipes => Ok(()),
         NetworkKind::Sandbox => sandbox::enter().map_err(Failure::trouble),
     }
+}
+
+/// As [`enter_network`], for a test. A deterministic one has its sandbox in its simulation.
+pub fn enter_world(test: &Test) -> Result<(), Failure> {
+    if test.deterministic { Ok(()) } else { enter_network(test.network) }
 }
 
 /// Checks that the output folder is writable. So a wrong `--out` is reported as bad input before a cluster is started.
@@ -95,14 +101,11 @@ impl Host for Program {
     ) -> BoxFuture<'static, Ended> {
         let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
         Box::pin(async move {
-            let system = system_file::system(&test).map_err(|error| (Exit::BadInput, error))?;
-            let workload = promise::workload(&test);
-            let workload = workload.ok_or_else(|| (Exit::BadInput, "the workload has no constructor".to_owned()))?;
-            let ended = runner::run(test, system, workload, faults, console.as_slice(), interrupt).await;
-            ended.map_err(|error| match error {
-                RunError::Refused(refusal) => (Exit::BadInput, refusal),
-                error => (Exit::Trouble, Failure::trouble(error).text),
-            })
+            let ended = match test.deterministic {
+                true => simulation::run(test, &faults, console.as_slice(), interrupt).await,
+                false => run_here(test, faults, console, interrupt).await,
+            };
+            ended.map_err(|Failure { exit, text }| (exit, text))
         })
     }
 
@@ -113,6 +116,22 @@ impl Host for Program {
     fn render(&self, run: &RunDir) {
         render(run);
     }
+}
+
+/// Runs a test in this process.
+pub async fn run_here(
+    test: Test,
+    faults: Vec<PlannedFault>,
+    observer: Option<Arc<dyn Observer>>,
+    interrupt: watch::Receiver<bool>,
+) -> Result<(Results, RunDir), Failure> {
+    let system = system_file::system(&test).map_err(Failure::bad_input)?;
+    let workload =
+        promise::workload(&test).ok_or_else(|| Failure::bad_input("the workload has no constructor".to_owned()))?;
+    runner::run(test, system, workload, faults, observer.as_slice(), interrupt).await.map_err(|error| match error {
+        RunError::Refused(refusal) => Failure::bad_input(refusal),
+        error => Failure::trouble(error),
+    })
 }
 
 /// Renders the report of a run. Errors are only printed as warnings, because they must not change the verdict.

@@ -12,7 +12,7 @@ use std::{cell::Cell, fs, path::PathBuf};
 /// Options of `doctor`.
 #[derive(Debug, clap::Args)]
 pub struct DoctorOptions {
-    /// Start this system, and try each of its operations and actions, a restart and a fail-over once
+    /// Start this system, and try each of its operations and actions, a restart and a fail-over once, and whether it is deterministic
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
     /// The variant of the system's settings, as for `test`
@@ -58,8 +58,14 @@ fn system(DoctorOptions { system, variant, nodes, out }: &DoctorOptions) -> Resu
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
     let is_wrong = Cell::new(false);
     let is_complete = interruptible(async |mut interrupt| {
+        let steps = async {
+            Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)).await;
+            if !is_wrong.get() {
+                print(&doctor::determinism(&test, &run).await);
+            }
+        };
         tokio::select! {
-            () = Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)) => Ok(true),
+            () = Box::pin(steps) => Ok(true),
             _ = interrupt.wait_for(|interrupt| *interrupt) => Ok(false),
         }
     })?;

@@ -24,6 +24,7 @@ pub mod report;
 pub mod search;
 pub mod serve;
 pub mod shrink;
+pub mod simulate;
 pub mod test;
 pub mod test_all;
 pub mod up;

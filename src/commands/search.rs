@@ -1,6 +1,6 @@
 //! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
 
-use super::carry_out::{enter_network, folder, render, series, writable};
+use super::carry_out::{enter_world, folder, render, series, writable};
 use crate::{
     Failure,
     cli::{Format, MergeOptions},
@@ -77,7 +77,7 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     if options.resume.is_none() {
         writable(usual)?;
     }
-    enter_network(usual.network)?;
+    enter_world(usual)?;
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
     let limits = (options.budget.0, options.jobs.map(usize::from));
     let mut search = Search::new(&variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;

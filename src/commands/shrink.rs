@@ -1,7 +1,7 @@
 //! `whitewater shrink`: searches for the smallest schedule that still causes a run's violation.
 
 use super::{
-    carry_out::{enter_network, render, series, writable},
+    carry_out::{enter_world, render, series, writable},
     print,
 };
 use crate::{
@@ -55,7 +55,7 @@ type Found = Result<(ShrinkResult, Option<RunDir>), String>;
 pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     let (mut shrinking, name) = prepare(options).map_err(Failure::bad_input)?;
     writable(&shrinking.test)?;
-    enter_network(shrinking.test.network)?;
+    enter_world(&shrinking.test)?;
     let folder = new_folder(&shrinking.test.out, &name).map_err(Failure::trouble)?;
     let wanted = Vec::from_iter(shrinking.wanted.iter().map(ToString::to_string)).join(" or ");
     eprintln!("seed {} · {} · looking for {wanted}", shrinking.test.seed, shrinking.whole());

@@ -2,7 +2,7 @@
 
 use super::{
     baseline,
-    carry_out::{Program, enter_network, interruptible, render, writable},
+    carry_out::{Program, enter_world, interruptible, render, writable},
 };
 use crate::{
     Failure,
@@ -19,7 +19,7 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     }
     let (test, plan) = plan::plan(&options.test).map_err(Failure::bad_input)?;
     writable(&test)?;
-    enter_network(test.network)?;
+    enter_world(&test)?;
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
     let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
     // The verdict is printed first, because rendering the report takes a while.

@@ -1,7 +1,7 @@
 //! `whitewater test-all`: tests every workload with every nemesis, with one seed after the other. Writes a table and a
 //! JUnit file of the results.
 
-use super::carry_out::{enter_network, folder, series};
+use super::carry_out::{enter_world, folder, series};
 use crate::{
     Failure,
     cli::{Format, TestAllOptions},
@@ -20,7 +20,7 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
     let all = plan::matrix(&options.test, options.times).map_err(Failure::bad_input)?;
     let total = all.len();
     let mut cells = options.slice.select(all).map_err(Failure::bad_input)?;
-    enter_network(cells[0].test.network)?;
+    enter_world(&cells[0].test)?;
     // The runs have a folder of their own, so that `compare` can read them as one group.
     let out = folder(&cells[0].test.out, "test-all")?;
     cells.iter_mut().for_each(|cell| cell.test.out.clone_from(&out));

@@ -133,6 +133,9 @@ pub enum Command {
     Completions(cli::CompletionsOptions),
     /// Write a manual page for each command
     Man(cli::ManOptions),
+    /// Run a part of a deterministic test
+    #[command(name = harness::simulation::COMMAND, hide = true)]
+    Simulate(commands::simulate::SimulateOptions),
     /// Run one node of the Raft key-value store
     Node(node::server::Arguments),
 }

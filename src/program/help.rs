@@ -79,7 +79,17 @@ const OPTIONS: &[(&str, &[&str])] = &[
     ),
     (
         "Nodes",
-        &["variant", "network", "file_system", "election_timeout", "heartbeat", "snapshot_bytes", "reads", "bug"],
+        &[
+            "variant",
+            "network",
+            "deterministic",
+            "file_system",
+            "election_timeout",
+            "heartbeat",
+            "snapshot_bytes",
+            "reads",
+            "bug",
+        ],
     ),
     ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections", "may_lose_commits"]),
     ("Settings and results", &["config", "out", "keep_data", "format"]),
@@ -127,13 +137,18 @@ pub fn with_groups(command: clap::Command) -> clap::Command {
         })
     });
     let is_other = |name: &&str| BRIEF_COMMANDS.iter().all(|(brief, _)| brief != name);
-    let others: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).filter(is_other).collect();
+    let others: Vec<&str> = names(&command).filter(is_other).collect();
     let brief: String = BRIEF_COMMANDS.iter().map(|(name, about)| format!("  {name:10}{about}\n")).collect();
     let brief = format!("{brief}{}", beside("  others:   ", &others.join(", ")));
     let groups = groups(&command);
     let command = command.before_help(brief).before_long_help(groups);
     command
         .help_template("{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}Options:\n{options}{after-help}")
+}
+
+/// Returns the commands that are meant for users.
+fn names(command: &clap::Command) -> impl Iterator<Item = &str> {
+    command.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name)
 }
 
 fn groups(command: &clap::Command) -> String {
@@ -179,7 +194,7 @@ mod tests {
     #[test]
     fn every_command_has_a_group_and_an_example_that_is_accepted() {
         let command = Cli::command();
-        let known: BTreeSet<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
+        let known: BTreeSet<&str> = names(&command).collect();
         let grouped = || COMMANDS.iter().flat_map(|(_, commands)| *commands);
         assert_eq!(grouped().map(|(name, _)| *name).collect::<BTreeSet<_>>(), known);
         for (name, example) in grouped() {

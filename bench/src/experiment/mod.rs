@@ -4,6 +4,7 @@
 
 mod check;
 mod delay;
+mod deterministic;
 mod election;
 mod growth;
 mod histories;
@@ -61,6 +62,7 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
         Some(Experiment::Switch(options)) => pair::run(options, Wiring::Switch).await,
         Some(Experiment::Disks(options)) => pair::run(options, Wiring::SwitchAndDisks).await,
         Some(Experiment::Pipes(options)) => pipes::run(options).await,
+        Some(Experiment::Deterministic(options)) => deterministic::run(options).await,
         Some(Experiment::RingNode { .. }) => Err(Failure::bad_input("a node of a ring measures nothing")),
     }
 }

@@ -39,6 +39,8 @@ pub enum Experiment {
     Disks(PairOptions),
     /// Measure how many messages the network of Maelstrom nodes carries, and how exact its latency is
     Pipes(PipesOptions),
+    /// Compare the processor time and the wall time of a test with and without --deterministic
+    Deterministic(DeterministicOptions),
     /// Run one node of `bench pipes`
     #[command(hide = true)]
     RingNode { own: usize, next: usize, messages: usize },
@@ -53,6 +55,17 @@ pub struct PipesOptions {
     /// How often to measure; the result is the median
     #[arg(long, value_name = "N", default_value = "5")]
     pub rounds: NonZeroUsize,
+}
+
+/// Options of `bench deterministic`.
+#[derive(Debug, Args)]
+pub struct DeterministicOptions {
+    /// How often to run both tests, with the seeds 1, 2, ...; the result is the median
+    #[arg(long, value_name = "N", default_value = "3")]
+    pub rounds: NonZeroUsize,
+    /// Options of `test`, such as `-- --system etcd --rate 100`
+    #[arg(last = true, value_name = "OPTIONS")]
+    pub test: Vec<String>,
 }
 
 /// Options of every measurement.

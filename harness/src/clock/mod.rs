@@ -5,6 +5,8 @@
 //!
 //! The kernel keeps the true time. A program that tells it until when to wait would wait too long or not at all, so a
 //! tracer (`tracer.rs`) translates such deadlines (`deadline.rs`). Waits for a length of time keep their true length.
+//!
+//! In a simulation, the simulator has the clocks, and all waits follow them.
 
 mod code;
 mod deadline;
@@ -13,7 +15,6 @@ mod halted;
 mod node_clock;
 mod probe;
 mod readers;
-mod relation;
 mod timed_call;
 mod times;
 mod tracee;
@@ -23,6 +24,7 @@ mod vdso;
 pub use node_clock::NodeClock;
 
 use nix::time::{ClockId, clock_gettime};
+use simulator::{RIGHT_RATE, Relation};
 
 /// Whether the harness can change clocks on this processor.
 pub const IS_SUPPORTED: bool = cfg!(target_arch = "x86_64");

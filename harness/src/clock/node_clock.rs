@@ -1,15 +1,12 @@
 //! The clock of a node, which all its processes read.
 
-use super::{
-    halted, probe, read_ns,
-    relation::{RIGHT_RATE, Relation},
-    tracer::Tracer,
-    vdso::Vdso,
-};
+use super::{RIGHT_RATE, Relation, halted, probe, read_ns, tracer::Tracer, vdso::Vdso};
 use crate::{lock, threads::has_ended};
 use nix::time::ClockId;
+use simulator::{Clock, guest};
 use std::{
     io,
+    net::Ipv4Addr,
     process::Command,
     sync::{
         Arc, Mutex,
@@ -27,14 +24,39 @@ const LOADING_STEP: Duration = Duration::from_micros(50);
 /// The clock of a node. It stays as it is when the node is started again. When it is dropped, the processes that it follows
 /// are killed, and others keep the clock that they have.
 pub struct NodeClock {
-    vdso: Vdso,
     /// Used only while the state is locked.
-    tracer: Tracer,
+    means: Means,
     /// Returns the processes of the node.
     processes: Box<dyn Fn() -> Vec<u32> + Send + Sync>,
     /// Whether the tracer follows the processes, so that they need not be looked for.
     is_following: AtomicBool,
     state: Mutex<State>,
+}
+
+/// The means by which the processes of a node get their time.
+enum Means {
+    Tracer(Tracer, Vdso),
+    /// The clocks of the host with this address.
+    Simulator(Ipv4Addr),
+}
+
+impl Means {
+    fn change(&self, state: &State) -> io::Result<()> {
+        match self {
+            Means::Tracer(tracer, _) => tracer.change(state.wall, state.monotonic_rate),
+            Means::Simulator(host) => guest::set_clocks(*host, state.wall, state.monotonic_rate),
+        }
+    }
+
+    /// Returns the deviations of the wall clock and of the monotonic clock, in ns.
+    fn measure(&self) -> io::Result<[i64; 2]> {
+        match self {
+            Means::Tracer(tracer, _) => probe::measure(|pid| tracer.adopt(pid)),
+            &Means::Simulator(host) => {
+                Ok([guest::deviation_ns(host, Clock::Wall)?, guest::deviation_ns(host, Clock::Monotonic)?])
+            }
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -56,8 +78,12 @@ impl NodeClock {
     /// Returns an error if clocks cannot be changed on this machine, or if a thread cannot be started.
     pub fn create(processes: impl Fn() -> Vec<u32> + Send + Sync + 'static) -> io::Result<Arc<NodeClock>> {
         let (vdso, processes, state) = (Vdso::read()?, Box::new(processes), Mutex::new(RIGHT));
-        let clock =
-            Arc::new(NodeClock { tracer: Tracer::start(&vdso)?, vdso, processes, is_following: false.into(), state });
+        let clock = Arc::new(NodeClock {
+            means: Means::Tracer(Tracer::start(&vdso)?, vdso),
+            processes,
+            is_following: false.into(),
+            state,
+        });
         // This changes the clock of a process.
         clock.strayed()?;
         let kept = Arc::downgrade(&clock);
@@ -72,11 +98,19 @@ impl NodeClock {
         Ok(clock)
     }
 
+    /// Returns the clock of the host with this address in a simulation.
+    pub(crate) fn simulated(host: Ipv4Addr) -> Arc<NodeClock> {
+        let (means, state) = (Means::Simulator(host), Mutex::new(RIGHT));
+        Arc::new(NodeClock { means, processes: Box::new(Vec::new), is_following: true.into(), state })
+    }
+
     /// Makes all programs that a command starts read this clock from their first instruction on, and wait by it. If one
     /// command of a node is followed, all must be.
     pub(crate) fn follow(&self, command: &mut Command) {
         self.is_following.store(true, Relaxed);
-        self.tracer.follow(command);
+        if let Means::Tracer(tracer, _) = &self.means {
+            tracer.follow(command);
+        }
     }
 
     /// Makes processes that the harness has just started read this clock, if possible before they read any other.
@@ -128,7 +162,7 @@ impl NodeClock {
         let mut state = lock(&self.state);
         *state = RIGHT;
         // This fails only if the tracer was killed.
-        let _ = self.tracer.change(state.wall, state.monotonic_rate);
+        let _ = self.means.change(&state);
     }
 
     /// Returns the greatest deviation of the wall clock from the true time since it was last right, as far as it was measured.
@@ -154,7 +188,8 @@ impl NodeClock {
 
     /// Returns how many processes are not known to read this clock, such as programs for 32 bits.
     pub(crate) fn unreached(&self) -> usize {
-        let is_unreached = |pid: &u32| self.vdso.is_replaced(*pid).is_err() && !has_ended(*pid);
+        let Means::Tracer(_, vdso) = &self.means else { return 0 };
+        let is_unreached = |pid: &u32| vdso.is_replaced(*pid).is_err() && !has_ended(*pid);
         let suspects: Vec<u32> = (self.processes)().into_iter().filter(is_unreached).collect();
         if !suspects.is_empty() {
             // They may just be starting or ending.
@@ -168,7 +203,7 @@ impl NodeClock {
         let mut changed = State { wall: state.wall.counted_from(read_ns(ClockId::CLOCK_REALTIME)), ..*state };
         change(&mut changed);
         self.adopt_all(&state)?;
-        self.tracer.change(changed.wall, changed.monotonic_rate)?;
+        self.means.change(&changed)?;
         *state = changed;
         // A strobe begins ahead of the true time, and may be back at it when the fault ends.
         let _ = self.measure(&mut state);
@@ -177,7 +212,7 @@ impl NodeClock {
 
     /// Measures the deviation in a process that reads this clock, as those of the node do.
     fn measure(&self, state: &mut State) -> io::Result<()> {
-        let [wall_ns, monotonic_ns] = probe::measure(|pid| self.tracer.adopt(pid))?;
+        let [wall_ns, monotonic_ns] = self.means.measure()?;
         state.strayed_ns = state.strayed_ns.max(wall_ns.abs());
         if state.monotonic_rate != RIGHT_RATE {
             state.monotonic_ns.get_or_insert([monotonic_ns; 2])[1] = monotonic_ns;
@@ -187,12 +222,13 @@ impl NodeClock {
 
     /// A process that is new to the harness is stopped for a moment.
     fn adopt_one(&self, pid: u32, _locked: &State) -> io::Result<()> {
-        if self.is_following.load(Relaxed) {
-            Ok(())
-        } else if self.vdso.is_replaced(pid)? {
-            self.tracer.adopt(pid)
+        let (Means::Tracer(tracer, vdso), false) = (&self.means, self.is_following.load(Relaxed)) else {
+            return Ok(());
+        };
+        if vdso.is_replaced(pid)? {
+            tracer.adopt(pid)
         } else {
-            halted::change(pid, &self.vdso.replaced(pid)?, || self.tracer.adopt(pid))
+            halted::change(pid, &vdso.replaced(pid)?, || tracer.adopt(pid))
         }
     }
 

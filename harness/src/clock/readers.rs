@@ -1,8 +1,8 @@
 //! The threads that read the clock of a node, as its tracer knows them. Only `new` allocates memory.
 
 use super::{
+    Relation,
     deadline::Deadline,
-    relation::Relation,
     times::Times,
     tracee::{Event, Tracee},
     vdso::{Parameters, Vdso},

@@ -1,9 +1,6 @@
 //! What all clocks of a node show.
 
-use super::{
-    read_ns,
-    relation::{RIGHT_RATE, Relation},
-};
+use super::{RIGHT_RATE, Relation, read_ns};
 use nix::time::ClockId;
 
 /// The clocks that share a relation, which applies to the first one. `x86_64.s` has their numbers as bits.

@@ -5,9 +5,9 @@
 #![allow(unsafe_code)]
 
 use super::{
+    Relation,
     forked::{Forked, receive, send},
     readers::Readers,
-    relation::Relation,
     timed_call::Filter,
     tracee::Tracee,
     vdso::Vdso,

@@ -17,6 +17,11 @@ pub enum FileSystem {
 }
 
 impl FileSystem {
+    /// Returns whether `sync` and `syncfs` store anything.
+    pub(super) fn has_sync_of_all(self) -> bool {
+        self != FileSystem::Ordered
+    }
+
     /// Returns the name in options and files.
     pub fn name(self) -> &'static str {
         match self {

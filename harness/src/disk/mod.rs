@@ -1,7 +1,8 @@
 //! A disk for the data of any program, which loses what was not synced when its power fails.
 //!
 //! The harness serves the file system of such a disk itself (FUSE), so it sees all writes, syncs and changes of names. What
-//! a power failure leaves depends on the [`FileSystem`] (`volume/durability.rs`).
+//! a power failure leaves depends on the [`FileSystem`] (`volume/durability.rs`). A simulation has no FUSE, and
+//! reports the calls instead (`mirror.rs`).
 //!
 //! The bytes of files are on the disk below, where they always have their newest version. Memory holds only what they have
 //! replaced since the last sync. So stores can be larger than the memory, a restarted node finds its data, and the run's
@@ -13,6 +14,7 @@ mod faults;
 mod file_system;
 mod journal;
 mod loss;
+mod mirror;
 mod names;
 mod node_disk;
 mod server;

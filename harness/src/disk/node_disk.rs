@@ -3,7 +3,9 @@
 use super::{
     DiskAction, DiskError, DiskStep, FileEvent, FileSystem, Hold, Loss, Space, Unsynced,
     call::{self, Call},
-    lock, server,
+    lock,
+    mirror::Mirror,
+    server,
     volume::{Metadata, Volume},
 };
 use crate::threads::kill_together;
@@ -14,6 +16,7 @@ use nix::{
     sys::stat::{major, minor},
     unistd::{getgid, getuid},
 };
+use simulator::guest;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
@@ -45,11 +48,33 @@ struct Parts {
     processes: Box<dyn Fn() -> Vec<u32> + Send + Sync>,
     /// The mounted file system. It is locked during a power failure, which unmounts it: what only the kernel's cache has
     /// would survive otherwise.
-    mount: Mutex<Option<BackgroundSession>>,
+    mount: Mutex<Option<Mount>>,
     /// The losses of the last power failure, until the node is started again.
     unsynced: Mutex<Option<Result<Unsynced, String>>>,
     /// Why the calls of `sync` and `syncfs` cannot be seen.
     blindness: OnceLock<String>,
+}
+
+enum Mount {
+    Fuse(BackgroundSession),
+    Mirror(Mirror),
+}
+
+impl Mount {
+    fn begin(volume: &Arc<Volume>, path: &Path) -> io::Result<Mount> {
+        if guest::is_inside() {
+            Mirror::mount(volume, path).map(Mount::Mirror)
+        } else {
+            server::mount(volume, path).map(Mount::Fuse)
+        }
+    }
+
+    fn end(self) -> io::Result<()> {
+        match self {
+            Mount::Fuse(session) => session.umount_and_join(),
+            Mount::Mirror(mirror) => mirror.unmount(),
+        }
+    }
 }
 
 impl NodeDisk {
@@ -105,7 +130,7 @@ impl NodeDisk {
             self.parts.remove_unsynced(&mut mount, Loss::Whole)?;
         }
         if mount.is_none() {
-            *mount = Some(server::mount(&self.parts.volume, &self.parts.path)?);
+            *mount = Some(Mount::begin(&self.parts.volume, &self.parts.path)?);
         }
         self.parts.volume.faults.reset();
         self.parts.volume.usage().note_start();
@@ -116,7 +141,8 @@ impl NodeDisk {
     pub(crate) fn interceptor(&self) -> impl FnOnce() + Send + use<> {
         let (parts, weak) = (Arc::clone(&self.parts), Arc::downgrade(&self.parts));
         move || {
-            if parts.volume.file_system != FileSystem::Ordered
+            if parts.volume.file_system.has_sync_of_all()
+                && !guest::is_inside()
                 && let Err(error) = call::intercept(move |call| weak.upgrade()?.answer(call))
             {
                 parts.blindness.get_or_init(|| error.to_string());
@@ -177,6 +203,12 @@ impl NodeDisk {
     }
 
     pub fn set_space(&self, space: Space) {
+        // If this fails, the counts show that the fault has had no effect.
+        if guest::is_inside()
+            && let Some(Mount::Mirror(mirror)) = &*lock(&self.parts.mount)
+        {
+            let _ = mirror.ask_before_writes();
+        }
         self.parts.volume.faults.set_space(space);
     }
 
@@ -282,9 +314,9 @@ impl Parts {
     }
 
     /// Removes what was not synced. No process may use the disk.
-    fn remove_unsynced(&self, mount: &mut Option<BackgroundSession>, loss: Loss) -> io::Result<Unsynced> {
+    fn remove_unsynced(&self, mount: &mut Option<Mount>, loss: Loss) -> io::Result<Unsynced> {
         // The kernel now writes what memory maps have changed, and forgets all files.
-        mount.take().map_or(Ok(()), BackgroundSession::umount_and_join)?;
+        mount.take().map_or(Ok(()), Mount::end)?;
         self.volume.age(Instant::now());
         self.volume.lose_power(loss)
     }
@@ -296,7 +328,7 @@ impl Drop for NodeDisk {
         if let Some(supply) = self.supply.take() {
             let _ = supply.join();
         }
-        let unmounted = lock(&self.parts.mount).take().map_or(Ok(()), BackgroundSession::umount_and_join);
+        let unmounted = lock(&self.parts.mount).take().map_or(Ok(()), Mount::end);
         if let Err(error) = unmounted.and_then(|()| self.parts.volume.move_to(&self.parts.path)) {
             tracing::warn!("{}: the data cannot be moved here: {error}", self.parts.path.display());
         }

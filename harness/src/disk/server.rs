@@ -78,10 +78,8 @@ impl Server {
         error
     }
 
-    /// Counts an operation on a file, or on a name in a directory.
     fn count(&self, request: &Request, action: DiskAction, file: INodeNo, name: Option<&OsStr>) -> Option<Reached> {
-        let path = || self.0.path(file.0).map(|path| name.map(|name| path.join(name)).unwrap_or(path));
-        self.0.watch.count(request.pid(), action, path)
+        self.0.count(request.pid(), action, file.0, name)
     }
 
     /// Carries out an operation, and answers with its result. One that is held has a thread of its own.

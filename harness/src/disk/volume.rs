@@ -12,7 +12,7 @@ use super::{
     lock,
     names::{Names, ROOT},
     usage::Usage,
-    watch::Watch,
+    watch::{Reached, Watch},
 };
 use nix::{errno::Errno, libc, unistd::Whence};
 use std::{
@@ -333,6 +333,18 @@ impl Volume {
         Ok(())
     }
 
+    /// Returns the length up to which writes need no new space.
+    pub fn room(&self, file: u64) -> Result<u64, Errno> {
+        let content = self.state().content(file)?;
+        Ok(lock(&content).room())
+    }
+
+    /// Counts an operation of a thread on a file, or on a name in a directory.
+    pub fn count(&self, thread: u32, action: DiskAction, file: u64, name: Option<&OsStr>) -> Option<Reached> {
+        self.watch
+            .count(thread, action, || self.path(file).map(|path| name.map(|name| path.join(name)).unwrap_or(path)))
+    }
+
     /// Finds the next data or the next hole.
     pub fn seek(&self, file: u64, offset: i64, whence: Whence) -> Result<i64, Errno> {
         let content = self.state().content(file)?;
@@ -393,13 +405,20 @@ impl Volume {
     }
 
     /// Refuses a change of a file or directory if there is no space for it.
+    pub fn check_space(&self, file: u64, is_growth: bool) -> Result<(), Errno> {
+        self.faults.admit_write(is_growth).inspect_err(|_| self.usage().note_error(file))
+    }
+
     fn admit_write(&self, file: u64, is_growth: bool) -> Result<(), Errno> {
-        self.faults.admit_write(is_growth).inspect_err(|_| self.usage().note_error(file))?;
+        // A mirror has checked the space before the change, which has happened by now.
+        if !simulator::guest::is_inside() {
+            self.check_space(file, is_growth)?;
+        }
         self.usage().note_change(file);
         Ok(())
     }
 
-    fn bytes_of(&self, file: u64) -> PathBuf {
+    pub fn bytes_of(&self, file: u64) -> PathBuf {
         self.folder.join(file.to_string())
     }
 

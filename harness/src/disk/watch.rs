@@ -113,9 +113,9 @@ impl Reached {
     }
 }
 
-/// Returns whether SIGKILL is pending for a thread.
+/// Returns whether SIGKILL is pending for a thread. In a simulation, a killed thread is gone at once.
 fn is_killed(thread: u32) -> bool {
-    let status = fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
+    let Ok(status) = fs::read_to_string(format!("/proc/{thread}/status")) else { return simulator::guest::is_inside() };
     let masks = status.lines().filter_map(|line| line.strip_prefix("SigPnd:").or(line.strip_prefix("ShdPnd:")));
     masks
         .filter_map(|mask| u64::from_str_radix(mask.trim(), 16).ok())

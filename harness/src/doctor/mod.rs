@@ -1,10 +1,12 @@
 //! Tries whether a machine supports tests, and whether a system works as it is described.
 
+mod determinism;
 mod keys;
 mod operations;
 mod resource;
 mod system;
 
+pub use determinism::determinism;
 pub use system::examine;
 
 use crate::{

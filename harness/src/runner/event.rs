@@ -4,10 +4,11 @@ use crate::{
     checker::{CheckResult, Results},
     history::Fault,
 };
+use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 
 /// An event that an observer may want to show.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum RunEvent {
     /// The run has started.
     Started {
@@ -45,7 +46,7 @@ pub enum RunEvent {
 }
 
 /// The phases of a run, in their order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     /// The nodes start and elect a leader.
     Setup,
@@ -64,7 +65,7 @@ pub enum Phase {
 }
 
 /// The state of a run at one moment.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Progress {
     /// The time since the start of the run.
     pub elapsed: Duration,

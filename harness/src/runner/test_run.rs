@@ -113,6 +113,9 @@ pub async fn run(
     observers: &[Arc<dyn Observer>],
     interrupt: flag::Receiver<bool>,
 ) -> Result<(Results, RunDir), RunError> {
+    if test.deterministic && !simulator::guest::is_inside() {
+        return Err(RunError::Refused("a deterministic test has to be started with `simulation::run`".to_owned()));
+    }
     let profile = Profile::of(&*system, &test);
     test.adopt(profile.conventions);
     let workload = offered(workload, &*system).map_err(RunError::Refused)?;
@@ -186,7 +189,7 @@ async fn begin(
     watchers.phase(Phase::Setup);
     // Measure the proxies before the nodes compete for the processors.
     let proxies = match test.network {
-        NetworkKind::Proxies if !test.shares_machine => measure_cost().await.map(Some),
+        NetworkKind::Proxies if !test.shares_machine && !test.deterministic => measure_cost().await.map(Some),
         _ => Ok(None),
     };
     let proxies = proxies.unwrap_or_else(|error| {
@@ -262,7 +265,8 @@ pub fn summary(test: &Test) -> String {
     let (nodes, clients) =
         (plural(test.nodes as u64, "node", "nodes"), plural(test.concurrency as u64, "client", "clients"));
     let more = if test.pacing == Some(Pacing::Open) { OR_MORE } else { "" };
-    format!("{system} · {workload} · {nemesis} · {nodes}{roles} · {clients} · {limit}{more}")
+    let time = if test.deterministic { "virtual time · " } else { "" };
+    format!("{system} · {workload} · {nemesis} · {nodes}{roles} · {clients} · {time}{limit}{more}")
 }
 
 /// The data that all phases of a run use.

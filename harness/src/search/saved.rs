@@ -2,6 +2,7 @@
 
 use super::{Search, State};
 use crate::{
+    copy::{copy_file, copy_folder},
     exit::Failure,
     nemesis::{PlannedFault, Round},
     series::Proposal,
@@ -35,26 +36,8 @@ pub fn keep_run(run: &Path, folder: &Path) -> Result<(), Failure> {
     copy_folder(run, &folder.join(RUN), &link).map_err(trouble(folder))
 }
 
-/// Copies a folder with its regular files.
 pub fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     copy_folder(from, to, &copy_file).map_err(trouble(from))
-}
-
-fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    fs::copy(from, to).map(drop)
-}
-
-fn copy_folder(from: &Path, to: &Path, place: &dyn Fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        match entry.file_type()? {
-            kind if kind.is_dir() => copy_folder(&entry.path(), &to.join(entry.file_name()), place)?,
-            kind if kind.is_file() => place(&entry.path(), &to.join(entry.file_name()))?,
-            _ => {}
-        }
-    }
-    Ok(())
 }
 
 /// Moves the run and the test of a folder to another one.
@@ -67,15 +50,19 @@ pub fn relocate(from: &Path, to: &Path) -> Result<(), Failure> {
 /// Gives each kept trial that is new or has moved the command that runs its test. The files of its run get that command, too.
 pub fn name_commands(state: &mut State, search: &Path, start_command: &str) -> Result<(), Failure> {
     for (folder, command) in state.kept(search) {
-        let without_seed = format!("{start_command} test --schedule {}", quote(from_here(&folder.join(TEST))));
+        let run = RunDir::new(folder.join(RUN));
+        let is_exact = run.simulation().exists();
+        let without_seed = match is_exact {
+            true => format!("{start_command} replay {}", quote(from_here(run.path()))),
+            false => format!("{start_command} test --schedule {}", quote(from_here(&folder.join(TEST)))),
+        };
         if command.starts_with(&without_seed) {
             continue;
         }
-        let run = RunDir::new(folder.join(RUN));
         // A trial that has failed may lack these files.
         let read = |path: &Path| read_json::<Value>(path).ok().filter(Value::is_object);
         *command = without_seed;
-        command.extend(read(&run.test()).map(|test| format!(" --seed {}", test["seed"])));
+        command.extend(read(&run.test()).filter(|_| !is_exact).map(|test| format!(" --seed {}", test["seed"])));
         for path in [run.test(), run.results()] {
             let Some(mut content) = read(&path).filter(|content| content["reproduce"] != **command) else { continue };
             // The report shows the command.

@@ -18,9 +18,11 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Creates a candidate that should show the symptom at this rate.
-    pub fn new(change: impl Into<String>, scenario: Scenario, rate: f64) -> Candidate {
-        Candidate { change: change.into(), scenario, test: Sequential::new(rate / WORSE, rate), seen: BTreeMap::new() }
+    /// Creates a candidate that should show the symptom at this rate, or only once if trials repeat exactly.
+    pub fn new(change: impl Into<String>, scenario: Scenario, rate: f64, is_exact: bool) -> Candidate {
+        // Against a rate of almost 0, the first trial with the symptom decides.
+        let low = if is_exact { f64::EPSILON } else { rate / WORSE };
+        Candidate { change: change.into(), scenario, test: Sequential::new(low, rate), seen: BTreeMap::new() }
     }
 
     pub fn add(&mut self, trials: Vec<Trial>, wanted: &[Symptom]) {

@@ -11,7 +11,8 @@
 //!
 //! Each candidate is tried until [`Sequential`] decides whether it shows the violation about as often as the scenario
 //! from which it was made, or at most a quarter as often. A single lucky trial is not enough. A short run with few
-//! faults is compared with a long run by the time until the violation shows.
+//! faults is compared with a long run by the time until the violation shows. In deterministic trials, each has another
+//! seed, and the first one with the violation is enough, because it can be repeated.
 //!
 //! The search neither starts a cluster nor reads a clock. Both are the task of the [`TrialRunner`], which also reports
 //! the cost of each trial. [`Shrinking`] applies the search to a recorded run, with the trials in a series.

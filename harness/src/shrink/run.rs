@@ -8,7 +8,7 @@ use crate::{
     nemesis::PlannedFault,
     parallel,
     series::{JOBS_MAX, Keep, Series},
-    store::RunDir,
+    store::{RunDir, read_json},
     system::Profile,
     test::Test,
 };
@@ -50,8 +50,8 @@ impl Shrinking {
         if profile.recovers_in_fail_over && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
             test.recovery_ms = test.recovery_ms.min(test.fail_over().as_millis() as u64);
         }
-        let each = if test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
-        let jobs = profile.is_light.then(|| JOBS_MAX.min(each * parallel::threads()));
+        let each = if !test.deterministic && test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
+        let jobs = (profile.is_light || test.deterministic).then(|| JOBS_MAX.min(each * parallel::threads()));
         let budget = Tempo::of(test.fail_over()).scaled(BUDGET);
         Ok(Shrinking { starts: starts(&test, faults, seen_ns), test, wanted, budget, jobs, seen_ns })
     }
@@ -88,6 +88,9 @@ impl Shrinking {
         let run = trials.shown.iter().find(|(scenario, _)| *scenario == shrunk.scenario);
         let run =
             run.map(|(_, run)| fs::rename(run, kept.path()).map(|()| kept)).transpose().map_err(Failure::trouble)?;
+        if let Some(run) = &run {
+            self.test.seed = read_json::<Test>(&run.test()).map_err(Failure::trouble)?.seed;
+        }
         fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
         Ok(Ok((shrunk, run)))
     }

@@ -105,6 +105,7 @@ pub fn shrink<R: TrialRunner>(
 ) -> Result<Option<Shrunk>, R::Error> {
     let mut search = Search {
         tempo: runner.tempo(),
+        is_exact: runner.is_exact(),
         runner,
         settings,
         wanted: wanted.to_vec(),
@@ -140,6 +141,7 @@ pub(super) struct Search<'a, R> {
     runner: &'a mut R,
     settings: Settings,
     pub(super) tempo: Tempo,
+    pub(super) is_exact: bool,
     /// The wanted symptoms; only one after it has been chosen.
     pub(super) wanted: Vec<Symptom>,
     /// The start scenario and how often it showed the symptom.
@@ -171,9 +173,9 @@ impl<R: TrialRunner> Search<'_, R> {
             }) {
                 break;
             }
-            let mut tried = Candidate::new("the start", start.clone(), self.high);
-            while tried.test.rate().trials < START_TRIALS && tried.seen.values().all(|times| times.len() < START_SHOWN)
-            {
+            let mut tried = Candidate::new("the start", start.clone(), self.high, self.is_exact);
+            let enough = if self.is_exact { 1 } else { START_SHOWN };
+            while tried.test.rate().trials < START_TRIALS && tried.seen.values().all(|times| times.len() < enough) {
                 // The first trial is always made, even if it exceeds the budget, because the search cannot do without
                 // it.
                 if self.trials > 0 && !self.affords(start, START_BUDGET) {
@@ -318,7 +320,7 @@ impl<R: TrialRunner> Search<'_, R> {
         if candidate == *self.current() {
             return Ok(false);
         }
-        let mut candidate = Candidate::new(change, candidate, self.high);
+        let mut candidate = Candidate::new(change, candidate, self.high, self.is_exact);
         let is_accepted = loop {
             if let Some(decision) = candidate.test.decision() {
                 break decision;
@@ -352,7 +354,7 @@ impl<R: TrialRunner> Search<'_, R> {
         loop {
             let Accepted { scenario, rate: known, .. } = self.accepted.pop().expect("the first is never dropped");
             let mut rate = Rate::default();
-            while rate.trials < FRESH_TRIALS
+            while rate.trials < self.fresh_trials()
                 && ending != Ending::Interrupted
                 && self.ending.is_none()
                 && self.spent + self.expected(&scenario) <= self.settings.budget
@@ -406,6 +408,10 @@ impl<R: TrialRunner> Search<'_, R> {
 
     /// Returns the expected cost of another batch of trials.
     fn expected(&self, scenario: &Scenario) -> Duration {
+        // Virtual time may pass faster or more slowly than real time.
+        if self.is_exact && !self.workload.is_zero() {
+            return self.spent.mul_f64(scenario.time_limit_ns as f64 / self.workload.as_nanos() as f64);
+        }
         let overhead = match self.batches {
             0 => OVERHEAD,
             batches => self.spent.saturating_sub(self.workload) / batches,
@@ -413,9 +419,13 @@ impl<R: TrialRunner> Search<'_, R> {
         Duration::from_nanos(scenario.time_limit_ns) + overhead
     }
 
+    fn fresh_trials(&self) -> u32 {
+        if self.is_exact { 0 } else { FRESH_TRIALS }
+    }
+
     /// Returns the part of the budget that is reserved for the final trials.
     fn reserve(&self) -> Duration {
-        let batches = FRESH_TRIALS.div_ceil(self.settings.side_by_side.max(1) as u32);
+        let batches = self.fresh_trials().div_ceil(self.settings.side_by_side.max(1) as u32);
         (self.expected(self.current()) * batches).min(self.settings.budget.mul_f64(FRESH_BUDGET))
     }
 

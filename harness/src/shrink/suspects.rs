@@ -114,7 +114,7 @@ impl<R: TrialRunner> Search<'_, R> {
     fn add(&mut self, change: String, scenario: Scenario) {
         if self.suspects.iter().all(|suspect| suspect.scenario != scenario) {
             let rate = self.accepted.last().map_or(OFTEN, |start| start.rate_within(scenario.time_limit_ns));
-            self.suspects.push(Candidate::new(change, scenario, rate.clamp(SELDOM, RATE_MAX)));
+            self.suspects.push(Candidate::new(change, scenario, rate.clamp(SELDOM, RATE_MAX), self.is_exact));
         }
     }
 }

@@ -52,6 +52,10 @@ pub trait TrialRunner {
     fn are_nodes_alike(&self) -> bool {
         true
     }
+    /// Returns whether a trial can be repeated exactly. One that shows the symptom is then enough.
+    fn is_exact(&self) -> bool {
+        false
+    }
     /// Receives the result of a candidate, for progress reports.
     fn tell(&mut self, step: &Step) {
         let _ = step;

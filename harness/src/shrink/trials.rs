@@ -42,12 +42,19 @@ impl TrialRunner for Trials {
 
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Failure> {
         let (start, count, mut trials) = (Instant::now(), count.min(self.series.jobs.unwrap_or(1)), Vec::new());
-        let proposal = Proposal::new("trial", (scenario.test(&self.test), scenario.faults.clone()));
-        let outcomes = self.series.run_all(vec![proposal; count], &mut |outcome| match outcome.judged() {
-            // The clusters may have kept each other from starting.
-            Err(failure) if count > 1 && failure.exit == Exit::Trouble => Ok(()),
-            results => results.map(|results| trials.push(Trial { shown: Symptom::all(results).into_iter().collect() })),
-        })?;
+        let propose = |_| {
+            // The same seed would give the same trial again.
+            self.test.seed = self.test.seed.wrapping_add(self.test.deterministic.into());
+            Proposal::new("trial", (scenario.test(&self.test), scenario.faults.clone()))
+        };
+        let outcomes =
+            self.series.run_all((0..count).map(propose).collect(), &mut |outcome| match outcome.judged() {
+                // The clusters may have kept each other from starting.
+                Err(failure) if count > 1 && failure.exit == Exit::Trouble => Ok(()),
+                results => {
+                    results.map(|results| trials.push(Trial { shown: Symptom::all(results).into_iter().collect() }))
+                }
+            })?;
         let have_all_started = trials.len() == outcomes.len();
         for outcome in outcomes {
             if let Some(run) = outcome.folder {
@@ -70,6 +77,10 @@ impl TrialRunner for Trials {
 
     fn are_nodes_alike(&self) -> bool {
         self.test.roles.len() <= 1
+    }
+
+    fn is_exact(&self) -> bool {
+        self.test.deterministic
     }
 
     fn tempo(&self) -> Tempo {

@@ -65,7 +65,7 @@ pub struct Limits {
 }
 
 /// The lines that a run prints on standard error.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Printed {
     pub logs: bool,
     pub sent: bool,

@@ -26,6 +26,7 @@ pub struct Runs {
     /// How often the first run that found the bug is repeated.
     pub replays: u32,
     pub network: NetworkKind,
+    pub deterministic: bool,
     pub out: PathBuf,
     /// Receives the exit code of each run of correct nodes as soon as it has ended.
     pub tell_correct: fn(Exit),
@@ -55,6 +56,7 @@ impl Runs {
                 break;
             }
             recipe.options += &format!(" --network {}", self.network.name());
+            recipe.options.extend(self.deterministic.then_some(" --deterministic"));
             recipe.save_schedule(&self.out).map_err(Failure::trouble)?;
             let plans = |label: &str, has_bug| {
                 let seeds = (0..u64::from(self.times)).map(|number| self.seed.wrapping_add(number));
@@ -101,8 +103,7 @@ impl Runs {
 fn replays(recipe: &Recipe, found: &[Outcome], times: u32) -> Result<Vec<Proposal>, String> {
     let kept = found.iter().find_map(|outcome| outcome.folder.as_ref()).filter(|_| times > 0);
     let Some(recorded) = kept.map(|folder| Recorded::read(folder, None)).transpose()? else { return Ok(Vec::new()) };
-    let faults = recorded.plan(Targets::Recorded)?;
-    Ok(vec![Proposal::new(format!("{}, replayed", recipe.bug), (recorded.test, faults)); times as usize])
+    Ok(vec![Proposal::new(format!("{}, replayed", recipe.bug), recorded.again(Targets::Recorded)?); times as usize])
 }
 
 /// Returns the options of a search that ends when it has found this bug.

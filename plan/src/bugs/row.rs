@@ -4,7 +4,6 @@ use crate::recipe::Recipe;
 use harness::{
     series::Outcome,
     statistics::{Median, Rate},
-    test::NetworkKind,
     words::markdown,
 };
 use serde::{Serialize, Serializer, ser::SerializeStruct};
@@ -61,11 +60,8 @@ impl Row {
         let Some(recipe) = self.recipe.as_ref().filter(|recipe| !recipe.faults.is_empty()) else {
             return Some(found.reproduce.clone());
         };
-        let network = match recipe.network() {
-            NetworkKind::Proxies | NetworkKind::Pipes => "",
-            NetworkKind::Sandbox => " --network sandbox",
-        };
-        Some(format!("{} bugs --bug {}{network} --seed {} --times 1", crate::start_command(), self.bug, found.seed))
+        let world = recipe.world();
+        Some(format!("{} bugs --bug {}{world} --seed {} --times 1", crate::start_command(), self.bug, found.seed))
     }
 
     fn cells(&self) -> [String; 8] {

@@ -141,6 +141,9 @@ pub struct OwnOptions {
     /// The seed of all random choices [default: random; the output shows it]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
+    /// Run the nodes in a simulation, on virtual time, so that a seed always gives the same run
+    #[arg(long)]
+    pub deterministic: bool,
     /// The folder for the results
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub out: PathBuf,

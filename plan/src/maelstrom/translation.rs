@@ -47,6 +47,7 @@ impl NodeTestOptions {
             time_limit: Some(self.time_limit),
             nemesis_interval: Some(Span(self.nemesis_interval.0.saturating_mul(2))),
             seed,
+            deterministic: self.own.deterministic,
             out: Some(self.own.out.clone()),
             ..TestOptions::default()
         })?;

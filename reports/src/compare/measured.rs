@@ -67,6 +67,7 @@ impl MeasuredRun {
     fn read(run: &RunDir) -> Result<MeasuredRun, String> {
         let refuse = |error: String| format!("{}: {error}", run.path().display());
         let test: Test = read_json(&run.test()).map_err(refuse)?;
+        test.check_real_time().map_err(refuse)?;
         let results: Results = read_json(&run.results()).map_err(refuse)?;
         let performance = match results.performance {
             Some(performance) => performance,

@@ -205,16 +205,16 @@ fn are_redirected(operations: &[Operation]) -> bool {
 
 /// Returns the commands that show more about a violation at this time.
 fn commands(run: &Run, name: &str, time: Option<u64>) -> Vec<NextCommand> {
-    // The run was started with the same program.
-    let started = run.reproduce().unwrap_or_default();
-    let end = [" maelstrom test ", " test ", " replay "].into_iter().filter_map(|command| started.find(command)).min();
-    let (program, name) = (end.map_or("whitewater", |end| &started[..end]), quote(name));
+    let (program, name) = (run.program(), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
     let state = time.map(|time| {
         let seconds = format!("{}.{:06}", time / 1_000_000_000, time % 1_000_000_000 / 1000);
         next("the state of each node", format!("explain {name} --at {seconds}"))
     });
-    let replay = next("how often it happens", format!("replay {name} --times 5"));
+    let replay = match run.stop_command(&name, time) {
+        Some(command) => NextCommand { shows: "the nodes, stopped there", command },
+        None => next("how often it happens", format!("replay {name} --times 5")),
+    };
     let shrink = next("which faults it needs", format!("shrink {name}"));
     [replay, shrink].into_iter().chain(state).collect()
 }

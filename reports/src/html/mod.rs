@@ -25,6 +25,7 @@ use crate::{
     text::{from_here, plural},
     write,
 };
+use harness::shell::quote;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
 
@@ -150,6 +151,10 @@ fn masthead(run: &Run, headline: &Headline) -> Markup {
                 @if let Some(command) = run.reproduce() {
                     dt { "Reproduce" }
                     dd { (explanation::command("", command)) }
+                }
+                @if let Some(command) = run.stop_command(&quote(from_here(run.dir.path())), run.first_violation()) {
+                    dt { "Look inside" }
+                    dd { (explanation::command("", &command)) }
                 }
                 @if warnings > 0 {
                     dt { "Warnings" }

@@ -277,7 +277,12 @@ impl ScheduledFault {
         if let Some(wait) = self.when.iter().find(|wait| wait.fault().is_some_and(|other| other + 1 >= number)) {
             return Err(format!("it cannot wait until `{wait}`, but only for faults that are written before it"));
         }
-        let kind = self.kind()?;
+        self.unchecked(test, number)?.checked(test)
+    }
+
+    /// Returns the fault with this number, counted from 1, even if no schedule may have it.
+    pub(crate) fn unchecked(&self, test: &Test, number: u64) -> Result<PlannedFault, String> {
+        let (Span(start), Span(duration), kind) = (self.start, self.duration, self.kind()?);
         let aim = self.aim(kind)?;
         let of_role = self.role()?.map(|role| nodes_of_role(role, test)).transpose()?;
         let is_whole_role = aim == Aim::Named && self.nodes.is_empty() && self.links.is_empty();
@@ -291,8 +296,7 @@ impl ScheduledFault {
         let end_ns = start_ns + duration.as_nanos() as u64;
         let when = self.when.clone();
         let links = self.links.clone();
-        PlannedFault { id: number - 1, kind, aim, parameters, when, start_ns, end_ns, random, nodes, links }
-            .checked(test)
+        Ok(PlannedFault { id: number - 1, kind, aim, parameters, when, start_ns, end_ns, random, nodes, links })
     }
 
     fn role(&self) -> Result<Option<&str>, String> {

@@ -7,6 +7,7 @@ use crate::{
     lock,
     net::{Subnet, Switch},
 };
+use simulator::guest;
 use std::{
     io,
     net::Ipv4Addr,
@@ -30,6 +31,14 @@ struct Place<'a> {
 
 /// Connects all nodes with each other and with the clients, as long as the links of the switch have no fault.
 pub(super) fn connect(subnet: Subnet, nodes: &[(String, Namespace)], switch: &Switch) -> io::Result<()> {
+    let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
+    if guest::is_inside() {
+        switch.add_direct_ways(&names, |ends| {
+            let [from, to] = ends.map(|end| nodes.get(end).map_or(subnet.clients(), |(_, node)| node.address));
+            Box::new(move |is_open| guest::set_direct(from, to, is_open))
+        });
+        return Ok(());
+    }
     let mut places = Vec::new();
     for (position, (_, namespace)) in nodes.iter().enumerate() {
         let routes = Arc::new(Mutex::new(namespace.run(netlink::Socket::open)?));
@@ -47,7 +56,6 @@ pub(super) fn connect(subnet: Subnet, nodes: &[(String, Namespace)], switch: &Sw
             (cables[from][to], cables[to][from]) = (index, index);
         }
     }
-    let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
     switch.add_direct_ways(&names, |[from, to]| {
         let (source, target, index) = (places[from].address, places[to].address, cables[from][to]);
         let routes = Arc::clone(&places[from].routes);

@@ -1,6 +1,8 @@
 //! Nodes that each have a network, an IP address and a host name of their own, as on separate machines.
 //! They can be any programs: the harness applies faults to the packets that they send, in a [`Switch`].
 //!
+//! In a simulation, the simulator provides the devices, the direct ways, the clocks and the disks, and all else is the same.
+//!
 //! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
 
 mod bridge;
@@ -17,6 +19,7 @@ mod users;
 
 pub use obstacle::Obstacle;
 pub use round_trip::measure_round_trips;
+pub(crate) use users::enter as enter_user_namespace;
 
 use super::{
     WorldError,
@@ -35,6 +38,7 @@ use bridge::Bridge;
 use mounts::Host;
 use namespace::Namespace;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
+use simulator::guest;
 use std::{collections::BTreeSet, fs::File, io, net::SocketAddr, process::Command, sync::Mutex};
 
 /// The port at which every node listens to its peers.
@@ -52,7 +56,9 @@ static SUBNETS: Mutex<(BTreeSet<u8>, u8)> = Mutex::new((BTreeSet::new(), 0));
 /// # Errors
 /// Returns an error if this machine does not allow it.
 pub fn enter() -> Result<(), Obstacle> {
-    tun::check_driver()?;
+    if !guest::is_inside() {
+        tun::check_driver()?;
+    }
     namespaces::enter()
 }
 
@@ -80,7 +86,9 @@ pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Resu
     network.add_views(test, run)?;
     let mut devices = Devices::default();
     if served.disks {
-        check_disks()?;
+        if !guest::is_inside() {
+            check_disks()?;
+        }
         for (node, namespace) in &network.nodes {
             let path = run.node_data(node);
             let disk = NodeDisk::create_with(test.file_system, &path, namespace.processes());
@@ -90,7 +98,10 @@ pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Resu
     }
     if served.clocks {
         for (node, namespace) in &network.nodes {
-            let clock = NodeClock::create(namespace.processes()).map_err(WorldError::Clock)?;
+            let clock = match guest::is_inside() {
+                true => NodeClock::simulated(namespace.address),
+                false => NodeClock::create(namespace.processes()).map_err(WorldError::Clock)?,
+            };
             devices.clocks.insert(node.clone(), clock);
         }
     }

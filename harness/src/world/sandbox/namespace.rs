@@ -7,6 +7,7 @@ use nix::{
     libc,
     sched::{CloneFlags, setns, unshare},
 };
+use simulator::guest;
 use std::{
     fs::{self, File},
     io,
@@ -24,14 +25,15 @@ use std::{
 const STATISTICS_BYTES_MAX: usize = 16 << 10;
 
 pub(super) struct Namespace {
+    pub address: Ipv4Addr,
     /// Keeps the network alive while the node is down.
     network: Arc<File>,
     host_name: Arc<File>,
     ipc: Mutex<Arc<File>>,
     /// The number by which the kernel distinguishes the network from others.
     number: u64,
-    /// The counters of the kernel for this network.
-    statistics: File,
+    /// The counters of the kernel for this network. A simulation has its own.
+    statistics: Option<File>,
 }
 
 impl Namespace {
@@ -43,11 +45,15 @@ impl Namespace {
             set_host_name(name)?;
             tun::start_loopback()?;
             let device = tun::open("eth0", address)?;
-            netlink::Socket::open()?.route_groups(address, tun::index(c"eth0")?)?;
+            let mut statistics = None;
+            if !guest::is_inside() {
+                netlink::Socket::open()?.route_groups(address, tun::index(c"eth0")?)?;
+                statistics = Some(File::open("/proc/thread-self/net/snmp")?);
+            }
             let (host_name, ipc) = (Arc::new(File::open("/proc/thread-self/ns/uts")?), Mutex::new(enter_new_ipc()?));
             let network = Arc::new(File::open("/proc/thread-self/ns/net")?);
-            let (number, statistics) = (network.metadata()?.ino(), File::open("/proc/thread-self/net/snmp")?);
-            Ok((Namespace { network, host_name, ipc, number, statistics }, device))
+            let number = network.metadata()?.ino();
+            Ok((Namespace { address, network, host_name, ipc, number, statistics }, device))
         })
     }
 
@@ -98,9 +104,10 @@ impl Namespace {
 
     /// Returns how many packets the kernel has rejected because of a wrong checksum.
     pub fn checksum_errors(&self) -> io::Result<u64> {
+        let Some(statistics) = &self.statistics else { return guest::checksum_errors(self.address) };
         let mut text = vec![0; STATISTICS_BYTES_MAX];
         // The kernel writes the file anew for each read from its beginning.
-        let length = self.statistics.read_at(&mut text, 0)?;
+        let length = statistics.read_at(&mut text, 0)?;
         Ok(checksum_errors(&String::from_utf8_lossy(&text[..length])))
     }
 }

@@ -33,22 +33,34 @@ pub(super) fn enter() -> Result<(), Obstacle> {
     if is_inside() {
         return Ok(());
     }
-    let refuse = |what: &'static str| move |error: io::Error| Obstacle::new(what, error);
     users::enter()?;
-    let new = CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID;
-    unshare(new).map_err(io::Error::from).map_err(refuse("create namespaces"))?;
+    unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS)
+        .map_err(io::Error::from)
+        .map_err(refuse("create namespaces"))?;
+    // A simulation has its own processes already.
+    if !simulator::guest::is_inside() {
+        enter_process_namespace()?;
+    }
+    // Nodes see the disks that the harness mounts. The machine does not, as its mounts belong to another user namespace.
+    mounts::set_propagation(MsFlags::MS_SHARED).map_err(refuse("share the mounts of a namespace"))?;
+    tun::start_loopback().map_err(refuse("start the loopback network of a namespace"))?;
+    IS_INSIDE.store(true, Relaxed);
+    Ok(())
+}
+
+fn refuse(step: &'static str) -> impl Fn(io::Error) -> Obstacle {
+    move |error| Obstacle::new(step, error)
+}
+
+fn enter_process_namespace() -> Result<(), Obstacle> {
+    unshare(CloneFlags::CLONE_NEWPID).map_err(io::Error::from).map_err(refuse("create namespaces"))?;
     // The first process in the new PID namespace adopts and reaps what the nodes leave behind. When it ends, the kernel
     // kills all others. The harness is the second process, because the kernel keeps many signals from the first one.
     continue_in_child().map_err(refuse("start a process in a namespace"))?;
     let restricted = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     let mounted = mount(Some("proc"), "/proc", Some("proc"), restricted, None::<&str>);
     mounted.map_err(io::Error::from).map_err(refuse("show the processes of a namespace in /proc"))?;
-    // Nodes see the disks that the harness mounts. The machine does not, as its mounts belong to another user namespace.
-    mounts::set_propagation(MsFlags::MS_SHARED).map_err(refuse("share the mounts of a namespace"))?;
-    continue_in_child().map_err(refuse("start a process in a namespace"))?;
-    tun::start_loopback().map_err(refuse("start the loopback network of a namespace"))?;
-    IS_INSIDE.store(true, Relaxed);
-    Ok(())
+    continue_in_child().map_err(refuse("start a process in a namespace"))
 }
 
 /// Returns in a child process. The calling process ends as soon as the child has ended, with the same exit code.

@@ -31,7 +31,7 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    pub(super) fn new(step: &'static str, error: io::Error) -> Obstacle {
+    pub(crate) fn new(step: &'static str, error: io::Error) -> Obstacle {
         Obstacle { step, error }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Obstacle, obstacle::CREATE_DEVICE};
 use nix::libc;
+use simulator::guest;
 use std::{
     ffi::CStr,
     fs::{self, File, OpenOptions},
@@ -11,6 +12,7 @@ use std::{
 };
 
 pub(super) const DEVICE: &str = "/dev/net/tun";
+const MASK: Ipv4Addr = Ipv4Addr::new(255, 255, 0, 0);
 
 /// Settings of a network, below `/proc/sys/net`. IPv6 would add packets that no node has sent, such as router
 /// solicitations. The others keep TCP's timers from dominating how long nodes need to recover from lost packets. Kernels
@@ -26,6 +28,11 @@ const SETTINGS: [(&str, &str); 5] = [
 /// Creates a device in the network namespace of this thread. Its network has the 16 leading bits of its address. The
 /// device passes long packets whole and without checksums. Reading from it does not block.
 pub(super) fn open(name: &str, address: Ipv4Addr) -> io::Result<File> {
+    if guest::is_inside() {
+        // The real kernel carries no packet, but programs ask it for their addresses.
+        set_address("lo:0", address, MASK)?;
+        return guest::open_device(address);
+    }
     for (setting, value) in SETTINGS {
         let _missing = fs::write(format!("/proc/sys/net/{setting}"), value);
     }
@@ -33,7 +40,7 @@ pub(super) fn open(name: &str, address: Ipv4Addr) -> io::Result<File> {
     let flags = libc::IFF_TUN | libc::IFF_NO_PI | libc::IFF_VNET_HDR;
     configure(&device, libc::TUNSETIFF, name, Setting::Flags(flags))?;
     offload(&device)?;
-    set_address(name, address, Ipv4Addr::new(255, 255, 0, 0))?;
+    set_address(name, address, MASK)?;
     Ok(device)
 }
 

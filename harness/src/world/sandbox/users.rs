@@ -14,7 +14,7 @@ use std::{
 };
 
 /// Moves this process, which must have a single thread, into a new user namespace.
-pub(super) fn enter() -> Result<(), Obstacle> {
+pub(crate) fn enter() -> Result<(), Obstacle> {
     let (user, group) = (getuid(), getgid());
     let create = || Ok(unshare(CloneFlags::CLONE_NEWUSER)?);
     let created = if user.is_root() { with_all_ids(create) } else { create() };

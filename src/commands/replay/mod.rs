@@ -1,7 +1,9 @@
 //! `whitewater replay`: repeats a run with the same plan and schedule, and counts how often the verdict is the same.
 
+mod stop;
+
 use super::{
-    carry_out::{Program, enter_network, writable},
+    carry_out::{Program, enter_world, writable},
     print,
 };
 use crate::{
@@ -13,45 +15,91 @@ use crate::{
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
-    series::{Keep, Proposal},
+    series::{Keep, Proposal, Series},
     shell::quote,
     shrink::{RECOVERY, Symptom},
+    simulation::Record,
+    store::RunDir,
     test::Test,
 };
 use plan::recorded::Recorded;
+use reports::wrap::beside;
 use std::collections::BTreeSet;
+
+/// A changed program makes another run, which may miss the violation by chance. So many other seeds are tried then.
+const OTHER_SEEDS: u64 = 10;
 
 /// Replays a run `--times` times, each into a folder of its own, and prints how often the recorded verdict occurred
 /// again.
 pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     let (test, plan, recorded) = recorded(options).map_err(Failure::bad_input)?;
     writable(&test)?;
-    enter_network(test.network)?;
+    if let Some(time) = options.stop_at {
+        return stop::run((test, plan), &recorded, time);
+    }
+    enter_world(&test)?;
+    let is_same = test.deterministic
+        && Targets::from(options.targets) == Targets::Recorded
+        && test.file_system == recorded.test.file_system;
+    let earlier =
+        is_same.then(|| Record::read(&RunDir::new(&recorded.folder))).transpose().map_err(Failure::bad_input)?;
     let mut series = Program { shows_tests: true }.series(Keep::All)?;
-    let (mut number, mut times) = (0, 0);
-    let proposals = vec![Proposal::new("replay", (test, plan)); options.times as usize];
-    let outcomes = series.run_all(proposals, &mut |outcome| {
-        let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
-        number += 1;
-        print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
-        remember_violation(outcome.exit);
-        times += usize::from(recorded.results().is_ok_and(|before| is_again(results, before)));
-        Ok::<_, Failure>(())
-    })?;
+    let (mut number, mut times, mut has_diverged) = (0, 0, false);
+    let proposal = Proposal::new("replay", (test, plan));
+    let outcomes =
+        series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
+            let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
+            number += 1;
+            print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+            remember_violation(outcome.exit);
+            if let Some(earlier) = &earlier {
+                let record = Record::read(&RunDir::new(folder)).map_err(Failure::trouble)?;
+                let compared = record.repeats(earlier, recorded.results().ok().map(|before| before.epoch));
+                has_diverged |= compared.is_err();
+                print(&compared.map_or_else(
+                    |why| beside("NOT EXACT: ", &why),
+                    |hash| format!("exact: the same fingerprint, {hash}"),
+                ));
+            }
+            times += usize::from(recorded.results().is_ok_and(|before| is_again(results, before)));
+            Ok::<_, Failure>(())
+        })?;
     print(&match recorded.results().map(phrase) {
         Ok(verdict) => format!("the recorded verdict, {verdict}, came back in {times} of {} runs", outcomes.len()),
         Err(missing) => format!("there is no recorded verdict to compare with: {missing}"),
     });
-    Ok(exit_of(outcomes.iter().map(|outcome| outcome.exit).max().unwrap_or(Exit::Trouble)))
+    let mut exit = outcomes.iter().map(|outcome| outcome.exit).max().unwrap_or(Exit::Trouble);
+    if let Some(before) =
+        recorded.results().ok().filter(|before| has_diverged && times == 0 && !Symptom::all(before).is_empty())
+    {
+        exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
+    }
+    Ok(exit_of(exit))
+}
+
+/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
+fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Results) -> Result<Exit, Failure> {
+    let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
+    while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
+        (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
+        series.run_all(vec![proposal.clone()], &mut |outcome| {
+            (worst, is_back) = (worst.max(outcome.exit), is_again(outcome.judged()?, before));
+            remember_violation(outcome.exit);
+            Ok::<_, Failure>(())
+        })?;
+    }
+    print(&match is_back {
+        true => format!("with the same faults and the seed {}, it came back", proposal.test.seed),
+        false => format!("with the same faults and {tried} other seeds, it did not come back either"),
+    });
+    Ok(worst)
 }
 
 /// Returns the test and the faults to replay, and the recorded run.
 fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorded), String> {
     let recorded = Recorded::read(&options.run, options.out.as_deref())?;
     let targets = Targets::from(options.targets);
-    let plan = recorded.plan(targets)?;
-    let mut test = recorded.test.clone();
-    test.replay_of = Some(recorded.folder.clone());
+    let (mut test, plan) = recorded.again(targets)?;
     test.reproduce = format!("{} replay {}", plan::start_command(), quote(&recorded.folder));
     if targets == Targets::Anew {
         test.reproduce.push_str(" --targets anew");

@@ -1,0 +1,38 @@
+//! Tries whether a system gives the same run twice in a simulation.
+
+use crate::{
+    exit::Exit,
+    simulation::{self, Record},
+    store::RunDir,
+    test::Test,
+};
+use std::fs;
+use tokio::sync::watch;
+
+const LENGTH_MS: u64 = 1000;
+
+/// Returns a line for the user. A system that is not deterministic is not wrong, as only `--deterministic` needs that.
+pub async fn determinism(test: &Test, run: &RunDir) -> String {
+    let out = run.path().join("simulations");
+    let test = Test { deterministic: true, time_limit_ms: LENGTH_MS, pacing: None, out, ..test.clone() };
+    let compared = compare(&test).await;
+    let _removed_later = fs::remove_dir_all(&test.out);
+    match compared {
+        Ok(()) => "ok       deterministic: two short simulations of one seed were the same".to_owned(),
+        Err(why) => format!("note     not deterministic: {}", why.trim_end().replace('\n', "\n         ")),
+    }
+}
+
+async fn compare(test: &Test) -> Result<(), String> {
+    let simulate = async || {
+        let (_never, interrupt) = watch::channel(false);
+        let (results, run) =
+            simulation::run(test.clone(), &[], &[], interrupt).await.map_err(|failure| failure.text)?;
+        if Exit::of(&results) == Exit::Trouble || results.stats.latency_ms.is_empty() {
+            return Err(format!("it does not work in a simulation: {}", results.reason));
+        }
+        Ok((Record::read(&run)?, results.epoch))
+    };
+    let ((first, epoch), (second, _)) = (simulate().await?, simulate().await?);
+    second.repeats(&first, Some(epoch)).map(drop)
+}

@@ -1,0 +1,39 @@
+//! The first program of a simulation.
+
+use super::{JOB, Message, job::Job};
+use crate::{
+    exit::{Exit, Failure},
+    nemesis::PlannedFault,
+    runner::{Observer, RunEvent},
+    store::read_json,
+    test::Test,
+};
+use std::{path::Path, sync::Arc};
+
+struct Forwarder;
+
+impl Observer for Forwarder {
+    fn observe(&self, event: &RunEvent) {
+        // The caller reads the results from their file.
+        if !matches!(event, RunEvent::Finished { .. }) {
+            Message::Event(Box::new(event.clone())).send();
+        }
+    }
+}
+
+/// Lets a function run the test of this simulation, with an observer that tells the caller outside.
+///
+/// # Errors
+/// If this process is not in a simulation.
+pub fn inside(
+    run: impl FnOnce(Test, Vec<PlannedFault>, Arc<dyn Observer>) -> Result<(), Failure>,
+) -> Result<Exit, Failure> {
+    if !simulator::guest::is_inside() {
+        return Err(Failure::bad_input("this command is a part of `test --deterministic`".to_owned()));
+    }
+    let job = read_json::<Job>(Path::new(JOB)).and_then(|job| job.open()).map_err(Failure::trouble);
+    if let Err(Failure { exit, text }) = job.and_then(|(test, faults)| run(test, faults, Arc::new(Forwarder))) {
+        Message::Failed(exit.into(), text).send();
+    }
+    Ok(Exit::Valid)
+}

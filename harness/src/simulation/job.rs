@@ -1,0 +1,75 @@
+//! A test with its faults, in the form in which it enters a simulation.
+
+use super::{PROGRAM, RUNS};
+use crate::{
+    nemesis::{PlannedFault, ScheduledFault},
+    test::{Printed, Test},
+};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Job {
+    pub test: Test,
+    /// The faults as they were planned. `schedule.json` has the times that they had in the end.
+    faults: Vec<ScheduledFault>,
+    // These parts of a test are not in its JSON.
+    system_text: String,
+    awaits_files: bool,
+    notes_events: bool,
+    printed: Printed,
+}
+
+impl Job {
+    pub fn new(test: &Test, faults: &[PlannedFault]) -> Job {
+        let inside = Test { out: RUNS.into(), program: PROGRAM.into(), ..Test::default() };
+        Job {
+            test: test.clone().placed_as(&inside),
+            faults: faults.iter().map(ScheduledFault::of).collect(),
+            system_text: test.system_file.as_ref().map(|file| file.text.clone()).unwrap_or_default(),
+            awaits_files: test.awaits_files,
+            notes_events: test.notes_events,
+            printed: test.printed(),
+        }
+    }
+
+    pub fn open(&self) -> Result<(Test, Vec<PlannedFault>), String> {
+        let Job { awaits_files, notes_events, .. } = *self;
+        let mut test = Test { awaits_files, notes_events, ..self.test.clone() };
+        test.system_file.iter_mut().for_each(|file| file.text.clone_from(&self.system_text));
+        test.set_printed(self.printed);
+        let faults = (1..).zip(&self.faults).map(|(number, fault)| fault.unchecked(&test, number));
+        faults.collect::<Result<_, _>>().map(|faults| (test, faults))
+    }
+}
+
+impl Test {
+    /// Returns this test with the fields of another one that say where and why it runs.
+    pub(super) fn placed_as(self, other: &Test) -> Test {
+        let Test { out, program, program_version, reproduce, replay_of, host, .. } = other.clone();
+        Test { out, program, program_version, reproduce, replay_of, host, ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        nemesis::{FAMILIES, plan_for},
+        system::{System, etcd::EtcdSystem, raft::RaftSystem},
+        test::Pacing,
+    };
+
+    #[test]
+    fn each_drawn_fault_enters_a_simulation_unchanged() {
+        for (seed, system) in (0..12).zip([&RaftSystem as &dyn System, &EtcdSystem].into_iter().cycle()) {
+            let (nemesis, pacing) =
+                (FAMILIES.iter().map(|it| it.name.to_owned()).collect(), (seed < 4).then_some(Pacing::Open));
+            let test = Test { seed, nemesis, pacing, swarm: seed > 7, time_limit_ms: 20_000, ..Test::example() };
+            let faults = plan_for(system, &test);
+            let text = serde_json::to_string(&Job::new(&test, &faults)).expect("JSON");
+            let (opened, again) = serde_json::from_str::<Job>(&text).expect("a job").open().expect("faults");
+            assert!(!faults.is_empty() && opened.placed_as(&test) == test && again.len() == faults.len());
+            again.iter().zip(&faults).for_each(|(again, fault)| assert_eq!(again, fault));
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Deterministic runs: the whole runner works inside of a simulation, with its clients and nemeses.
+//!
+//! Three processes of this program take part. The caller of [`run`] saves the inputs, and starts the second one. That one
+//! [supervises](supervise) the simulation, and copies the run's folder out of it in the end. The third one is the first
+//! program [inside], and runs the test as usual. Its checkers count steps and not time, so they can work there, too.
+
+mod environment;
+mod inside;
+mod job;
+mod outside;
+mod record;
+mod stopped;
+mod supervisor;
+
+pub use inside::inside;
+pub use outside::{Simulated, run};
+pub use record::Record;
+pub use simulator::START_NS;
+pub use stopped::StoppedNode;
+pub use supervisor::supervise;
+
+use crate::runner::RunEvent;
+use serde::{Deserialize, Serialize};
+use std::io::{self, Write};
+
+/// The command of this program that calls [`supervise`] if it gets a run's folder, and [`inside()`] otherwise.
+pub const COMMAND: &str = "simulate";
+
+/// The paths in each simulation. They are fixed, so that the real ones are no inputs.
+const FOLDER: &str = "/tmp/.whitewater";
+const PROGRAM: &str = "/tmp/.whitewater/whitewater";
+const JOB: &str = "/tmp/.whitewater/job.json";
+const RUNS: &str = "/tmp/.whitewater/runs";
+
+/// A line on the standard output of the second or the third process.
+#[derive(Serialize, Deserialize)]
+enum Message {
+    Event(Box<RunEvent>),
+    /// The run has no results, for this reason, and with this exit code.
+    Failed(i32, String),
+    Stopped,
+}
+
+impl Message {
+    fn send(&self) {
+        let line = serde_json::to_string(self).unwrap_or_default() + "\n";
+        let _caller_has_ended = io::stdout().write_all(line.as_bytes());
+    }
+}

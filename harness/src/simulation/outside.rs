@@ -1,0 +1,149 @@
+//! Starts the simulation of a test, follows it, and completes the run's folder.
+
+use super::{COMMAND, Message, Record, StoppedNode, stopped};
+use crate::{
+    checker::Results,
+    exit::{Exit, Failure},
+    machine::Mend,
+    nemesis::PlannedFault,
+    program,
+    runner::{Observer, RunEvent},
+    store::{RunDir, read_json, save_json},
+    test::Test,
+};
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
+use std::{fs, io, path::PathBuf, process::Stdio, sync::Arc, time::SystemTime};
+use tokio::{
+    io::{AsyncBufReadExt, BufReader},
+    process::{Child, Command},
+    sync::watch,
+};
+
+/// Runs a test in a simulation, as [`crate::runner::run`] does on the real machine. [`Test::program`] has to be the program
+/// `whitewater`, which knows the system and the workload by their names.
+///
+/// # Errors
+/// If the test is refused, or if the harness, the simulator or the machine fails.
+pub async fn run(
+    test: Test,
+    faults: &[PlannedFault],
+    observers: &[Arc<dyn Observer>],
+    interrupt: watch::Receiver<bool>,
+) -> Result<(Results, RunDir), Failure> {
+    let mut simulated = Simulated::start(test, faults, None)?;
+    let followed = simulated.follow(observers, interrupt).await;
+    let run = simulated.run.clone();
+    if let Ok(observed) = read_json::<Test>(&run.test()) {
+        save_json(&run.test(), &observed.placed_as(&simulated.test)).map_err(|error| unsaved(&run, &error))?;
+    }
+    if let Err(Failure { exit, text }) = followed {
+        // A verdict from a simulation that has failed must not be read as that of the run.
+        let _missing =
+            if simulated.inside.is_some() { fs::remove_file(run.results()) } else { fs::remove_dir_all(run.path()) };
+        return Err(Failure { exit, text: simulated.with_real_paths(&text, str::to_owned) });
+    }
+    let results = simulated.results().map_err(|error| unsaved(&run, &error))?;
+    let finished = RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_owned() };
+    observers.iter().for_each(|observer| observer.observe(&finished));
+    Ok((results, run))
+}
+
+fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
+    Failure::trouble(format!("{}: {}", run.path().display(), Mend(error)))
+}
+
+/// A simulation. Dropping it ends all its processes.
+pub struct Simulated {
+    test: Test,
+    pub run: RunDir,
+    /// The run's folder in the simulation, once the runner has accepted the test.
+    inside: Option<PathBuf>,
+    supervisor: Child,
+    _in_progress: Option<fs::File>,
+}
+
+impl Simulated {
+    /// Starts a simulation, which stops at this time of its monotonic clock if there is one.
+    ///
+    /// # Errors
+    /// If the run's folder cannot be written, or the program cannot be started.
+    pub fn start(test: Test, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
+        let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
+        let saved =
+            save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &Record::new(&test, faults)));
+        let system = test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text));
+        saved.and(system).map_err(|error| unsaved(&run, &error))?;
+        let mut command = Command::from(program::command(&test.program));
+        command.arg(COMMAND).arg(run.path()).args(stop_at_ns.map(|time| time.to_string()));
+        // With a process group of its own, the supervisor gets no Ctrl-C from the terminal.
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
+        let supervisor = command.spawn().map_err(Failure::machine)?;
+        Ok(Simulated { test, _in_progress: run.mark_in_progress().ok(), run, inside: None, supervisor })
+    }
+
+    /// Passes the events on until the simulation ends. If it stops before, returns the processes of the nodes.
+    ///
+    /// # Errors
+    /// As for [`run`].
+    pub async fn follow(
+        &mut self,
+        observers: &[Arc<dyn Observer>],
+        mut interrupt: watch::Receiver<bool>,
+    ) -> Result<Option<Vec<StoppedNode>>, Failure> {
+        let (Some(output), Some(pid)) = (self.supervisor.stdout.take(), self.supervisor.id()) else { return Ok(None) };
+        let (mut lines, mut failure, mut is_interrupted) = (BufReader::new(output).lines(), None, false);
+        loop {
+            let line = tokio::select! {
+                line = lines.next_line() => line.map_err(Failure::machine)?,
+                // The runner has no handler for the signal before it has started.
+                Ok(_) = interrupt.wait_for(|is_set| *is_set), if !is_interrupted && self.inside.is_some() => {
+                    is_interrupted = true;
+                    let _has_ended = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGTERM);
+                    continue;
+                }
+            };
+            match line.map(|line| serde_json::from_str(&line)).transpose().map_err(Failure::trouble)? {
+                Some(Message::Event(event)) => self.pass_on(*event, observers),
+                Some(Message::Failed(code, text)) => {
+                    _ = failure.get_or_insert(Failure { exit: Exit::from(code), text })
+                }
+                Some(Message::Stopped) => return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside))),
+                None => break,
+            }
+        }
+        let status = self.supervisor.wait().await.map_err(Failure::machine)?;
+        let died = (!status.success()).then(|| Failure::trouble(format!("the simulator has ended: {status}")));
+        failure.or(died).map_or(Ok(None), Err)
+    }
+
+    fn pass_on(&mut self, mut event: RunEvent, observers: &[Arc<dyn Observer>]) {
+        if let RunEvent::Started { directory, .. } = &mut event {
+            self.inside = Some(std::mem::replace(directory, self.run.path().to_owned()));
+            if let Some(Err(error)) = self.test.replay_of.is_none().then(|| self.run.link_latest()) {
+                self.pass_on(RunEvent::Warning(format!("no link to the latest run was made: {error}")), observers);
+            }
+        }
+        observers.iter().for_each(|observer| observer.observe(&event));
+    }
+
+    fn with_real_paths(&self, text: &str, escape: fn(&str) -> String) -> String {
+        let Some(inside) = &self.inside else { return text.to_owned() };
+        text.replace(&escape(&inside.to_string_lossy()), &escape(&self.run.path().to_string_lossy()))
+    }
+
+    /// Adds what the runner could not know to its results.
+    fn results(&self) -> io::Result<Results> {
+        let as_json = |text: &str| {
+            let quoted = serde_json::Value::from(text).to_string();
+            quoted[1..quoted.len() - 1].to_owned()
+        };
+        let text = self.with_real_paths(&fs::read_to_string(self.run.results())?, as_json);
+        let mut results = Results { reproduce: self.test.reproduce.clone(), ..serde_json::from_str(&text)? };
+        let inexact = Record::read(&self.run).map_err(io::Error::other)?.fingerprint.and_then(|run| run.inexact);
+        results.warnings.extend(inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")));
+        save_json(&self.run.results(), &results).map(|()| results)
+    }
+}

@@ -1,0 +1,112 @@
+//! The inputs and the fingerprint of a deterministic run, and the comparison of two such runs.
+
+use super::{PROGRAM, environment::Environment, job::Job};
+use crate::{
+    nemesis::PlannedFault,
+    store::{RunDir, read_json},
+    test::Test,
+};
+use serde::{Deserialize, Serialize};
+use simulator::Fingerprint;
+use std::fs;
+
+/// So many changes are named.
+const NAMED_MAX: usize = 6;
+
+/// The content of `simulation.json`.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Record {
+    /// The version of this format: 1.
+    version: u32,
+    /// `None` until the simulation has ended.
+    pub fingerprint: Option<Fingerprint>,
+    pub(super) is_stopped: bool,
+    /// The kernel, the processor and the user.
+    machine: String,
+    pub(super) environment: Environment,
+    pub(super) job: Job,
+}
+
+impl Record {
+    pub(super) fn new(test: &Test, faults: &[PlannedFault]) -> Record {
+        let earlier = test.replay_of.as_ref().and_then(|folder| Record::read(&RunDir::new(folder)).ok());
+        let environment = Environment::new(earlier.as_ref().map(|earlier| &earlier.environment));
+        let [kernel, processors] =
+            ["/proc/sys/kernel/osrelease", "/proc/cpuinfo"].map(|file| fs::read_to_string(file).unwrap_or_default());
+        let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: ")).unwrap_or_default();
+        let machine = format!("Linux {}, {processor}, user {}", kernel.trim(), nix::unistd::getuid());
+        Record { version: 1, fingerprint: None, is_stopped: false, machine, environment, job: Job::new(test, faults) }
+    }
+
+    /// # Errors
+    /// If the run was not deterministic, or its file is damaged.
+    pub fn read(run: &RunDir) -> Result<Record, String> {
+        read_json(&run.simulation())
+    }
+
+    /// Returns the test and the faults that repeat the run exactly. `place` has the folder and the program to use.
+    ///
+    /// # Errors
+    /// If this program does not know one of the faults.
+    pub fn test(&self, place: &Test) -> Result<(Test, Vec<PlannedFault>), String> {
+        self.job.open().map(|(test, faults)| (test.placed_as(place), faults))
+    }
+
+    /// Returns the fingerprint that this run shares with an earlier one.
+    ///
+    /// # Errors
+    /// Sentences that say when and why the runs differ. `epoch` is the start of the earlier run's clients, if it is known.
+    pub fn repeats(&self, earlier: &Record, epoch: Option<u64>) -> Result<&str, String> {
+        let (Some(new), Some(old)) = (&self.fingerprint, &earlier.fingerprint) else {
+            return Err("one of the runs was killed before it had a fingerprint".to_owned());
+        };
+        let Some(period) = new.divergence(old) else { return Ok(&new.hash) };
+        // A run that was stopped can only be compared up to its last checkpoint.
+        if self.is_stopped && period[1].as_nanos() > new.length_ns as u128 {
+            return Ok(&new.hash);
+        }
+        let epoch = epoch.filter(|epoch| *epoch > 0);
+        let start = epoch.map_or(0.0, |epoch| (epoch as i64 - super::START_NS) as f64 / 1e9);
+        let moment = match period.map(|time| time.as_secs_f64() - start) {
+            [from, to] if epoch.is_none() => format!("between {from:.2} s and {to:.2} s after the start of the nodes"),
+            [_, ..=0.0] => "while the nodes start".to_owned(),
+            [from, to] => format!("between {:.2} s and {to:.2} s", from.max(0.0)),
+        };
+        Err(format!("the runs first differ {moment}. {}", self.cause(earlier, [new, old])))
+    }
+
+    fn cause(&self, earlier: &Record, [new, old]: [&Fingerprint; 2]) -> String {
+        let is_changed = |(path, hash): &(&String, &String)| new.inputs.get(*path).is_some_and(|now| now != *hash);
+        let name =
+            |(path, _): (&String, _)| if path == PROGRAM { "the program whitewater".to_owned() } else { path.clone() };
+        let mut changes = Vec::from_iter(old.inputs.iter().filter(is_changed).map(name));
+        changes.extend((self.machine != earlier.machine).then(|| format!("the machine (before: {})", earlier.machine)));
+        changes.extend(self.environment.changed_since(&earlier.environment).map(|name| format!("${name}")));
+        let only = |one: &Fingerprint, other: &Fingerprint| {
+            Vec::from_iter(one.inputs.keys().filter(|it| !other.inputs.contains_key(*it)).cloned())
+        };
+        let lists = [
+            ("Changed since then", changes),
+            ("Only this run has opened", only(new, old)),
+            ("Only the earlier run has opened", only(old, new)),
+        ];
+        let mut sentences = Vec::new();
+        for (run, reason) in [("The earlier", &old.inexact), ("This", &new.inexact)] {
+            sentences.extend(reason.as_ref().map(|reason| format!("{run} run was not exact: {reason}")));
+        }
+        for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
+            let more =
+                if list.len() > NAMED_MAX { format!(", and {} more", list.len() - NAMED_MAX) } else { String::new() };
+            sentences.push(format!("{title}: {}{more}", list[..list.len().min(NAMED_MAX)].join(", ")));
+        }
+        if sentences.is_empty() {
+            let rdrand =
+                if new.hides_rdrand { "without asking `cpuid` for it" } else { "(this processor cannot hide it)" };
+            sentences.push(format!(
+                "No file that the programs have opened has changed. A program may use the instruction `rdrand` {rdrand}, or \
+                 depend on the names or times of files outside of its data folder"
+            ));
+        }
+        sentences.join(". ")
+    }
+}

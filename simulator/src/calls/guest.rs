@@ -1,0 +1,59 @@
+//! Serves the requests of [`crate::guest`].
+
+use super::error;
+use crate::{
+    Clock, Relation,
+    clock::{Clocks, NEVER},
+    guest::*,
+    kernel::{Kernel, Kind, Reply},
+};
+use nix::{
+    errno::Errno,
+    libc::{EFD_CLOEXEC, EFD_NONBLOCK, EINVAL, POLLIN, SYS_eventfd2},
+};
+use std::net::Ipv4Addr;
+
+impl Kernel {
+    pub(super) fn serve_guest(&mut self, request: u64, [a, b, c]: [u64; 3]) -> Reply {
+        let addresses = [a, b].map(|number| Ipv4Addr::from(number as u32));
+        let [host, other] = addresses.map(|address| self.network().host_at(address).ok_or(Errno::ENODEV));
+        match request {
+            GREET => {}
+            OPEN_DEVICE => {
+                let descriptor = self.execute(SYS_eventfd2, &[0, (EFD_CLOEXEC | EFD_NONBLOCK) as u64])?;
+                let host = self.thread().host;
+                self.network().hosts[host].device = Some((addresses[0], self.adopt(descriptor, Kind::Device(host))?));
+                return Ok(descriptor);
+            }
+            SET_DIRECT if c == 0 => _ = self.network().hosts[host?].direct.remove(&addresses[1].into()),
+            SET_DIRECT => _ = self.network().hosts[host?].direct.insert(addresses[1].into(), other?),
+            CHECKSUM_ERRORS => return Ok(self.network().hosts[host?].checksum_errors as i64),
+            SET_CLOCKS => {
+                self.hosts[host?].clocks.change(Relation::decode(self.memory.words(b)?), c as i64, self.now);
+                self.follow_clocks(host?);
+            }
+            READ_CLOCK => {
+                let clock = if b == Clock::Wall as u64 { Clock::Wall } else { Clock::Monotonic };
+                return Ok(self.hosts[host?].clocks.read(clock, self.now) - Clocks::RIGHT.read(clock, self.now) + NEVER);
+            }
+            WATCH => {
+                let (_, Kind::Private((device, _))) = self.find(a)? else { return error(EINVAL) };
+                let descriptor = self.execute(SYS_eventfd2, &[0, EFD_CLOEXEC as u64])?;
+                let watch = self.adopt(descriptor, Kind::Watch(device))?;
+                self.add_watch(device, watch);
+                self.write_back_regularly(watch);
+                return Ok(descriptor);
+            }
+            ANSWER => return self.answer(a as i32, b as i32),
+            ASK_BEFORE_WRITES | END_WATCH => {
+                let (watch, Kind::Watch(device)) = self.find(a)? else { return error(EINVAL) };
+                self.write_back(device, None);
+                let disk = self.disks.0.entry(device).or_default();
+                *(if request == END_WATCH { &mut disk.has_ended } else { &mut disk.asks_before_writes }) = true;
+                self.notify(watch, POLLIN);
+            }
+            _ => return error(EINVAL),
+        }
+        Ok(0)
+    }
+}

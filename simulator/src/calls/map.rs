@@ -1,0 +1,169 @@
+//! Files that programs write through their memory. The simulator cannot see such writes, so it compares the file with a copy
+//! before each sync, and reports the differences to the watcher.
+
+use super::has;
+use crate::{
+    Change, Moment,
+    clock::SECOND,
+    kernel::{Alarm, Inode, Kernel, Kind, Reply, Stop},
+    linux::{Tid, descriptor},
+};
+use bytes::Bytes;
+use nix::{
+    libc::*,
+    unistd::{Whence, lseek},
+};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    ops::Range,
+    os::{fd::AsRawFd, unix::fs::FileExt},
+};
+
+const PAGE_BYTES: usize = 4096;
+/// How often writes are reported without a sync, so that the watcher knows their age.
+const WRITE_BACK_INTERVAL: i64 = 5 * SECOND;
+
+/// A shared map of a process.
+pub struct Map {
+    pub addresses: Range<u64>,
+    pub inode: Inode,
+    pub offset: u64,
+}
+
+pub fn maps(pid: Tid) -> Vec<Map> {
+    let parse = |line: &str| {
+        let (addresses, rest) = line.split_once(' ').filter(|(_, rest)| rest.get(3..5) == Some("s "))?;
+        let mut words = addresses.split('-').chain(rest[5..].split([' ', ':']));
+        let [start, end, offset, major, minor, inode] =
+            [16, 16, 16, 16, 16, 10].map(|radix| u64::from_str_radix(words.next()?, radix).ok());
+        Some(Map { addresses: start?..end?, inode: (makedev(major? as u32, minor? as u32), inode?), offset: offset? })
+    };
+    String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/maps")).unwrap_or_default())
+        .lines()
+        .filter_map(parse)
+        .collect()
+}
+
+pub struct MappedFile {
+    /// Has its own position, and no locks.
+    file: File,
+    /// The addresses of its maps, in any process, as long as none of them is writable.
+    readable: Vec<Range<u64>>,
+    /// The pages as the watcher knows them, by their offset, once a map is writable. Missing ones have zeros.
+    known: Option<BTreeMap<u64, Vec<u8>>>,
+}
+
+impl MappedFile {
+    fn make_writable(&mut self) {
+        if self.known.is_none() {
+            self.known = Some(BTreeMap::new());
+            self.take_writes();
+        }
+    }
+
+    /// Updates the copy after a call has changed the file.
+    pub fn follow(&mut self, change: &Change) {
+        match (change, &mut self.known) {
+            (Change::Write { offset, bytes, .. }, Some(known)) => {
+                let (mut offset, mut rest) = (*offset, &bytes[..]);
+                while !rest.is_empty() {
+                    let start = offset as usize % PAGE_BYTES;
+                    let (part, later) = rest.split_at(rest.len().min(PAGE_BYTES - start));
+                    let page = known.entry(offset - start as u64).or_insert_with(|| vec![0; PAGE_BYTES]);
+                    page[start..][..part.len()].copy_from_slice(part);
+                    (offset, rest) = (offset + part.len() as u64, later);
+                }
+            }
+            // All writes before such a change were reported.
+            (Change::SetLength { .. } | Change::Allocate { .. }, Some(known)) => {
+                known.clear();
+                self.take_writes();
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the pages that differ from the copy, each with its offset, and updates the copy.
+    fn take_writes(&mut self) -> Vec<(u64, Bytes)> {
+        let Some(known) = &mut self.known else { return Vec::new() };
+        let (mut writes, mut block, mut next) = (Vec::new(), vec![0; 32 * PAGE_BYTES], 0);
+        while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
+            && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
+        {
+            for (offset, page) in (start as u64..).step_by(PAGE_BYTES).zip(block[..count].chunks(PAGE_BYTES)) {
+                if !known.get(&offset).map_or(&[0; PAGE_BYTES][..], Vec::as_slice).starts_with(page) {
+                    known.entry(offset).or_insert_with(|| vec![0; PAGE_BYTES])[..page.len()].copy_from_slice(page);
+                    writes.push((offset, Bytes::copy_from_slice(page)));
+                }
+            }
+            next = start + count as i64;
+        }
+        writes
+    }
+}
+
+impl Kernel {
+    pub(super) fn map(&mut self, length: u64, rights: u64, flags: u64, descriptor: u64) -> Reply {
+        let found = if has(flags, MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
+        let Some((id, Kind::Private((device, number)))) = found else { return Err(Stop::Pass) };
+        if !self.disks.has(device) || descriptor::flags(&self.file(id).twin) & O_ACCMODE != O_RDWR {
+            return Err(Stop::Pass);
+        }
+        let file = File::open(format!("/proc/self/fd/{}", self.file(id).twin.as_raw_fd()))?;
+        let address = self.perform()?;
+        let files = &mut self.disks.0.entry(device).or_default().mapped;
+        let mapped = files.entry(number).or_insert(MappedFile { file, readable: Vec::new(), known: None });
+        if has(rights, PROT_WRITE) {
+            mapped.make_writable()
+        } else {
+            mapped.readable.push(address as u64..address as u64 + length)
+        }
+        Ok(address)
+    }
+
+    /// Notes that the current thread makes some memory writable.
+    pub fn note_writable(&mut self, range: Range<u64>) {
+        let overlaps = |other: &Range<u64>| other.start < range.end && range.start < other.end;
+        for (device, disk) in &mut self.disks.0 {
+            for (number, mapped) in
+                disk.mapped.iter_mut().filter(|(_, it)| it.known.is_none() && it.readable.iter().any(overlaps))
+            {
+                if maps(self.current).iter().any(|map| map.inode == (*device, *number) && overlaps(&map.addresses)) {
+                    mapped.make_writable();
+                }
+            }
+        }
+    }
+
+    /// Syncs the whole file of a map, or the whole disk if the range has several files.
+    pub(super) fn sync_map(&mut self, address: u64, length: u64, flags: u64) -> Reply {
+        self.perform()?;
+        let is_hit = |map: &Map| map.addresses.start < address + length && address < map.addresses.end;
+        let hit =
+            Vec::from_iter(maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.0)));
+        match hit.first().filter(|_| has(flags, MS_SYNC)) {
+            Some(&Map { inode, .. }) => {
+                self.sync(inode.0, hit.iter().all(|map| map.inode == inode).then_some(inode.1), true)
+            }
+            None => Ok(0),
+        }
+    }
+
+    /// Reports the writes through the maps of a file, or of all files.
+    pub(super) fn write_back(&mut self, device: u64, only: Option<u64>) {
+        let files = self.disks.0.get_mut(&device).into_iter().flat_map(|disk| &mut disk.mapped);
+        let writes = files.filter(|(file, _)| only.is_none_or(|only| only == **file)).flat_map(|(&file, mapped)| {
+            mapped.take_writes().into_iter().map(move |(offset, bytes)| Change::Write { file, offset, bytes })
+        });
+        Vec::from_iter(writes).into_iter().for_each(|write| self.tell(device, Moment::Past, write));
+    }
+
+    /// Reports the writes through all maps of a watch, now and from now on.
+    pub fn write_back_regularly(&mut self, watch: crate::kernel::FileId) {
+        if let Some((&device, _)) = self.disks.0.iter().find(|(_, disk)| disk.watch == watch) {
+            self.write_back(device, None);
+            self.set_alarm(self.now + WRITE_BACK_INTERVAL, Alarm::WriteBack(watch));
+        }
+    }
+}

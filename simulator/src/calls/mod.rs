@@ -1,0 +1,193 @@
+//! Serves system calls. This file says which function serves which call; `table.rs` has the calls that need none.
+
+#![allow(non_upper_case_globals, reason = "the numbers of the calls have their names from C")]
+
+mod address;
+mod descriptor;
+mod disk;
+mod epoll;
+mod futex;
+mod guest;
+mod lock;
+mod machine;
+mod map;
+mod message;
+mod name;
+mod open;
+mod option;
+mod poll;
+mod proc;
+mod process;
+mod signal;
+mod socket;
+mod status;
+mod table;
+mod time;
+mod timer;
+mod transfer;
+
+pub use disk::Disks;
+pub use epoll::Epoll;
+pub use futex::Waiter;
+pub use table::{name, unseen};
+pub use timer::{TimerId, Timers};
+
+use crate::{
+    Clock,
+    kernel::{Kernel, Kind, Reply, Stop},
+    linux::Buffers,
+};
+use name::Place;
+use nix::{errno::Errno, libc::*};
+use time::{Timeout, Unit};
+use transfer::Transfer;
+
+/// Returns the reply of a call that fails.
+fn error<T>(code: i32) -> Reply<T> {
+    Err(Errno::from_raw(code).into())
+}
+
+fn has(flags: u64, flag: i32) -> bool {
+    flags as i32 & flag != 0
+}
+
+impl Kernel {
+    pub fn serve(&mut self) -> Reply {
+        let ([a, b, c, d, e, f], memory) = (self.call.arguments, self.memory);
+        let here = |path| Place(AT_FDCWD as u64, path);
+        let single = || Transfer::new(a, Buffers(vec![[b, c]]));
+        let several = || memory.buffers(b, c).map(|buffers| Transfer::new(a, buffers));
+        match self.call.number {
+            SYS_futex => self.futex(),
+
+            SYS_read => self.read(single()),
+            SYS_readv => self.read(several()?),
+            SYS_pread64 => self.read(single().at(d)),
+            SYS_preadv => self.read(several()?.at(d)),
+            SYS_write => self.write(single()),
+            SYS_writev => self.write(several()?),
+            SYS_pwrite64 => self.write(single().at(d)),
+            SYS_pwritev => self.write(several()?.at(d)),
+            SYS_sendfile => self.send_file(a, b, c, d),
+            SYS_recvfrom => self.read(single().with_flags(d, [e, f])),
+            SYS_sendto => self.write(single().with_flags(d, [e, f])),
+            SYS_recvmsg => self.receive_message(a, b, c),
+            SYS_sendmsg => self.send_message(a, b, c),
+            SYS_recvmmsg | SYS_sendmmsg => self.transfer_first_message(a, b, c, d),
+
+            SYS_poll => self.poll(a, b, Timeout::Milliseconds(c), 0),
+            SYS_ppoll => self.poll(a, b, Timeout::At(c, Unit::Nanosecond), d),
+            SYS_select => self.select(a, [b, c, d], Timeout::At(e, Unit::Microsecond), 0),
+            SYS_pselect6 => self.select(a, [b, c, d], Timeout::At(e, Unit::Nanosecond), f),
+            SYS_epoll_create | SYS_epoll_create1 => self.create(Kind::Epoll, 0),
+            SYS_epoll_ctl => self.epoll_control(a, b as i32, c, d),
+            SYS_epoll_wait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d), 0),
+            SYS_epoll_pwait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d), e),
+            SYS_epoll_pwait2 => self.epoll_wait(a, b, c, Timeout::At(d, Unit::Nanosecond), e),
+
+            SYS_socket => self.socket(a as i32, b as i32),
+            SYS_accept => self.accept(a, [b, c], 0),
+            SYS_accept4 => self.accept(a, [b, c], d),
+            SYS_connect => self.connect(a, [b, c]),
+            SYS_bind | SYS_listen | SYS_shutdown | SYS_getsockname | SYS_getpeername => self.manage_socket(a, [b, c]),
+            SYS_setsockopt => self.set_option(a, (b as i32, c as i32), d),
+            SYS_getsockopt => self.option(a, (b as i32, c as i32), [d, e]),
+
+            SYS_close => self.close(a),
+            SYS_close_range => self.close_range(a, b),
+            SYS_dup | SYS_dup2 | SYS_dup3 => self.duplicate(a),
+            SYS_fcntl => self.control_descriptor(a, b as i32, c),
+            SYS_ioctl => self.control_device(a, b, c),
+            SYS_eventfd => self.create(Kind::Counter { is_semaphore: false }, a as u32),
+            SYS_eventfd2 => self.create(Kind::Counter { is_semaphore: has(b, EFD_SEMAPHORE) }, a as u32),
+            SYS_flock => self.retry_without_waiting(1, LOCK_NB, EAGAIN),
+            SYS_msgsnd => self.retry_without_waiting(3, IPC_NOWAIT, EAGAIN),
+            SYS_msgrcv => self.retry_without_waiting(4, IPC_NOWAIT, ENOMSG),
+            SYS_semop => self.change_semaphores(a, b, c, 0),
+            SYS_semtimedop => self.change_semaphores(a, b, c, d),
+
+            SYS_open => self.open(here(a), b as i32, c),
+            SYS_creat => self.open(here(a), O_CREAT | O_WRONLY | O_TRUNC, b),
+            SYS_openat => self.open(Place(a, b), c as i32, d),
+            SYS_mkdir | SYS_mknod => self.make(here(a), None),
+            SYS_mkdirat | SYS_mknodat => self.make(Place(a, b), None),
+            SYS_symlink => self.make(here(b), Some(a)),
+            SYS_symlinkat => self.make(Place(b, c), Some(a)),
+            SYS_link => self.link(here(b)),
+            SYS_linkat => self.link(Place(c, d)),
+            SYS_unlink | SYS_rmdir => self.remove(here(a)),
+            SYS_unlinkat => self.remove(Place(a, b)),
+            SYS_rename => self.rename(here(a), here(b), 0),
+            SYS_renameat => self.rename(Place(a, b), Place(c, d), 0),
+            SYS_renameat2 => self.rename(Place(a, b), Place(c, d), e),
+
+            SYS_truncate => self.set_length(here(a), b),
+            SYS_ftruncate => self.set_length(Place(a, 0), b),
+            SYS_fallocate => self.allocate(a, b as i32, c, d),
+            SYS_fsync | SYS_fdatasync | SYS_syncfs => self.sync_descriptor(a),
+            SYS_sync => self.sync_host(),
+            SYS_mmap => self.map(b, c, d, e),
+            SYS_msync => self.sync_map(a, b, c),
+
+            SYS_stat | SYS_lstat | SYS_fstat => self.status(b),
+            SYS_newfstatat => self.status(c),
+            SYS_statfs => self.space(here(a), b),
+            SYS_fstatfs => self.space(Place(a, 0), b),
+            SYS_utime | SYS_utimes => self.set_times(here(a), b, 0),
+            SYS_futimesat => self.set_times(Place(a, b), c, 0),
+            SYS_utimensat => self.set_times(Place(a, b), c, d),
+            SYS_setxattr | SYS_lsetxattr => self.set_attribute(here(a)),
+            SYS_fsetxattr => self.set_attribute(Place(a, 0)),
+
+            SYS_clock_gettime => self.read_clock(a as i32, b),
+            SYS_gettimeofday => self.time_of_day(a, b),
+            SYS_time => self.seconds(a),
+            SYS_nanosleep => self.sleep(CLOCK_MONOTONIC, false, a, b),
+            SYS_clock_nanosleep => self.sleep(a as i32, has(b, TIMER_ABSTIME), c, d),
+            SYS_sched_yield => self.yield_turn(),
+            SYS_alarm | SYS_setitimer | SYS_getitimer => self.interval_timer(a, b, c),
+            SYS_timerfd_create => self.create_timer_file(a as i32),
+            SYS_timer_create => self.create_timer(a as i32, b, c),
+            SYS_timerfd_settime | SYS_timer_settime => self.set_timer(a, b, c, d),
+            SYS_timerfd_gettime | SYS_timer_gettime => self.set_timer(a, 0, 0, b),
+            SYS_timer_delete => self.delete_timer(a),
+
+            SYS_kill | SYS_rt_sigqueueinfo => self.kill(a as i32, b as i32),
+            SYS_tkill => self.kill_thread(a as i32, b as i32),
+            SYS_tgkill | SYS_rt_tgsigqueueinfo => self.kill_thread(b as i32, c as i32),
+            SYS_pause => self.wait_with_mask(0).map(|()| 0),
+            SYS_rt_sigsuspend => self.wait_with_mask(a).map(|()| 0),
+            SYS_rt_sigtimedwait => self.await_signal(a, c),
+            SYS_signalfd | SYS_signalfd4 => self.signal_file(b),
+
+            SYS_clone => self.check_clone(a),
+            SYS_unshare => self.change_namespaces(a),
+            SYS_setns => self.change_namespaces(b),
+            SYS_exit | SYS_exit_group => self.exit(a as i32),
+            SYS_wait4 | SYS_waitid => self.await_child(),
+            SYS_prctl if a as i32 == crate::guest::OPTION => self.serve_guest(b, [c, d, e]),
+            SYS_prctl => self.control_process(a as i32, b),
+
+            SYS_getrandom => self.fill_randomly(&Buffers(vec![[a, b]])),
+            SYS_sched_getaffinity
+            | SYS_getcpu
+            | SYS_sysinfo
+            | SYS_getrusage
+            | SYS_times
+            | SYS_adjtimex
+            | SYS_clock_adjtime
+            | SYS_mincore => self.describe_machine(self.time(Clock::Monotonic)),
+
+            number => {
+                self.files.are_streams_touched = true;
+                table::reply(number)
+            }
+        }
+    }
+
+    /// Leaves a call to the real kernel, where it may make a stream ready.
+    fn pass<T>(&mut self) -> Reply<T> {
+        self.files.are_streams_touched = true;
+        Err(Stop::Pass)
+    }
+}

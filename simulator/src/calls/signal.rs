@@ -1,0 +1,146 @@
+//! Signals. The real kernel keeps and delivers them, but a thread gets one only in its turn. The simulator itself carries out
+//! the two that would act at once: SIGKILL and SIGSTOP.
+
+use super::{
+    error,
+    time::{Timeout, Unit},
+};
+use crate::{
+    kernel::{Kernel, Kind, Reply, Restart, Stop},
+    linux::{Tid, process},
+};
+use nix::{
+    libc::*,
+    unistd::{Pid, getpgid},
+};
+use std::{fs, mem};
+
+const fn bit(signal: i32) -> u64 {
+    1 << (signal - 1)
+}
+
+const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
+
+impl Kernel {
+    pub(super) fn kill(&mut self, target: i32, signal: i32) -> Reply {
+        let (own, group) = (self.thread().pid, |pid| getpgid(Some(Pid::from_raw(pid))).map(Pid::as_raw));
+        let is_meant = |pid: &Tid| match target {
+            1.. => self.threads.get(&target).is_some_and(|thread| thread.pid == *pid),
+            0 => group(*pid) == group(own),
+            -1 => *pid != own,
+            _ => group(*pid) == Ok(target.wrapping_neg()),
+        };
+        // Process 1 is the simulator.
+        if target == 1 {
+            return error(EPERM);
+        }
+        let targets: Vec<Tid> = self.processes.keys().copied().filter(is_meant).collect();
+        if matches!(signal, SIGKILL | SIGSTOP) {
+            self.execute(SYS_kill, &[target as u64, 0])?;
+            return self.kill_or_pause(&targets, signal);
+        }
+        self.perform()?;
+        targets.iter().filter(|_| signal != 0).for_each(|pid| self.note_signal(*pid, signal));
+        self.call.ends_turn = targets.contains(&own);
+        Ok(0)
+    }
+
+    pub(super) fn kill_thread(&mut self, tid: Tid, signal: i32) -> Reply {
+        let Some(thread) = self.threads.get_mut(&tid) else {
+            return if tid == 1 { error(EPERM) } else { Err(Stop::Pass) };
+        };
+        let pid = thread.pid;
+        match signal {
+            SIGKILL | SIGSTOP => return self.kill_or_pause(&[pid], signal),
+            SIGCONT => self.note_signal(pid, signal),
+            _ => {
+                thread.is_signalled = true;
+                self.wake(tid);
+                self.notify_signal_files(pid);
+            }
+        }
+        Err(Stop::Pass)
+    }
+
+    fn kill_or_pause(&mut self, targets: &[Tid], signal: i32) -> Reply {
+        self.call.ends_turn = targets.contains(&self.thread().pid);
+        targets.iter().for_each(|pid| self.send_signal(*pid, signal));
+        if self.threads.contains_key(&self.current) { Ok(0) } else { Err(Stop::Gone) }
+    }
+
+    /// Sends a signal to a process, if that still exists.
+    pub fn send_signal(&mut self, pid: Tid, signal: i32) {
+        let Some(process) = self.processes.get_mut(&pid) else { return };
+        if signal == SIGSTOP {
+            process.is_paused = true;
+        } else if process::send(pid, signal).is_ok() {
+            if signal == SIGKILL { self.bury(pid, 128 + SIGKILL) } else { self.note_signal(pid, signal) }
+        }
+    }
+
+    /// Wakes the threads of a process that has been sent a signal. As on Linux, the first thread gets it if it can.
+    pub fn note_signal(&mut self, pid: Tid, signal: i32) {
+        let Some(process) = self.processes.get_mut(&pid) else { return };
+        process.is_paused &= signal != SIGCONT;
+        process.next =
+            process.threads.iter().copied().find(|tid| self.threads[tid].tracee.blocked() & bit(signal) == 0);
+        for tid in process.threads.clone() {
+            self.threads.entry(tid).and_modify(|thread| thread.is_signalled = true);
+            self.wake(tid);
+        }
+        self.notify_signal_files(pid);
+    }
+
+    fn notify_signal_files(&mut self, pid: Tid) {
+        for file in Vec::from_iter(self.processes[&pid].descriptors.values().copied()) {
+            if matches!(self.file(file).kind, Kind::Signals(_)) {
+                self.notify(file, POLLIN);
+            }
+        }
+    }
+
+    /// Returns whether a signal ends the wait of the current thread.
+    pub fn is_interrupted(&mut self) -> bool {
+        let thread = self.thread();
+        let blocked = mem::take(&mut thread.is_signalled).then(|| thread.tracee.blocked());
+        blocked.is_some_and(|blocked| self.has_signal(blocked))
+    }
+
+    /// Returns whether a signal is pending that has an effect. A traced thread also gets those that it ignores.
+    fn has_signal(&mut self, blocked: u64) -> bool {
+        let pending @ 1.. = self.thread().tracee.pending() & !blocked else { return false };
+        let status = fs::read(format!("/proc/{}/status", self.current)).unwrap_or_default();
+        let status = String::from_utf8_lossy(&status);
+        let set =
+            |name| status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix(name)?, 16).ok()).unwrap_or(0);
+        pending & (set("SigCgt:\t") | !(set("SigIgn:\t") | IGNORED_BY_DEFAULT)) != 0
+    }
+
+    /// Waits as [`Kernel::wait`] does, but with the blocked signals at this address, unless that is 0.
+    pub(super) fn wait_with_mask(&mut self, mask: u64) -> Reply<()> {
+        if mask != 0 {
+            self.thread().is_signalled = false;
+            if self.has_signal(self.memory.words::<1>(mask)?[0] as u64) {
+                // This returns at once, and restores the usual mask after the handler.
+                self.execute(SYS_rt_sigsuspend, &[mask, 8])?;
+            }
+        }
+        self.wait(Restart::Never)
+    }
+
+    pub(super) fn await_signal(&mut self, set: u64, timeout: u64) -> Reply {
+        self.limit(Timeout::At(timeout, Unit::Nanosecond))?;
+        if self.thread().tracee.pending() & self.memory.words::<1>(set)?[0] as u64 != 0 {
+            return Err(Stop::Pass);
+        }
+        self.wait(Restart::Never).and(error(EAGAIN))
+    }
+
+    pub(super) fn signal_file(&mut self, set: u64) -> Reply {
+        let descriptor = self.perform()?;
+        let (file, _) = self.find(descriptor as u64)?;
+        self.file(file).kind = Kind::Signals(self.memory.words::<1>(set)?[0] as u64);
+        self.notify(file, POLLIN);
+        Ok(descriptor)
+    }
+}

@@ -1,0 +1,64 @@
+//! The calls that read or change the status of a file or of a file system.
+
+use super::name::Place;
+use crate::{
+    Change, Clock, FILE_BYTES_MAX, Moment,
+    clock::SECOND,
+    kernel::{Kernel, Reply, Stop},
+};
+use nix::libc::*;
+
+impl Kernel {
+    pub(super) fn status(&mut self, address: u64) -> Reply {
+        self.perform()?;
+        let mut status = self.memory.words(address)?;
+        self.disguise(&mut status);
+        self.memory.put_words(address, &status)?;
+        Ok(0)
+    }
+
+    pub(super) fn space(&mut self, place: Place, address: u64) -> Reply {
+        let (device, _) = self.look_up(place, 0)?.inode;
+        if self.disks.has(device) && !std::mem::replace(&mut self.call.has_asked, true) {
+            return self.ask(device, Moment::Before, Change::Space);
+        }
+        self.perform()?;
+        // Each file system is empty, unless its watcher has said that it is full.
+        let blocks = FILE_BYTES_MAX as i64 / self.memory.words::<2>(address)?[1].max(1);
+        let free = if self.call.done == 0 { blocks } else { 0 };
+        self.memory.put_words(address + 16, &[blocks, free, free, 1 << 20, 1 << 20, 0])?;
+        Ok(0)
+    }
+
+    pub(super) fn set_times(&mut self, place: Place, address: u64, flags: u64) -> Reply {
+        self.perform()?;
+        let (found, now) = (self.look_up(place, flags as i32)?, self.time(Clock::Wall));
+        let [_, accessed, _, modified] = match address {
+            0 => [UTIME_NOW; 4],
+            _ if self.call.number == SYS_utimensat => self.memory.words(address)?,
+            _ => [0; 4],
+        };
+        let times = self.times(found.inode);
+        times[2] = now;
+        for ((time, given), [seconds, ns]) in times.iter_mut().zip([accessed, modified]).zip(found.times) {
+            match given {
+                UTIME_OMIT => {}
+                UTIME_NOW => *time = now,
+                _ => *time = seconds.saturating_mul(SECOND).saturating_add(ns),
+            }
+        }
+        Ok(0)
+    }
+
+    pub(super) fn set_attribute(&mut self, place: Place) -> Reply {
+        let is_watched = self.look_up(place, 0).is_ok_and(|found| self.disks.has(found.inode.0));
+        // Programs that copy files try to set access lists, and expect file systems without them.
+        match is_watched {
+            true if self.memory.path(self.call.arguments[1])?.starts_with(b"user.") => {
+                Err(Stop::Unsupported("on a watched disk"))
+            }
+            true => super::error(EOPNOTSUPP),
+            false => Err(Stop::Pass),
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! All calls of Linux, by the way in which the simulator treats them.
+
+use super::error;
+use crate::{
+    kernel::{Reply, Stop},
+    linux::process::Unseen,
+};
+use nix::libc::*;
+
+type Calls = &'static [(i64, &'static str)];
+
+macro_rules! calls {
+    ($($name:ident)*) => { &[$(($name, stringify!($name))),*] };
+}
+
+/// These calls never wait, and tell nothing about the real machine. They cause no stop.
+const UNSEEN: Calls = calls!(
+    SYS_munmap SYS_mremap SYS_madvise SYS_brk SYS_rt_sigaction SYS_rt_sigprocmask SYS_rt_sigreturn SYS_sigaltstack
+    SYS_getpid SYS_gettid SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_lseek SYS_getdents64 SYS_arch_prctl
+    SYS_set_robust_list SYS_set_tid_address SYS_getpgid SYS_fadvise64 SYS_membarrier SYS_clock_getres
+);
+
+/// The same holds for these, but a thread may call them in a loop, or they may make a stream ready.
+const PASSED: Calls = calls!(
+    SYS_access SYS_faccessat SYS_faccessat2 SYS_readlink SYS_readlinkat SYS_getdents SYS_getcwd SYS_chdir SYS_fchdir
+    SYS_chmod SYS_fchmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr
+    SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr
+    SYS_readahead SYS_sync_file_range SYS_mount SYS_umount2 SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create
+    SYS_inotify_init SYS_inotify_init1 SYS_inotify_add_watch SYS_inotify_rm_watch SYS_shmget SYS_shmat SYS_shmdt
+    SYS_shmctl SYS_semget SYS_semctl SYS_msgget SYS_msgctl SYS_fork SYS_vfork SYS_execve SYS_execveat SYS_uname
+    SYS_sethostname SYS_setdomainname SYS_getppid SYS_getpgrp SYS_setpgid SYS_getsid SYS_setsid SYS_setuid SYS_setgid
+    SYS_setreuid SYS_setregid SYS_setresuid SYS_setresgid SYS_getresuid SYS_getresgid SYS_setfsuid SYS_setfsgid
+    SYS_getgroups SYS_setgroups SYS_capget SYS_capset SYS_getrlimit SYS_setrlimit SYS_prlimit64 SYS_rt_sigpending
+    SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
+    SYS_sched_rr_get_interval SYS_ioprio_get SYS_mlock SYS_mlock2 SYS_munlock SYS_mlockall SYS_munlockall
+    SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality
+    SYS_pkey_alloc SYS_pkey_free SYS_pkey_mprotect
+);
+
+/// These only advise the real scheduler, and succeed without an effect.
+const IGNORED: Calls = calls!(
+    SYS_sched_setaffinity SYS_sched_setparam SYS_sched_setscheduler SYS_sched_setattr SYS_setpriority SYS_ioprio_set
+);
+
+/// An ordinary user may not make these.
+const FORBIDDEN: Calls = calls!(
+    SYS_settimeofday SYS_clock_settime SYS_reboot SYS_swapon SYS_swapoff SYS_acct SYS_iopl SYS_ioperm SYS_syslog
+    SYS_init_module SYS_finit_module SYS_delete_module SYS_kexec_load SYS_kexec_file_load SYS_vhangup SYS_quotactl
+);
+
+/// Kernels in use lack these, because of their age or their configuration, so programs do without them. The same holds for
+/// all calls after `rseq`, such as `clone3` and those of io_uring.
+const MISSING: Calls = calls!(
+    SYS_rseq SYS_statx SYS_copy_file_range SYS_preadv2 SYS_pwritev2 SYS_perf_event_open SYS_bpf SYS_userfaultfd
+    SYS_seccomp SYS_mbind SYS_get_mempolicy SYS_set_mempolicy SYS_move_pages SYS_migrate_pages SYS_add_key
+    SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl SYS_io_setup
+);
+
+/// The names of the other calls. `mod.rs` serves most of them, and the last ones end the simulation.
+const OTHERS: Calls = calls!(
+    SYS_futex SYS_read SYS_readv SYS_pread64 SYS_preadv SYS_write SYS_writev SYS_pwrite64 SYS_pwritev SYS_sendfile
+    SYS_recvfrom SYS_sendto SYS_recvmsg SYS_sendmsg SYS_recvmmsg SYS_sendmmsg SYS_poll SYS_ppoll SYS_select SYS_pselect6
+    SYS_epoll_create SYS_epoll_create1 SYS_epoll_ctl SYS_epoll_wait SYS_epoll_pwait SYS_epoll_pwait2 SYS_socket
+    SYS_accept SYS_accept4 SYS_connect SYS_bind SYS_listen SYS_shutdown SYS_getsockname SYS_getpeername SYS_setsockopt
+    SYS_getsockopt SYS_close SYS_close_range SYS_dup SYS_dup2 SYS_dup3 SYS_fcntl SYS_ioctl SYS_eventfd SYS_eventfd2
+    SYS_flock SYS_msgsnd SYS_msgrcv SYS_semop SYS_semtimedop SYS_open SYS_creat SYS_openat SYS_mkdir SYS_mknod
+    SYS_mkdirat SYS_mknodat SYS_symlink SYS_symlinkat SYS_link SYS_linkat SYS_unlink SYS_rmdir SYS_unlinkat SYS_rename
+    SYS_renameat SYS_renameat2 SYS_truncate SYS_ftruncate SYS_fallocate SYS_fsync SYS_fdatasync SYS_syncfs SYS_sync
+    SYS_mmap SYS_msync SYS_stat SYS_lstat SYS_fstat SYS_newfstatat SYS_statfs SYS_fstatfs SYS_utime SYS_utimes
+    SYS_futimesat SYS_utimensat SYS_setxattr SYS_lsetxattr SYS_fsetxattr SYS_clock_gettime SYS_gettimeofday SYS_time
+    SYS_nanosleep SYS_clock_nanosleep SYS_sched_yield SYS_alarm SYS_setitimer SYS_getitimer SYS_timerfd_create
+    SYS_timer_create SYS_timerfd_settime SYS_timer_settime SYS_timerfd_gettime SYS_timer_gettime SYS_timer_delete
+    SYS_kill SYS_rt_sigqueueinfo SYS_tkill SYS_tgkill SYS_rt_tgsigqueueinfo SYS_pause SYS_rt_sigsuspend
+    SYS_rt_sigtimedwait SYS_signalfd SYS_signalfd4 SYS_clone SYS_unshare SYS_setns SYS_exit SYS_exit_group SYS_wait4
+    SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
+    SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect
+
+    SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
+);
+
+/// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do.
+pub fn unseen() -> Vec<Unseen> {
+    let maps = [(SYS_mmap, Some((3, MAP_SHARED))), (SYS_mprotect, Some((2, PROT_WRITE)))];
+    let calls = UNSEEN.iter().map(|(number, _)| (*number, None)).chain(maps);
+    calls.map(|(number, unless)| Unseen { number, unless }).collect()
+}
+
+/// Returns the reply to a call that no function serves.
+pub(super) fn reply(number: i64) -> Reply {
+    let is_in = |calls: Calls| calls.iter().any(|call| call.0 == number);
+    match number {
+        // This stands for the nice value 0.
+        SYS_getpriority => Ok(20),
+        // Linux says this for files that cannot be spliced, and programs then copy the bytes themselves.
+        SYS_splice => error(EINVAL),
+        _ if is_in(PASSED) => Err(Stop::Pass),
+        _ if is_in(IGNORED) => Ok(0),
+        _ if is_in(FORBIDDEN) => error(EPERM),
+        _ if is_in(MISSING) || !(0..SYS_rseq).contains(&number) => error(ENOSYS),
+        _ => Err(Stop::Unsupported("")),
+    }
+}
+
+pub fn name(number: i64) -> String {
+    let found = [OTHERS, PASSED, IGNORED, FORBIDDEN, MISSING].into_iter().flatten().find(|call| call.0 == number);
+    found.map_or_else(|| format!("#{number}"), |(_, name)| name["SYS_".len()..].to_owned())
+}

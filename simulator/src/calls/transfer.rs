@@ -1,0 +1,280 @@
+//! Reading and writing, for each kind of file.
+
+use super::{error, has, time::Unit};
+use crate::{
+    kernel::{FileId, Kernel, Kind, Reply, Restart, Stop},
+    linux::{Buffers, descriptor},
+    net::SocketId,
+};
+use nix::{errno::Errno, libc::*};
+use std::{
+    io::{Read, Seek, SeekFrom, Write},
+    os::unix::fs::FileExt,
+};
+
+/// The most that is copied from or to a stream at once. No buffer of the real kernel takes more by default.
+const STREAM_BYTES_MAX: usize = 256 << 10;
+
+/// The arguments of any call that reads or writes.
+pub struct Transfer {
+    descriptor: u64,
+    buffers: Buffers,
+    /// The bytes to write, if they are not in the memory of the program.
+    bytes: Option<Vec<u8>>,
+    pub offset: Option<u64>,
+    /// The flags of a call that only sockets have.
+    flags: Option<u64>,
+    /// The place of the peer's address and its length, or for a read the place of the length.
+    peer: [u64; 2],
+    /// The place for the flags of a received message.
+    pub result_flags: u64,
+}
+
+impl Transfer {
+    pub fn new(descriptor: u64, buffers: Buffers) -> Transfer {
+        Transfer { descriptor, buffers, bytes: None, offset: None, flags: None, peer: [0; 2], result_flags: 0 }
+    }
+
+    pub fn at(self, offset: u64) -> Transfer {
+        Transfer { offset: Some(offset), ..self }
+    }
+
+    pub fn with_flags(self, flags: u64, peer: [u64; 2]) -> Transfer {
+        Transfer { flags: Some(flags), peer, ..self }
+    }
+
+    fn has(&self, flag: i32) -> bool {
+        self.flags.is_some_and(|flags| has(flags, flag))
+    }
+
+    /// Returns whether this kind of file has the call. If not, the real kernel refuses it.
+    fn fits(&self, kind: Kind) -> bool {
+        match kind {
+            Kind::Stream | Kind::Socket(_) => self.offset.is_none(),
+            Kind::Private(_) | Kind::Plain | Kind::Random => self.flags.is_none(),
+            _ => self.offset.is_none() && self.flags.is_none(),
+        }
+    }
+}
+
+impl Kernel {
+    pub(super) fn read(&mut self, mut transfer: Transfer) -> Reply {
+        let (file, kind) = self.hold(transfer.descriptor)?;
+        transfer.buffers.skip(self.call.done as u64);
+        let length = transfer.buffers.length();
+        let reply = match kind {
+            _ if !transfer.fits(kind) => return Err(Stop::Pass),
+            Kind::Private(_) | Kind::Plain | Kind::Output | Kind::Epoll => return Err(Stop::Pass),
+            Kind::Random => return self.fill_randomly(&transfer.buffers),
+            Kind::Socket(_) if length == 0 && transfer.flags.is_none() => return Ok(0),
+            Kind::Socket(socket) => self.receive(socket, &transfer),
+            Kind::Stream if transfer.flags.is_some() && self.call.done == 0 => self.perform_without_waiting(file),
+            Kind::Signals(_) => self.perform_without_waiting(file),
+            _ => self.take_bytes(file, length).and_then(|bytes| {
+                self.memory.scatter(&transfer.buffers.0, &bytes)?;
+                Ok(bytes.len() as i64)
+            }),
+        };
+        let wants_all = transfer.has(MSG_WAITALL)
+            && !transfer.has(MSG_PEEK)
+            && descriptor::option(&self.file(file).twin, SOL_SOCKET, SO_TYPE)[0] == i64::from(SOCK_STREAM);
+        self.end_transfer(reply, file, POLLIN, &transfer, wants_all)
+    }
+
+    fn take_bytes(&mut self, id: FileId, most: usize) -> Reply<Vec<u8>> {
+        let file = self.file(id);
+        match file.kind {
+            Kind::Counter { .. } | Kind::Timer if most < 8 => error(EINVAL),
+            Kind::Counter { .. } | Kind::Timer if file.count == 0 => error(EAGAIN),
+            kind @ (Kind::Counter { .. } | Kind::Timer) => {
+                let count = if kind == (Kind::Counter { is_semaphore: true }) { 1 } else { file.count };
+                file.count -= count;
+                self.notify(id, POLLOUT);
+                Ok(count.to_le_bytes().into())
+            }
+            Kind::Device(host) => Ok(self.network().hosts[host].outbox.pop_front().ok_or(Errno::EAGAIN)?),
+            Kind::Watch(device) => self.disks.take_notices(device, most),
+            _ => {
+                let mut bytes = vec![0; most.min(STREAM_BYTES_MAX)];
+                let count =
+                    self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).twin.read(&mut bytes)? as i64))?;
+                bytes.truncate(count as usize);
+                Ok(bytes)
+            }
+        }
+    }
+
+    fn receive(&mut self, socket: SocketId, transfer: &Transfer) -> Reply {
+        if transfer.has(MSG_OOB | MSG_ERRQUEUE) {
+            return error(if transfer.has(MSG_OOB) { EINVAL } else { EAGAIN });
+        }
+        let (room, is_v6) = (transfer.buffers.length(), self.network().socket(socket).is_v6);
+        let (bytes, peer) = self.network().receive(socket, room, transfer.has(MSG_PEEK))?;
+        let count = room.min(bytes.len());
+        // A stream discards its bytes with this flag, and a datagram tells its whole length.
+        if peer.is_some() || !transfer.has(MSG_TRUNC) {
+            self.memory.scatter(&transfer.buffers.0, &bytes[..count])?;
+        }
+        self.put_address(transfer.peer, peer, is_v6)?;
+        self.memory.put_int(transfer.result_flags, if count < bytes.len() { MSG_TRUNC } else { 0 })?;
+        Ok(if transfer.has(MSG_TRUNC) { bytes.len() } else { count } as i64)
+    }
+
+    /// Returns the first bytes that a call still has to write.
+    pub(super) fn outgoing(&self, transfer: &Transfer, most: usize) -> Reply<Vec<u8>> {
+        let count = most.min(transfer.buffers.length());
+        match &transfer.bytes {
+            Some(bytes) => Ok(bytes[bytes.len() - transfer.buffers.length()..][..count].to_vec()),
+            None => Ok(self.memory.gather(&transfer.buffers.0, count)?),
+        }
+    }
+
+    pub(super) fn write(&mut self, mut transfer: Transfer) -> Reply {
+        let (file, kind) = self.hold(transfer.descriptor)?;
+        transfer.buffers.skip(self.call.done as u64);
+        let reply = match kind {
+            _ if !transfer.fits(kind) => return Err(Stop::Pass),
+            Kind::Private(inode) => return self.write_file(file, inode, &transfer),
+            Kind::Socket(socket) => self.send(socket, &transfer),
+            Kind::Stream | Kind::Counter { .. } | Kind::Device(_) | Kind::Output => {
+                let bytes = self.outgoing(&transfer, STREAM_BYTES_MAX)?;
+                let is_message = transfer.flags.is_some() && self.call.done == 0;
+                let reply = if is_message { self.perform_without_waiting(file) } else { self.put_bytes(file, &bytes) };
+                reply.inspect(|count| self.record_output(&bytes[..bytes.len().min(*count as usize)]))
+            }
+            _ => {
+                self.record_output(&self.outgoing(&transfer, STREAM_BYTES_MAX)?);
+                return self.progress(0).and(Err(Stop::Pass));
+            }
+        };
+        if reply == error(EPIPE) && !transfer.has(MSG_NOSIGNAL) {
+            self.execute(SYS_tkill, &[self.current as u64, SIGPIPE as u64])?;
+        }
+        self.end_transfer(reply, file, POLLOUT, &transfer, !matches!(kind, Kind::Counter { .. }))
+    }
+
+    fn put_bytes(&mut self, id: FileId, bytes: &[u8]) -> Reply {
+        let file = self.file(id);
+        match file.kind {
+            Kind::Counter { .. } => {
+                let added =
+                    bytes.first_chunk().map(|word| u64::from_le_bytes(*word)).filter(|added| *added != u64::MAX);
+                let sum = file.count.saturating_add(added.ok_or(Errno::EINVAL)?);
+                file.count = Some(sum).filter(|sum| *sum != u64::MAX).ok_or(Errno::EAGAIN)?;
+                self.notify(id, POLLIN);
+                return Ok(8);
+            }
+            Kind::Device(host) => self.network().inject(host, bytes),
+            // The run must not depend on its reader.
+            Kind::Output => drop(file.twin.write_all(bytes)),
+            _ => return self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).twin.write(bytes)? as i64)),
+        }
+        Ok(bytes.len() as i64)
+    }
+
+    fn send(&mut self, id: SocketId, transfer: &Transfer) -> Reply {
+        if transfer.has(MSG_OOB) {
+            return Err(Stop::Unsupported("with MSG_OOB"));
+        } else if transfer.has(MSG_FASTOPEN) {
+            return error(EOPNOTSUPP);
+        }
+        let socket = self.network().socket(id);
+        let (count, is_v6) = (socket.room(transfer.buffers.length())?, socket.is_v6);
+        let peer = if socket.is_stream() || transfer.peer[0] == 0 { None } else { self.address(transfer.peer, is_v6)? };
+        let bytes = self.outgoing(transfer, count)?;
+        self.record_output(&bytes);
+        self.network().send(id, bytes, peer)?;
+        Ok(count as i64)
+    }
+
+    pub(super) fn send_file(&mut self, target: u64, source: u64, offset: u64, count: u64) -> Reply {
+        let ((source, Kind::Private(_) | Kind::Plain), (_, kind)) = (self.find(source)?, self.hold(target)?) else {
+            return error(EINVAL);
+        };
+        if kind == Kind::Plain {
+            return Err(Stop::Pass);
+        }
+        let [start] =
+            if offset == 0 { [self.file(source).twin.stream_position()? as i64] } else { self.memory.words(offset)? };
+        let mut bytes = vec![0; (count as usize).min(4 * STREAM_BYTES_MAX)];
+        let length = self.file(source).twin.read_at(&mut bytes, start as u64)?;
+        bytes.truncate(length);
+        let written =
+            self.write(Transfer { bytes: Some(bytes), ..Transfer::new(target, Buffers(vec![[0, length as u64]])) });
+        // A write that is also a sync has its result before it ends.
+        if let Some(&count) = written.as_ref().ok().or(self.call.result.and_then(Result::ok).as_ref()) {
+            self.memory.put_words(offset, &[start + count])?;
+            self.file(source).twin.seek(SeekFrom::Current(if offset == 0 { count } else { 0 }))?;
+        }
+        written
+    }
+
+    /// Ends a read or a write after an attempt, unless it has to wait for more.
+    fn end_transfer(
+        &mut self,
+        mut reply: Reply,
+        file: FileId,
+        events: i16,
+        transfer: &Transfer,
+        wants_all: bool,
+    ) -> Reply {
+        let may_wait = !transfer.has(MSG_DONTWAIT | MSG_ERRQUEUE);
+        if let Ok(count) = reply {
+            self.call.done += count as usize;
+            let is_part = count > 0 && (count as usize) < transfer.buffers.length();
+            if !(is_part && wants_all && may_wait && self.is_blocking(file)) {
+                return self.progress(self.call.done);
+            }
+            // The file may be ready for the next part already.
+            (self.call.delayed_until, reply) = (Some(self.now + 1), error(EAGAIN));
+        }
+        match self.block_if_busy(reply, file, events, may_wait) {
+            Err(Stop::Error(_) | Stop::Signal(_)) if self.call.done > 0 => Ok(self.call.done as i64),
+            reply => reply,
+        }
+    }
+
+    /// Waits for a file if an attempt has failed with EAGAIN, and the file is in blocking mode.
+    pub(super) fn block_if_busy(&mut self, reply: Reply, file: FileId, events: i16, may_wait: bool) -> Reply {
+        if reply == error(EAGAIN) && may_wait && self.is_blocking(file) {
+            self.block(file, events)?;
+        } else if reply == error(EAGAIN) {
+            self.back_off().inspect_err(|_| self.await_file(file, events))?;
+        }
+        self.progress(reply? as usize)
+    }
+
+    /// Waits for a file. Returns `Ok` when the timeout of its socket has passed.
+    pub(super) fn block(&mut self, file: FileId, events: i16) -> Reply<()> {
+        if !self.call.is_resumed {
+            let option = if events == POLLIN { SO_RCVTIMEO } else { SO_SNDTIMEO };
+            let timeout = Unit::Microsecond.join(descriptor::option(&self.file(file).twin, SOL_SOCKET, option))?;
+            self.set_timeout((timeout > 0).then_some(timeout));
+        }
+        self.await_file(file, events);
+        self.wait(Restart::IfAsked)
+    }
+
+    pub(super) fn is_blocking(&mut self, file: FileId) -> bool {
+        descriptor::flags(&self.file(file).twin) & O_NONBLOCK == 0
+    }
+
+    pub(super) fn perform_without_waiting(&mut self, file: FileId) -> Reply {
+        // Another thread may have closed the descriptor, and its number may now stand for a file that blocks.
+        let number = self.call.arguments[0] as i32;
+        if self.process().descriptors.get(&number) != Some(&file) {
+            return error(EBADF);
+        }
+        self.without_waiting(file, &mut Kernel::perform)
+    }
+
+    /// Uses a stream of the real kernel in non-blocking mode. No other thread runs, so none notices that.
+    fn without_waiting(&mut self, file: FileId, attempt: &mut dyn FnMut(&mut Kernel) -> Reply) -> Reply {
+        let blocking = Some(descriptor::flags(&self.file(file).twin)).filter(|flags| flags & O_NONBLOCK == 0);
+        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).twin, flags | O_NONBLOCK));
+        let reply = attempt(self);
+        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).twin, *flags));
+        self.files.are_streams_touched |= reply.is_ok();
+        reply
+    }
+}

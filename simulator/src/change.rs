@@ -1,0 +1,82 @@
+//! The notices with which the simulator reports the use of a watched file system. Files are known by their inode numbers.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Notice {
+    pub thread: u32,
+    pub moment: Moment,
+    pub change: Change,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Moment {
+    /// The thread waits for an answer. If that is an error, its call fails without an effect.
+    Before,
+    /// The change has happened, and the thread waits for an answer.
+    After,
+    /// The change has happened, and the thread goes on.
+    Past,
+    /// The change was allowed, but its call has failed. The thread goes on.
+    Never,
+}
+
+/// A name in a directory.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Name(pub u64, pub(crate) Bytes);
+
+impl Name {
+    pub fn text(&self) -> &OsStr {
+        OsStr::from_bytes(&self.1)
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Change {
+    /// A new file of any type. `file` and `mode` are known only afterwards. A temporary file has an empty name, and only
+    /// a symbolic link has a target.
+    Make {
+        name: Name,
+        file: u64,
+        mode: u32,
+        target: Bytes,
+    },
+    Link {
+        name: Name,
+        file: u64,
+    },
+    Remove(Name),
+    Rename {
+        from: Name,
+        to: Name,
+        is_exchange: bool,
+    },
+    /// A write through a call or a memory map.
+    Write {
+        file: u64,
+        offset: u64,
+        bytes: Bytes,
+    },
+    SetLength {
+        file: u64,
+        length: u64,
+    },
+    /// The mode is that of fallocate(2).
+    Allocate {
+        file: u64,
+        offset: u64,
+        length: u64,
+        mode: i32,
+    },
+    /// A descriptor is closed, through which the file may have been written.
+    Close(u64),
+    /// A sync of a file or of all files. It is reported only before it happens.
+    Sync {
+        file: Option<u64>,
+        is_data_only: bool,
+    },
+    /// A question for the free space. An error means that there is none.
+    Space,
+}

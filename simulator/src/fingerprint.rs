@@ -1,0 +1,105 @@
+//! The hashes by which two runs are compared.
+
+use crate::START_NS;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, time::Duration};
+
+/// The first distance between checkpoints, in ns. It doubles whenever there are too many.
+const STEP_NS: i64 = 10_000_000;
+const CHECKPOINTS_MAX: usize = 4096;
+
+/// A summary of all that happened in a simulation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fingerprint {
+    /// The hash of the time, thread, number and result of each call, and of all bytes that were written or sent.
+    pub hash: String,
+    pub calls: u64,
+    /// The length of the run in virtual time.
+    pub length_ns: i64,
+    /// The hash so far, after each `step_ns` of virtual time.
+    pub checkpoints: Vec<u32>,
+    pub step_ns: i64,
+    /// The programs and other files of the machine that were opened, each with a hash of its content.
+    pub inputs: BTreeMap<String, String>,
+    /// Whether the processor lets the simulator answer `cpuid`, and so hide `rdrand` from programs.
+    pub hides_rdrand: bool,
+    /// The reason why the run cannot be repeated, if the simulator knows one.
+    pub inexact: Option<String>,
+}
+
+impl Fingerprint {
+    /// Returns the period, since the start, in which two runs first differ.
+    pub fn divergence(&self, other: &Fingerprint) -> Option<[Duration; 2]> {
+        let step_ns = self.step_ns.max(other.step_ns).max(1);
+        let [ours, theirs] = [self, other].map(|run| {
+            let every = (step_ns / run.step_ns.max(1)) as usize;
+            run.checkpoints.iter().skip(every - 1).step_by(every)
+        });
+        let equal = ours.zip(theirs).take_while(|(ours, theirs)| ours == theirs).count() as u64;
+        let time = |steps: u64| Duration::from_nanos(steps.saturating_mul(step_ns as u64));
+        (self.hash != other.hash).then(|| [equal, equal + 1].map(time))
+    }
+}
+
+/// A fingerprint while its simulation runs.
+pub(crate) struct Recorder {
+    hash: u64,
+    pub so_far: Fingerprint,
+}
+
+impl Recorder {
+    pub fn new() -> Recorder {
+        Recorder { hash: 0, so_far: Fingerprint { step_ns: STEP_NS, ..Fingerprint::default() } }
+    }
+
+    pub fn add(&mut self, now: i64, words: &[u64]) {
+        let Fingerprint { checkpoints, step_ns, length_ns, .. } = &mut self.so_far;
+        *length_ns = now - START_NS;
+        while *length_ns / *step_ns > checkpoints.len() as i64 {
+            checkpoints.push(self.hash as u32);
+            if checkpoints.len() == CHECKPOINTS_MAX {
+                *checkpoints = checkpoints.iter().copied().skip(1).step_by(2).collect();
+                *step_ns *= 2;
+            }
+        }
+        self.hash = words.iter().copied().fold(mix(self.hash, now as u64), mix);
+    }
+
+    pub fn finish(self) -> Fingerprint {
+        Fingerprint { hash: format!("{:016x}", self.hash), ..self.so_far }
+    }
+}
+
+/// Each step can be reversed, so a single changed word always changes the result.
+pub(crate) fn mix(hash: u64, word: u64) -> u64 {
+    let product = (hash ^ word).wrapping_add(1).wrapping_mul(0xd134_2543_de82_ef95);
+    product ^ product >> 32
+}
+
+/// Returns a hash of bytes. Runs store it, so it must never change. It does not resist an attacker.
+pub fn digest(bytes: &[u8]) -> u64 {
+    let (words, rest) = bytes.as_chunks();
+    let hash = words.iter().fold(bytes.len() as u64, |hash, word| mix(hash, u64::from_le_bytes(*word)));
+    rest.iter().fold(hash, |hash, byte| mix(hash, (*byte).into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the fingerprint of a call in each millisecond, of which one has another result.
+    fn run(length_ms: i64, odd_ms: i64) -> Fingerprint {
+        let mut recorder = Recorder::new();
+        (0..length_ms).for_each(|ms| recorder.add(START_NS + ms * 1_000_000, &[u64::from(ms == odd_ms)]));
+        recorder.finish()
+    }
+
+    #[test]
+    fn the_first_difference_is_found_between_runs_of_any_length() {
+        let period = |ends: [u64; 2]| Some(ends.map(Duration::from_millis));
+        assert_eq!(run(1000, 5).divergence(&run(1000, 5)), None);
+        assert_eq!(run(1000, 125).divergence(&run(1000, 700)), period([120, 130]));
+        assert_eq!(run(1000, 125).divergence(&run(100_000, 700)), period([120, 160]));
+        assert_eq!(run(1000, -1).divergence(&run(505, -1)), period([500, 510]));
+    }
+}

@@ -1,0 +1,227 @@
+//! The open files of all processes.
+//!
+//! Each descriptor exists in the real kernel, which gives it its number, its flags and its options. For some kinds, that
+//! file is only a placeholder, and the simulator has the data.
+
+use super::{Inode, Kernel, Reply};
+use crate::{
+    calls::{Epoll, TimerId},
+    linux::{Tid, descriptor},
+    net::{HostId, SocketId},
+};
+use nix::{errno::Errno, libc::*};
+use rustc_hash::FxHashMap;
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io, mem,
+    ops::RangeInclusive,
+    os::{fd::AsRawFd, unix::fs::MetadataExt},
+};
+
+pub type FileId = u64;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Kind {
+    /// A regular file or a directory in memory.
+    Private(Inode),
+    /// Any other file that never makes its user wait.
+    Plain,
+    /// The standard output or error of the simulation. A slow reader stops the whole simulation.
+    Output,
+    Random,
+    /// A pipe, a Unix socket, or another file for which the real kernel knows whether it is ready.
+    Stream,
+    Socket(SocketId),
+    Epoll,
+    /// An eventfd.
+    Counter {
+        is_semaphore: bool,
+    },
+    Timer,
+    /// A signalfd, with its signals.
+    Signals(u64),
+    /// The network device of a host.
+    Device(HostId),
+    /// The notices about the file system with this device number.
+    Watch(u64),
+}
+
+pub struct OpenFile {
+    pub kind: Kind,
+    /// The simulator's duplicate of the descriptor.
+    pub twin: File,
+    /// The value of a counter, or the expirations of a timer.
+    pub count: u64,
+    pub epoll: Epoll,
+    /// The epoll instances that may have this file.
+    pub observers: Vec<FileId>,
+    waiters: Vec<Tid>,
+    references: usize,
+}
+
+#[derive(Default)]
+pub struct Files {
+    open: FxHashMap<FileId, OpenFile>,
+    opened: FileId,
+    /// The files of the real kernel for which a thread waits, with the events.
+    awaited: BTreeMap<FileId, i16>,
+    /// Whether one of them may have become ready.
+    pub are_streams_touched: bool,
+    /// The sockets that are on their way to another process.
+    pub in_flight: Vec<FileId>,
+}
+
+impl Kernel {
+    pub fn file(&mut self, id: FileId) -> &mut OpenFile {
+        self.files.open.get_mut(&id).expect("a file exists while it has references")
+    }
+
+    /// Returns the file behind a descriptor of the current process.
+    pub fn find(&mut self, descriptor: u64) -> Reply<(FileId, Kind)> {
+        if let Some(&id) = self.process().descriptors.get(&(descriptor as i32)) {
+            return Ok((id, self.file(id).kind));
+        }
+        let id = self.adopt(descriptor as i64, Kind::Plain)?;
+        let status = self.file(id).twin.metadata()?;
+        let is_in_memory = |file: &File| {
+            use nix::sys::statfs;
+            statfs::fstatfs(file).is_ok_and(|system| system.filesystem_type() == statfs::TMPFS_MAGIC)
+        };
+        let kind = match (status.mode() & S_IFMT, major(status.rdev()), minor(status.rdev())) {
+            _ if self.inodes.is_anonymous(status.dev()) => Kind::Stream,
+            (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).twin) => Kind::Private((status.dev(), status.ino())),
+            (S_IFCHR, 1, 8 | 9) => Kind::Random,
+            (S_IFREG | S_IFDIR | S_IFLNK | S_IFBLK, ..) | (S_IFCHR, 1, _) => Kind::Plain,
+            _ => Kind::Stream,
+        };
+        self.file(id).kind = kind;
+        Ok((id, kind))
+    }
+
+    /// Finds the file of a call that may wait.
+    pub fn hold(&mut self, descriptor: u64) -> Reply<(FileId, Kind)> {
+        if let Some(id) = self.call.file {
+            return Ok((id, self.file(id).kind));
+        }
+        let (id, kind) = self.find(descriptor)?;
+        self.retain(id);
+        self.call.file = Some(id);
+        Ok((id, kind))
+    }
+
+    /// Enters a descriptor of the current process as a new file.
+    pub fn adopt(&mut self, descriptor: i64, kind: Kind) -> io::Result<FileId> {
+        let twin = descriptor::borrow(&self.process().handle, descriptor as i32).inspect_err(|error| {
+            if *error != Errno::EBADF {
+                self.fail(format!("the simulator cannot open a file of {}: {}", self.program(), error.desc()));
+            }
+        })?;
+        let (count, epoll, observers, waiters, references) = Default::default();
+        self.files.opened += 1;
+        self.files
+            .open
+            .insert(self.files.opened, OpenFile { kind, twin, count, epoll, observers, waiters, references });
+        self.assign(descriptor as i32, Some(self.files.opened));
+        Ok(self.files.opened)
+    }
+
+    /// Notes that a descriptor of the current process now stands for this file, or for an unknown one, or for none.
+    pub fn assign(&mut self, descriptor: i32, file: Option<FileId>) {
+        let old = self.process().descriptors.remove(&descriptor);
+        if let Some(file) = file {
+            self.retain(file);
+            self.process().descriptors.insert(descriptor, file);
+        }
+        self.files.are_streams_touched = true;
+        old.into_iter().for_each(|old| self.release(old));
+    }
+
+    /// Forgets those of these descriptors that the real kernel has closed.
+    pub fn forget_closed(&mut self, range: RangeInclusive<i32>) {
+        let process = self.process();
+        let known = process.descriptors.range(range).map(|(number, _)| *number);
+        let is_closed = |number: &i32| matches!(descriptor::borrow(&process.handle, *number), Err(Errno::EBADF));
+        Vec::from_iter(known.filter(is_closed)).into_iter().for_each(|number| self.assign(number, None));
+    }
+
+    pub fn retain(&mut self, id: FileId) {
+        self.file(id).references += 1;
+    }
+
+    pub fn release(&mut self, id: FileId) {
+        self.file(id).references -= 1;
+        let Some(file) = (self.file(id).references == 0).then(|| self.files.open.remove(&id)).flatten() else { return };
+        self.files.awaited.remove(&id);
+        self.files.are_streams_touched = true;
+        for observer in file.observers {
+            self.files.open.entry(observer).and_modify(|observer| observer.epoll.remove_file(id));
+        }
+        match file.kind {
+            Kind::Socket(socket) => self.network().close(socket),
+            Kind::Timer => self.timers.remove(TimerId::File(id)),
+            Kind::Device(host) => self.network().hosts[host].device = None,
+            Kind::Watch(device) => self.remove_watch(device, id),
+            Kind::Private(inode) => self.note_close(inode),
+            _ => {}
+        }
+    }
+
+    /// Returns the events of poll(2) that a file has for the current thread.
+    pub fn events(&mut self, id: FileId) -> i16 {
+        let readable = |is_ready: bool| if is_ready { POLLIN } else { 0 };
+        let OpenFile { kind, count, .. } = *self.file(id);
+        let events = match kind {
+            Kind::Private(_) | Kind::Plain | Kind::Random => POLLIN | POLLOUT,
+            Kind::Output => POLLOUT,
+            Kind::Stream => descriptor::events(&self.file(id).twin),
+            Kind::Socket(socket) => self.network.socket(socket).events(),
+            Kind::Epoll => readable(self.has_events(id)),
+            Kind::Counter { .. } => readable(count > 0) | if count < u64::MAX - 1 { POLLOUT } else { 0 },
+            Kind::Timer => readable(count > 0),
+            Kind::Signals(signals) => readable(self.thread().tracee.pending() & signals != 0),
+            Kind::Device(host) => readable(!self.network.hosts[host].outbox.is_empty()) | POLLOUT,
+            Kind::Watch(device) => readable(self.disks.has_notices(device)),
+        };
+        // POLLRDNORM and POLLWRNORM.
+        events | (events & (POLLIN | POLLOUT)) << 6
+    }
+
+    /// Wakes the current thread when a file may have these events, which it lacks now.
+    pub fn await_file(&mut self, id: FileId, events: i16) {
+        let (tid, file) = (self.current, self.file(id));
+        if !file.waiters.contains(&tid) {
+            file.waiters.push(tid);
+        }
+        let inner = file.epoll.inner.clone();
+        if file.kind == Kind::Stream || file.epoll.has_streams {
+            *self.files.awaited.entry(id).or_default() |= events;
+        }
+        inner.into_iter().for_each(|inner| self.await_file(inner, POLLIN));
+    }
+
+    /// Tells all that wait for a file that it may have these events.
+    pub fn notify(&mut self, id: FileId, events: i16) {
+        let Some(file) = self.files.open.get_mut(&id) else { return };
+        let (waiters, observers) = (mem::take(&mut file.waiters), file.observers.clone());
+        waiters.into_iter().for_each(|tid| self.wake(tid));
+        for observer in observers {
+            if self.files.open.get_mut(&observer).is_some_and(|observer| observer.epoll.note(id, events)) {
+                self.notify(observer, POLLIN);
+            }
+        }
+    }
+
+    pub(super) fn poll_streams(&mut self) {
+        if mem::take(&mut self.files.are_streams_touched) && !self.files.awaited.is_empty() {
+            let entry = |(id, &events)| (id, pollfd { fd: self.files.open[id].twin.as_raw_fd(), events, revents: 0 });
+            let (ids, mut polled): (Vec<FileId>, Vec<pollfd>) =
+                self.files.awaited.iter().map(entry).map(|(id, it)| (*id, it)).unzip();
+            descriptor::poll_all(&mut polled);
+            for (id, polled) in ids.into_iter().zip(polled).filter(|(_, polled)| polled.revents != 0) {
+                self.files.awaited.remove(&id);
+                self.notify(id, polled.revents);
+            }
+        }
+    }
+}

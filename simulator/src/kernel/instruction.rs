@@ -1,0 +1,49 @@
+//! The instructions that would tell a program about the real machine. They fault, and the simulator answers for them.
+
+use super::{Kernel, turn::CALL_TIME};
+use crate::{Clock, linux::processor};
+use nix::libc::{SI_KERNEL, SIGSEGV};
+
+const CYCLES_PER_NS: u64 = 2;
+
+impl Kernel {
+    /// Returns `None` if the signal is meant for the program. Otherwise returns for how long the thread has to pause.
+    pub(super) fn emulate_instruction(&mut self, signal: i32) -> Option<Option<i64>> {
+        let tracee = &mut self.thread().tracee;
+        (signal == SIGSEGV && tracee.signal()[2] == SI_KERNEL).then(|| tracee.load())?;
+        let (mut r, mut pause) = (tracee.registers, None);
+        match self.memory.bytes(r.rip, 3).ok()?[..] {
+            [0x0f, 0xa2, _] => {
+                let question = [r.rax as u32, r.rcx as u32];
+                let answer = self.processor.entry(question).or_insert_with(|| describe_processor(question));
+                ([r.rax, r.rbx, r.rcx, r.rdx], r.rip) = (answer.map(u64::from), r.rip + 2);
+            }
+            // rdtsc, and rdtscp, which also tells the number of the processor.
+            [0x0f, second @ 0x31, _] | [0x0f, second @ 0x01, 0xf9] => {
+                self.spend(CALL_TIME);
+                self.record([-4, 0], format_args!("rdtsc"));
+                let cycles = CYCLES_PER_NS * self.time(Clock::Monotonic) as u64;
+                (r.rax, r.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
+                (r.rcx, r.rip) = if second == 0x01 { (0, r.rip + 3) } else { (r.rcx, r.rip + 2) };
+                pause = self.draw_end_of_turn().map(|_| self.next_backoff());
+            }
+            _ => return None,
+        }
+        self.thread().tracee.store(r);
+        Some(pause)
+    }
+}
+
+/// Returns the answer of `cpuid` without the number of the processor, and without instructions whose results vary.
+fn describe_processor([leaf, subleaf]: [u32; 2]) -> [u32; 4] {
+    let [a, b, c, d] = processor::cpuid(leaf, subleaf);
+    match (leaf, subleaf) {
+        // rdrand.
+        (1, _) => [a, b & 0x00ff_ffff, c & !(1 << 30), d],
+        // Transactional memory and rdseed; the timed pauses and rdpid.
+        (7, 0) => [a, b & !(1 << 4 | 1 << 11 | 1 << 18), c & !(1 << 5 | 1 << 22), d],
+        (0xb | 0x1f | 0x8000_0026, _) => [a, b, c, 0],
+        (0x8000_001e, _) => [0, b & !0xff, 0, d],
+        _ => [a, b, c, d],
+    }
+}

@@ -1,0 +1,110 @@
+//! The machine that programs see: the same process IDs and limits in each run, empty temporary folders, and no real network.
+
+use crate::{
+    FILE_BYTES_MAX, PRIVATE_FOLDERS, Simulation,
+    linux::{descriptor, process},
+};
+use nix::{
+    libc::O_PATH,
+    mount::{MsFlags, mount},
+    sched::{CloneFlags, CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity, unshare},
+    sys::{
+        resource::{Resource, getrlimit, setrlimit},
+        stat::{Mode, umask},
+    },
+    unistd::Pid,
+};
+use std::{
+    fs::{self, File, Permissions},
+    io,
+    os::{
+        fd::AsRawFd,
+        linux::net::SocketAddrExt,
+        unix::{
+            fs::{OpenOptionsExt, PermissionsExt},
+            net::{SocketAddr, UnixDatagram},
+        },
+    },
+    path::Path,
+    time::SystemTime,
+};
+
+pub const PROCESSORS: u64 = 2;
+/// The file with the memory that all processes share with the simulator. The path has less than 16 bytes.
+pub const SHARED_MEMORY: &str = "/sys/.clock";
+/// The limits of each process, unless the real ones are lower.
+const LIMITS: [(Resource, u64); 5] = [
+    (Resource::RLIMIT_NOFILE, 16384),
+    (Resource::RLIMIT_STACK, 8 << 20),
+    (Resource::RLIMIT_CORE, 0),
+    (Resource::RLIMIT_SIGPENDING, 16384),
+    (Resource::RLIMIT_MEMLOCK, 8 << 20),
+];
+
+/// Returns in the first process of new namespaces, with the claim to the processor on which it stays.
+pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>> {
+    let claim = claim_processor()?;
+    let names = CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWUTS;
+    unshare(names | CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWIPC)?;
+    process::continue_in_child()?;
+    process::set_host_name("localhost")?;
+    descriptor::start_loopback()?;
+    umask(Mode::from_bits_truncate(0o022));
+    for (resource, wanted) in LIMITS {
+        let hard = getrlimit(resource)?.1;
+        setrlimit(
+            resource,
+            wanted.min(hard),
+            if resource == Resource::RLIMIT_STACK { hard } else { wanted.min(hard) },
+        )?;
+    }
+    mount_folders(simulation)?;
+    Ok(claim)
+}
+
+/// Binds this process and its children to one processor, because a call is then much faster. Simulations that run at the
+/// same time take different ones: each claims its own with the name of a socket.
+fn claim_processor() -> io::Result<Option<UnixDatagram>> {
+    let (allowed, present) = (sched_getaffinity(Pid::from_raw(0))?, sched_getcpu()?);
+    let processors = (present..CpuSet::count()).chain(0..present).filter(|number| allowed.is_set(*number) == Ok(true));
+    let claim =
+        (0..64).flat_map(|round| processors.clone().map(move |number| (round, number))).find_map(|(round, number)| {
+            let name = SocketAddr::from_abstract_name(format!("whitewater/processor/{number}/{round}")).ok()?;
+            Some((number, UnixDatagram::bind_addr(&name).ok()?))
+        });
+    let mut chosen = CpuSet::new();
+    chosen.set(claim.as_ref().map_or(present, |(number, _)| *number))?;
+    sched_setaffinity(Pid::from_raw(0), &chosen)?;
+    Ok(claim.map(|(_, socket)| socket))
+}
+
+fn mount_folders(simulation: &Simulation) -> io::Result<()> {
+    let none = None::<&str>;
+    mount(none, "/", none, MsFlags::MS_PRIVATE | MsFlags::MS_REC, none)?;
+    let open = |path: &Path| File::options().read(true).custom_flags(O_PATH).open(path);
+    let sources: Vec<File> = simulation.mounts.iter().map(|(source, _)| open(source)).collect::<io::Result<_>>()?;
+    mount(Some("proc"), "/proc", Some("proc"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC, none)?;
+    let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
+    for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
+        mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options.as_str()))?;
+    }
+    for (source, (_, target)) in sources.iter().zip(&simulation.mounts) {
+        if source.metadata()?.is_dir() { fs::create_dir_all(target) } else { create(target, &[]) }?;
+        let source = format!("/proc/self/fd/{}", source.as_raw_fd());
+        mount(Some(source.as_str()), target, none, MsFlags::MS_BIND | MsFlags::MS_REC, none)?;
+    }
+    for name in ["online", "possible", "present"] {
+        create(&Path::new("/sys/devices/system/cpu").join(name), format!("0-{}\n", PROCESSORS - 1).as_bytes())?;
+    }
+    // A node that root has started may become another user.
+    create(Path::new(SHARED_MEMORY), &[])?;
+    fs::set_permissions(SHARED_MEMORY, Permissions::from_mode(0o666))?;
+    simulation.files.iter().try_for_each(|(path, bytes)| create(path, bytes))?;
+    fs::create_dir_all(&simulation.folder)
+}
+
+fn create(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::write(path, bytes)?;
+    File::open(path)?.set_modified(SystemTime::UNIX_EPOCH)
+}

@@ -1,0 +1,169 @@
+//! The state of a simulation, and its life from the first program to the last kill.
+
+mod file;
+mod inode;
+mod instruction;
+pub mod machine;
+mod process;
+mod schedule;
+mod spin;
+mod thread;
+mod turn;
+
+pub use file::{FileId, Kind};
+pub use inode::Inode;
+pub use process::real_status;
+pub use schedule::{Alarm, AlarmKey};
+pub use thread::{Call, Reply, Restart, Stop};
+
+use crate::{
+    End, Outcome, START_NS, Simulation,
+    calls::{self, Disks, Timers, Waiter},
+    clock::{Clocks, NEVER},
+    fingerprint::Recorder,
+    linux::{self, Event, Memory, Tid, processor, vdso::Vdso},
+    net::Network,
+};
+use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
+use rustc_hash::FxHashMap;
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{self, BufWriter},
+    process::Command,
+    time::Duration,
+};
+
+/// The real time after which the simulator looks at a thread that makes no call.
+const TICK: Duration = Duration::from_millis(20);
+
+/// No decision may depend on the order of one of the hash maps.
+pub struct Kernel {
+    /// The true time, in ns.
+    pub now: i64,
+    /// The thread that has its turn, with its call and its memory.
+    pub current: Tid,
+    pub call: Call,
+    pub memory: Memory,
+    pub threads: FxHashMap<Tid, thread::Thread>,
+    pub processes: BTreeMap<Tid, process::Process>,
+    first: Tid,
+    first_never_spins: bool,
+    schedule: schedule::Schedule,
+    pub files: file::Files,
+    pub inodes: inode::Inodes,
+    /// The threads that wait at futexes, in the order of their arrival.
+    pub waiters: Vec<Waiter>,
+    pub timers: Timers,
+    pub disks: Disks,
+    /// The hosts, with the same numbers as in the network.
+    pub hosts: Vec<Host>,
+    network: Network,
+    /// Decides the order of threads and the length of delays.
+    pub rng: Xoshiro256PlusPlus,
+    /// Gives programs their random bytes.
+    pub entropy: Xoshiro256PlusPlus,
+    pub recorder: Recorder,
+    log: Option<BufWriter<File>>,
+    vdso: Vdso,
+    /// The answers to `cpuid` so far.
+    processor: FxHashMap<[u32; 2], [u32; 4]>,
+    ticks: u64,
+    end: Option<End>,
+}
+
+pub struct Host {
+    pub clocks: Clocks,
+    /// The inode of its network namespace. While the file is open, no other namespace gets this number.
+    namespace: (u64, File),
+}
+
+pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
+    let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
+    let _processor = machine::enter(simulation)?;
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
+    let mut kernel = Kernel {
+        now: START_NS,
+        current: 0,
+        call: Call::default(),
+        memory: Memory(0),
+        threads: FxHashMap::default(),
+        processes: BTreeMap::new(),
+        first: 0,
+        first_never_spins: simulation.first_never_spins,
+        schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
+        files: file::Files::default(),
+        inodes: inode::Inodes::new()?,
+        waiters: Vec::new(),
+        timers: Timers::default(),
+        disks: Disks::default(),
+        hosts: Vec::new(),
+        network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
+        entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
+        rng,
+        recorder: Recorder::new(),
+        log,
+        vdso: Vdso::create(machine::SHARED_MEMORY)?,
+        processor: FxHashMap::default(),
+        ticks: 0,
+        end: None,
+    };
+    kernel.start(simulation)?;
+    processor::trap_rdtsc(linux::vdso::bypass().is_ok());
+    linux::process::tick(TICK);
+    let end = kernel.simulate();
+    linux::process::tick(Duration::ZERO);
+    processor::trap_cpuid(false);
+    processor::trap_rdtsc(false);
+    if end == End::Stopped {
+        kernel.detach_all()
+    } else {
+        kernel.kill_all()
+    }
+    Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
+}
+
+impl Kernel {
+    fn start(&mut self, simulation: &Simulation) -> io::Result<()> {
+        let (program, arguments) = simulation.command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+        let mut command = Command::new(program);
+        command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);
+        // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
+        command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
+        let tracee = linux::process::start(&mut command, &calls::unseen())?;
+        loop {
+            match tracee.wait() {
+                Event::Executed => break,
+                Event::Ended(error) => return Err(io::Error::from_raw_os_error(error)),
+                _ => tracee.resume(0),
+            }
+        }
+        self.recorder.so_far.hides_rdrand = processor::trap_cpuid(true);
+        (self.first, self.current, self.memory) = (tracee.tid, tracee.tid, Memory(tracee.tid));
+        let host = self.find_host()?;
+        self.add_process(tracee.tid, None)?;
+        self.add_thread(tracee, self.first, host);
+        for output in [1, 2] {
+            self.adopt(output, Kind::Output)?;
+        }
+        self.begin_program();
+        Ok(())
+    }
+
+    /// Ends the simulation, unless it has ended.
+    pub fn fail(&mut self, reason: String) {
+        self.end.get_or_insert(End::Failed(reason));
+    }
+
+    /// Notes that the real machine has changed the course of the run.
+    fn spoil(&mut self, reason: &str) {
+        let seconds = (self.now - START_NS) as f64 / 1e9;
+        self.recorder.so_far.inexact.get_or_insert_with(|| format!("{reason}, {seconds:.3} s after the start"));
+    }
+
+    /// Returns the network. The scheduler passes its news on after each call.
+    pub fn network(&mut self) -> &mut Network {
+        self.network.now = self.now;
+        &mut self.network
+    }
+}

@@ -1,0 +1,212 @@
+//! The beginning and the end of processes and threads.
+
+use super::{FileId, Host, Kernel, machine::SHARED_MEMORY};
+use crate::{
+    End,
+    clock::{Clocks, NEVER},
+    linux::{self, Event, Memory, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
+    net::HostId,
+};
+use nix::libc::*;
+use std::{collections::BTreeMap, fs, fs::File, io, os::unix::fs::MetadataExt};
+
+pub struct Process {
+    pub handle: File,
+    /// The first thread comes first.
+    pub threads: Vec<Tid>,
+    /// The descriptors that the simulator has met so far.
+    pub descriptors: BTreeMap<i32, FileId>,
+    /// Whether it has had SIGSTOP. The real process never gets that signal.
+    pub is_paused: bool,
+    /// The thread that has to run before the others, so that it gets a signal.
+    pub next: Option<Tid>,
+    /// The thread that has started the process, and the signal for the time when that thread ends.
+    creator: Option<Tid>,
+    pub death_signal: i32,
+    /// The true time of the start, and the virtual processor time, in ns.
+    pub started: i64,
+    pub used: i64,
+}
+
+/// Returns the fields of `/proc/TID/stat`, with their numbers in proc(5) as indices.
+pub fn real_status(tid: Tid) -> Option<Vec<String>> {
+    let text = String::from_utf8_lossy(&fs::read(format!("/proc/{tid}/task/{tid}/stat")).ok()?).into_owned();
+    let (start, rest) = text.trim_end().rsplit_once(") ")?;
+    let (tid, name) = start.split_once(" (")?;
+    Some(["", tid, name].into_iter().chain(rest.split(' ')).map(str::to_owned).collect())
+}
+
+impl Kernel {
+    pub(super) fn is_zombie(&self, tid: Tid) -> bool {
+        real_status(tid).is_some_and(|fields| fields[3] == "Z")
+    }
+
+    /// Names the current program for a message.
+    pub(super) fn program(&self) -> String {
+        let pid = self.threads.get(&self.current).map_or(self.current, |thread| thread.pid);
+        real_status(pid).map_or("a program".to_owned(), |fields| format!("`{}`", fields[2].escape_debug()))
+    }
+
+    /// Returns the host of the current thread's network namespace.
+    pub fn find_host(&mut self) -> io::Result<HostId> {
+        let file = File::open(format!("/proc/{}/ns/net", self.current))?;
+        let inode = file.metadata()?.ino();
+        Ok(self.hosts.iter().position(|host| host.namespace.0 == inode).unwrap_or_else(|| {
+            self.hosts.push(Host { clocks: Clocks::RIGHT, namespace: (inode, file) });
+            self.network.hosts.push(Default::default());
+            self.hosts.len() - 1
+        }))
+    }
+
+    pub(super) fn add_process(&mut self, pid: Tid, creator: Option<Tid>) -> io::Result<()> {
+        let descriptors = creator.map(|_| self.process().descriptors.clone()).unwrap_or_default();
+        descriptors.values().for_each(|file| self.retain(*file));
+        let (handle, (threads, is_paused, next, death_signal, used)) =
+            (descriptor::of_process(pid)?, Default::default());
+        let process =
+            Process { handle, threads, descriptors, is_paused, next, creator, death_signal, started: self.now, used };
+        self.processes.insert(pid, process);
+        Ok(())
+    }
+
+    /// Adds what the current thread has just started. Returns for how long that thread has to pause, if at all.
+    pub(super) fn add_child(&mut self, is_vfork: bool) -> Option<i64> {
+        let is_thread = self.call.number == SYS_clone && self.call.arguments[0] & CLONE_THREAD as u64 != 0;
+        let parent = self.thread();
+        let child = Tracee::new(parent.tracee.child());
+        child.wait();
+        parent.borrower = is_vfork.then_some(child.tid);
+        let (pid, host) = (if is_thread { parent.pid } else { child.tid }, parent.host);
+        if !is_thread && let Err(error) = self.add_process(pid, Some(self.current)) {
+            self.fail(format!("the simulator cannot follow a new process: {error}"));
+        }
+        self.add_thread(child, pid, host);
+        is_vfork.then_some(NEVER)
+    }
+
+    /// Prepares a process that has just loaded a program.
+    pub(super) fn begin_program(&mut self) {
+        let (pid, old) = (self.thread().pid, self.current);
+        for other in self.process().threads.clone().into_iter().filter(|other| *other != old) {
+            self.remove_thread(other);
+        }
+        // The remaining thread has become the first one.
+        if let Some(mut thread) = self.threads.remove(&old) {
+            thread.tracee.tid = pid;
+            self.threads.insert(pid, thread);
+        }
+        (self.current, self.memory) = (pid, Memory(pid));
+        self.process().threads = vec![pid];
+        self.forget_closed(0..=i32::MAX);
+        self.leave_program(pid, false);
+        if let Ok(program) = File::open(format!("/proc/{pid}/exe")) {
+            self.note_input(&program);
+        }
+        if self.install_clock().is_none() {
+            self.fail(format!("the simulator cannot give {} its clock; is that a 64-bit program?", self.program()));
+        }
+    }
+
+    fn install_clock(&mut self) -> Option<()> {
+        let (memory, hides_rdrand) = (self.memory, self.recorder.so_far.hides_rdrand);
+        let vector = fs::read(format!("/proc/{}/auxv", self.current)).ok()?;
+        let entries = vector.as_chunks().0.as_chunks().0.iter().map(|entry| entry.map(u64::from_le_bytes));
+        let find = |wanted| entries.clone().find_map(|[key, value]| (key == wanted).then_some(value));
+        let (vdso, random) = (find(AT_SYSINFO_EHDR)?, find(AT_RANDOM)?);
+        self.vdso.replace(self.current, vdso).ok()?;
+        // The place of the 16 random bytes is free until the program starts.
+        memory.put(random, format!("{SHARED_MEMORY}\0").as_bytes()).ok()?;
+        let instruction = vdso + self.vdso.call_offset;
+        self.thread().tracee.prepare(instruction, SYS_getcpu, |tracee| {
+            let file = tracee.execute(SYS_open, &[random, O_RDWR as u64])? as u64;
+            let (rights, flags) =
+                ((PROT_READ | PROT_WRITE | PROT_EXEC) as u64, (MAP_SHARED | MAP_FIXED_NOREPLACE) as u64);
+            let address = tracee.execute(SYS_mmap, &[vdso::ADDRESS, vdso::BYTES, rights, flags, file])?;
+            tracee.execute(SYS_close, &[file])?;
+            if hides_rdrand {
+                tracee.execute(SYS_arch_prctl, &[ARCH_SET_CPUID, 0])?;
+            }
+            (address as u64 == vdso::ADDRESS).then_some(())
+        })?;
+        memory.put(random, &self.random_bytes(16)).ok()
+    }
+
+    /// Ends what belongs to the old program of a process, which has ended or has loaded another one.
+    fn leave_program(&mut self, pid: Tid, has_ended: bool) {
+        self.timers.remove_of(pid, has_ended);
+        self.files.are_streams_touched = true;
+        let creator = self.processes[&pid].creator.unwrap_or_default();
+        if self.threads.get_mut(&creator).is_some_and(|thread| thread.borrower.take_if(|it| *it == pid).is_some()) {
+            self.wake(creator);
+        }
+    }
+
+    /// Forgets a thread that the real kernel has ended.
+    pub fn remove_thread(&mut self, tid: Tid) {
+        self.unschedule(tid);
+        let Some(thread) = self.threads.remove(&tid) else { return };
+        self.processes.entry(thread.pid).and_modify(|process| process.threads.retain(|other| *other != tid));
+        if let Some(file) = thread.call.and_then(|call| call.file) {
+            self.release(file);
+        }
+        self.wake_after_exit(tid);
+        let orphans = self.processes.iter().filter(|(_, it)| it.creator == Some(tid) && it.death_signal != 0);
+        for (pid, signal) in Vec::from_iter(orphans.map(|(pid, process)| (*pid, process.death_signal))) {
+            self.send_signal(pid, signal);
+        }
+    }
+
+    /// Handles the end of the current thread by a signal.
+    pub(super) fn note_death(&mut self, code: i32) {
+        // The simulator itself carries out each SIGKILL of a program.
+        if code == 128 + SIGKILL {
+            return self.fail_for_outside_kill();
+        }
+        let pid = self.thread().pid;
+        self.bury(pid, code);
+    }
+
+    pub(super) fn fail_for_outside_kill(&mut self) {
+        self.fail("a process was killed from outside: by another program, or for want of memory".to_owned());
+    }
+
+    /// Waits until a dying process is gone, so that all its files are closed.
+    pub fn bury(&mut self, pid: Tid, code: i32) {
+        let threads = self.processes[&pid].threads.clone();
+        // The first thread can only be reaped last.
+        for tracee in threads.iter().rev().map(|tid| &self.threads[tid].tracee) {
+            while !matches!(tracee.wait(), Event::Ended(_)) {
+                tracee.resume(0);
+            }
+        }
+        self.leave_program(pid, true);
+        let Some(process) = self.processes.remove(&pid) else { return };
+        process.descriptors.into_values().for_each(|file| self.release(file));
+        threads.into_iter().for_each(|tid| self.remove_thread(tid));
+        // There is no status if the parent ignores SIGCHLD, but that parent may wait for the end of all its children.
+        let creator = process.creator.and_then(|creator| self.threads.get(&creator)).map(|thread| thread.pid);
+        if let Some(parent) = real_status(pid).and_then(|fields| fields[4].parse().ok()).or(creator) {
+            self.note_signal(parent, SIGCHLD);
+        }
+        // This process adopts the children that were left without being reaped.
+        while Event::next(-1, WNOHANG).is_ok_and(|(tid, _)| tid > 0) {}
+        if pid == self.first {
+            self.end.get_or_insert(End::Exited(code));
+        }
+    }
+
+    pub(super) fn kill_all(&self) {
+        assert_eq!(std::process::id(), 1, "the signal must stay in the namespace of the simulation");
+        let _none = linux::process::send(-1, SIGKILL);
+        while Event::next(-1, 0) != Err(nix::errno::Errno::ECHILD) {}
+    }
+
+    pub(super) fn detach_all(&self) {
+        for thread in self.threads.values() {
+            if thread.call.is_some() {
+                thread.tracee.rewind();
+            }
+            thread.tracee.detach();
+        }
+    }
+}

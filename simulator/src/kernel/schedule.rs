@@ -1,0 +1,151 @@
+//! Chooses the next thread, and advances the time when none can run.
+
+use super::{Kernel, TICK};
+use crate::{
+    End, MEMORY_BYTES_MAX,
+    calls::TimerId,
+    clock::NEVER,
+    linux::{Tid, process},
+};
+use nix::libc::SIGTERM;
+use rand::RngExt;
+use std::{collections::BTreeMap, fs, mem};
+
+/// The true time of an alarm, and a number that keeps those of one time in the order of their creation.
+pub type AlarmKey = (i64, u64);
+
+pub enum Alarm {
+    Thread(Tid),
+    Timer(TimerId),
+    /// The mapped files of this watch are written back.
+    WriteBack(super::FileId),
+}
+
+pub struct Schedule {
+    ready: Vec<Tid>,
+    alarms: BTreeMap<AlarmKey, Alarm>,
+    alarms_set: u64,
+    stop_at: i64,
+}
+
+impl Schedule {
+    pub fn new(stop_at: i64) -> Schedule {
+        Schedule { ready: Vec::new(), alarms: BTreeMap::new(), alarms_set: 0, stop_at }
+    }
+}
+
+impl Kernel {
+    pub(super) fn simulate(&mut self) -> End {
+        loop {
+            if process::has_ticked() {
+                self.look_outside();
+            }
+            if let Some(end) = self.end.take().or((self.now >= self.schedule.stop_at).then_some(End::Stopped)) {
+                return end;
+            }
+            while let Some(first) = self.schedule.alarms.first_entry().filter(|first| first.key().0 <= self.now) {
+                match first.remove() {
+                    Alarm::Thread(tid) => self.wake(tid),
+                    Alarm::Timer(timer) => self.expire(timer),
+                    Alarm::WriteBack(watch) => self.write_back_regularly(watch),
+                }
+            }
+            self.deliver_packets();
+            self.poll_streams();
+            if let Some(tid) = self.choose() {
+                self.take_turn(tid);
+                continue;
+            }
+            let alarm = self.schedule.alarms.first_key_value().map_or(NEVER, |((time, _), _)| *time);
+            match alarm.min(self.network.due()) {
+                NEVER.. => self.fail("all threads wait for each other".to_owned()),
+                next => self.now = next,
+            }
+        }
+    }
+
+    pub fn deliver_packets(&mut self) {
+        self.network().advance();
+        for (file, events) in mem::take(&mut self.network.news) {
+            self.notify(file, events);
+        }
+    }
+
+    fn choose(&mut self) -> Option<Tid> {
+        let ready = &mut self.schedule.ready;
+        while !ready.is_empty() {
+            let drawn = self.rng.random_range(0..ready.len());
+            let thread = self.threads.get_mut(&ready[drawn])?;
+            let process = self.processes.get_mut(&thread.pid)?;
+            if process.is_paused {
+                thread.is_parked = true;
+                ready.swap_remove(drawn);
+                continue;
+            }
+            let preferred = process.next.take().and_then(|next| ready.iter().position(|tid| *tid == next));
+            return Some(ready.swap_remove(preferred.unwrap_or(drawn)));
+        }
+        None
+    }
+
+    /// Ends the turn of the current thread until a time, or until it is woken.
+    pub(super) fn park(&mut self, until: i64) {
+        self.thread().is_parked = true;
+        if until <= self.now {
+            self.wake(self.current);
+        } else {
+            self.thread().alarm = self.set_alarm(until, Alarm::Thread(self.current));
+        }
+    }
+
+    pub fn wake(&mut self, tid: Tid) {
+        if let Some(thread) = self.threads.get_mut(&tid).filter(|thread| thread.is_parked && thread.borrower.is_none())
+        {
+            thread.is_parked = false;
+            self.schedule.ready.push(tid);
+            let alarm = thread.alarm.take();
+            self.cancel_alarm(alarm);
+        }
+    }
+
+    pub(super) fn unschedule(&mut self, tid: Tid) {
+        self.wake(tid);
+        self.schedule.ready.retain(|other| *other != tid);
+    }
+
+    pub fn set_alarm(&mut self, time: i64, alarm: Alarm) -> Option<AlarmKey> {
+        self.schedule.alarms_set += 1;
+        (time < NEVER)
+            .then_some((time, self.schedule.alarms_set))
+            .inspect(|key| _ = self.schedule.alarms.insert(*key, alarm))
+    }
+
+    pub fn cancel_alarm(&mut self, key: Option<AlarmKey>) {
+        if let Some(key) = key {
+            self.schedule.alarms.remove(&key);
+        }
+    }
+
+    fn look_outside(&mut self) {
+        if process::is_asked_to_end() {
+            self.spoil("it was interrupted");
+            self.send_signal(self.first, SIGTERM);
+        }
+        self.check_memory();
+    }
+
+    /// Counts a tick. Once in a real second, ends the simulation if it needs too much memory.
+    pub(super) fn check_memory(&mut self) {
+        self.ticks += 1;
+        let private_pages = |pid: &Tid| {
+            let text = fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;
+            let mut resident_and_shared = text.split(' ').skip(1).map(|number| number.parse::<u64>().ok());
+            resident_and_shared.next()??.checked_sub(resident_and_shared.next()??)
+        };
+        if self.ticks.is_multiple_of(1000 / TICK.as_millis() as u64)
+            && self.processes.keys().filter_map(private_pages).sum::<u64>() * 4096 > MEMORY_BYTES_MAX
+        {
+            self.fail(format!("the programs use more than {} GiB of memory", MEMORY_BYTES_MAX >> 30));
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! A thread, its call, and the ways in which a call waits.
+//!
+//! The function that serves a call never blocks. It returns [`Stop::Park`], and runs again from its beginning when the
+//! thread is woken. That may happen without a reason.
+
+use super::{FileId, Kernel, process::Process, schedule::AlarmKey};
+use crate::{
+    Clock,
+    clock::{Clocks, Deadline, MICROSECOND, MILLISECOND, NEVER},
+    linux::{Tid, Tracee},
+    net::HostId,
+};
+use nix::errno::Errno;
+use rand::RngExt;
+use std::{io, ops::Range};
+
+/// By how much a sleep or a timeout is late. Linux's timer slack is 50 µs, and the wake-up takes time, too.
+const SLACK: Range<i64> = 50 * MICROSECOND..150 * MICROSECOND;
+/// So many polls in a row may find nothing, before each further one takes twice as long, up to a limit.
+const FUTILE_MAX: u32 = 8;
+const BACKOFF_MAX: i64 = 2 * MILLISECOND;
+
+pub struct Thread {
+    pub tracee: Tracee,
+    pub pid: Tid,
+    pub host: HostId,
+    /// The call in which the thread is, while another thread has its turn.
+    pub call: Option<Call>,
+    pub(super) is_parked: bool,
+    pub(super) alarm: Option<AlarmKey>,
+    /// The child that uses this thread's memory after vfork.
+    pub(super) borrower: Option<Tid>,
+    /// Whether a signal may be pending.
+    pub is_signalled: bool,
+    /// The polls that have found nothing since the thread last made progress.
+    pub futile: u32,
+    /// The calls since it last waited or wrote.
+    pub streak: u32,
+    /// The number of instructions in the loop in which it spins.
+    pub(super) lap: Option<usize>,
+    /// Its virtual processor time, in ns.
+    pub used: i64,
+}
+
+/// A system call, with its progress.
+#[derive(Default)]
+pub struct Call {
+    pub number: i64,
+    pub arguments: [u64; 6],
+    /// Whether the call has parked before.
+    pub is_resumed: bool,
+    pub deadline: Option<Deadline>,
+    /// The true time at which a delay ends.
+    pub delayed_until: Option<i64>,
+    /// The bytes that were transferred, or other progress.
+    pub done: usize,
+    /// The file of the call. It stays open even if another thread closes its descriptor.
+    pub file: Option<FileId>,
+    /// Whether the watcher of a disk was asked before the change, and whether an answer is outstanding.
+    pub has_asked: bool,
+    pub awaits_answer: bool,
+    /// The result to return after the answer.
+    pub result: Option<Result<i64, Errno>>,
+    /// Whether the turn ends after the call.
+    pub ends_turn: bool,
+}
+
+pub type Reply<T = i64> = Result<T, Stop>;
+
+/// The ways in which serving a call ends without a result.
+#[derive(Debug, PartialEq)]
+pub enum Stop {
+    Error(Errno),
+    /// A pending signal ends the call, with this code of the kernel.
+    Signal(i64),
+    /// The real kernel makes the call, which will not wait there.
+    Pass,
+    Park,
+    /// The thread has ended.
+    Gone,
+    /// The simulator cannot serve the call. The text says which use of it, or is empty.
+    Unsupported(&'static str),
+}
+
+/// Whether a call is repeated after the handler of a signal.
+#[derive(Clone, Copy)]
+pub enum Restart {
+    /// ERESTARTSYS: if the handler has SA_RESTART.
+    IfAsked = 512,
+    /// ERESTARTNOHAND.
+    Never = 514,
+}
+
+impl From<Errno> for Stop {
+    fn from(error: Errno) -> Stop {
+        Stop::Error(error)
+    }
+}
+
+impl From<io::Error> for Stop {
+    fn from(error: io::Error) -> Stop {
+        Stop::Error(error.raw_os_error().map_or(Errno::EIO, Errno::from_raw))
+    }
+}
+
+impl Kernel {
+    pub(super) fn add_thread(&mut self, tracee: Tracee, pid: Tid, host: HostId) {
+        let (tid, (call, alarm, borrower, is_signalled, futile, streak, lap, used)) = (tracee.tid, Default::default());
+        let thread = Thread {
+            tracee,
+            pid,
+            host,
+            call,
+            is_parked: true,
+            alarm,
+            borrower,
+            is_signalled,
+            futile,
+            streak,
+            lap,
+            used,
+        };
+        self.threads.insert(tid, thread);
+        self.processes.entry(pid).and_modify(|process| process.threads.push(tid));
+        self.wake(tid);
+    }
+
+    pub fn thread(&mut self) -> &mut Thread {
+        self.threads.get_mut(&self.current).expect("a thread that has ended has no turn")
+    }
+
+    pub fn process(&mut self) -> &mut Process {
+        let pid = self.thread().pid;
+        self.processes.get_mut(&pid).expect("each thread has a process")
+    }
+
+    pub fn clocks(&self) -> &Clocks {
+        &self.hosts[self.threads[&self.current].host].clocks
+    }
+
+    pub fn time(&self, clock: Clock) -> i64 {
+        self.clocks().read(clock, self.now)
+    }
+
+    /// Lets the thread make a call in the real kernel, where it must not wait.
+    pub fn execute(&mut self, number: i64, arguments: &[u64]) -> Reply {
+        match self.thread().tracee.execute(number, arguments) {
+            None => {
+                self.fail_for_outside_kill();
+                Err(Stop::Gone)
+            }
+            Some(code @ -516..=-512) => Err(Stop::Signal(-code)),
+            Some(error @ -4095..0) => Err(Errno::from_raw(-error as i32).into()),
+            Some(result) => Ok(result),
+        }
+    }
+
+    /// Lets the real kernel make the thread's own call.
+    pub fn perform(&mut self) -> Reply {
+        self.execute(self.call.number, &{ self.call.arguments })
+    }
+
+    /// Gives the call a deadline, unless it has one.
+    pub fn set_deadline(&mut self, (clock, time): Deadline) {
+        if self.call.deadline.is_none() {
+            let late = if time > self.time(clock) { self.rng.random_range(SLACK) } else { 0 };
+            self.call.deadline = Some((clock, time.min(NEVER) + late));
+        }
+    }
+
+    pub fn set_timeout(&mut self, timeout: Option<i64>) {
+        if let Some(timeout) = timeout {
+            self.set_deadline((Clock::Monotonic, self.time(Clock::Monotonic) + timeout));
+        }
+    }
+
+    /// Returns the time until the deadline.
+    pub fn time_left(&self) -> Option<i64> {
+        self.call.deadline.map(|(clock, time)| (time - self.time(clock)).max(0))
+    }
+
+    /// Parks the thread until its deadline or a signal. Returns `Ok` when the deadline has passed.
+    ///
+    /// A thread whose short waits keep ending without an event waits longer each time, as it might on a busy machine.
+    /// Otherwise, a loop that polls would take most of the real time.
+    pub fn wait(&mut self, restart: Restart) -> Reply<()> {
+        if self.is_interrupted() {
+            return Err(Stop::Signal(if self.call.deadline.is_some() { Restart::Never } else { restart } as i64));
+        }
+        match self.time_left() {
+            Some(0) => return self.back_off(),
+            Some(..BACKOFF_MAX) => {}
+            _ => self.thread().futile = 0,
+        }
+        Err(Stop::Park)
+    }
+
+    /// Delays a call that has found nothing, if many have before.
+    pub fn back_off(&mut self) -> Reply<()> {
+        let time = if self.call.delayed_until.is_none() { self.next_backoff() } else { 0 };
+        self.delay(time)
+    }
+
+    pub(super) fn next_backoff(&mut self) -> i64 {
+        let futile = &mut self.thread().futile;
+        *futile = futile.saturating_add(1);
+        futile.checked_sub(FUTILE_MAX).map_or(0, |excess| ((4 * MICROSECOND) << excess.min(16)).min(BACKOFF_MAX))
+    }
+
+    /// Parks the thread for a true time from the first call on, whatever signals come.
+    pub fn delay(&mut self, time: i64) -> Reply<()> {
+        if *self.call.delayed_until.get_or_insert(self.now + time) > self.now { Err(Stop::Park) } else { Ok(()) }
+    }
+
+    /// Parks the thread for a short time, if the simulator cannot see the event for which it waits. Returns `Ok` when the
+    /// deadline has passed.
+    pub fn try_later(&mut self, restart: Restart) -> Reply<()> {
+        if self.time_left() == Some(0) {
+            return Ok(());
+        }
+        let futile = self.thread().futile.max(FUTILE_MAX);
+        let waited = self.wait(restart);
+        self.thread().futile = futile;
+        self.call.delayed_until = Some(self.now + 4 * self.next_backoff());
+        waited
+    }
+
+    /// Notes that the call has found or changed something, and returns its result.
+    pub fn progress(&mut self, result: usize) -> Reply {
+        self.thread().futile = 0;
+        Ok(result as i64)
+    }
+}

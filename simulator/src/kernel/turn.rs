@@ -1,0 +1,185 @@
+//! The turn of a thread: it runs from call to call, until it waits, ends, or has to make way for another one.
+
+use super::{Call, Kernel, Reply, Stop};
+use crate::{
+    Clock, START_NS, calls,
+    clock::{MICROSECOND, NEVER},
+    digest,
+    linux::{Event, Memory, Tid},
+};
+use nix::libc::{SIGCHLD, SIGSYS, SYS_execve, SYS_execveat, SYS_mprotect};
+use rand::RngExt;
+use std::{fmt::Arguments, io::Write, mem};
+
+/// The virtual time of a call and of a reading of the clock, in ns. Computing takes none.
+pub const CALL_TIME: i64 = MICROSECOND;
+const READING_TIME: i64 = 40;
+/// A turn ends at one of so many calls, on average.
+const CALLS_PER_TURN: u32 = 16;
+/// After so many calls without a wait or a write, a thread is probably polling. Each further call then takes longer.
+const STREAK_MAX: u32 = 10_000;
+/// The `si_code` of a SIGSYS from a filter.
+const SYS_SECCOMP: i32 = 1;
+
+impl Kernel {
+    pub(super) fn take_turn(&mut self, tid: Tid) {
+        (self.current, self.memory) = (tid, Memory(tid));
+        let mut signal = 0;
+        while self.end.is_none() {
+            self.call = Call::default();
+            if let Some(call) = self.thread().call.take() {
+                self.call = call;
+                if !self.continue_call() {
+                    return;
+                }
+            }
+            let pause = match self.run_code(mem::take(&mut signal)) {
+                Event::Call => self.begin_call(),
+                Event::Cloned { is_vfork } => self.add_child(is_vfork),
+                Event::Executed => {
+                    self.begin_program();
+                    None
+                }
+                Event::Signal(number) => self.emulate_instruction(number).unwrap_or_else(|| {
+                    signal = self.deliver(number);
+                    None
+                }),
+                Event::Halted | Event::Returned => Some(self.spin_pause()),
+                Event::Ended(code) => return self.note_death(code),
+            };
+            if let Some(pause) = pause {
+                return self.park(self.now + pause);
+            }
+        }
+    }
+
+    /// Lets the thread run until its next event. [`Event::Halted`] means that it spins.
+    fn run_code(&mut self, signal: i32) -> Event {
+        let clocks = self.clocks();
+        let show = |clock| [clocks.read(clock, self.now), clocks.advance(clock, READING_TIME)];
+        self.vdso.set([show(Clock::Monotonic), show(Clock::Wall)]);
+        let event = self.still_spins().unwrap_or_else(|| {
+            self.thread().tracee.resume(signal);
+            self.await_event(signal != 0 || [SYS_execve, SYS_execveat].contains(&self.call.number))
+        });
+        self.spend(self.vdso.take_readings() * READING_TIME);
+        event
+    }
+
+    pub(super) fn spend(&mut self, time: i64) {
+        self.now += time;
+        self.thread().used += time;
+        self.process().used += time;
+    }
+
+    /// Returns for how long the thread has to pause before its call is served, if at all.
+    fn begin_call(&mut self) -> Option<i64> {
+        let thread = self.thread();
+        thread.tracee.load();
+        let (number, arguments) = thread.tracee.call();
+        if number == SYS_mprotect {
+            // This leaves no trace, so that a run does not depend on when a heap grows.
+            self.note_writable(arguments[0]..arguments[0].saturating_add(arguments[1]));
+            return None;
+        }
+        thread.call = Some(Call { number, arguments, ..Call::default() });
+        thread.streak = thread.streak.saturating_add(1);
+        let excess = thread.streak.checked_sub(STREAK_MAX);
+        self.recorder.so_far.calls += 1;
+        self.spend(CALL_TIME);
+        excess.map(|excess| i64::from(excess / 100).min(500) * MICROSECOND).or_else(|| self.draw_end_of_turn())
+    }
+
+    pub(super) fn draw_end_of_turn(&mut self) -> Option<i64> {
+        self.rng.random_ratio(1, CALLS_PER_TURN).then_some(0)
+    }
+
+    /// Serves the call. Returns whether the turn goes on.
+    fn continue_call(&mut self) -> bool {
+        let reply: Reply = match self.call.result {
+            _ if self.call.awaits_answer => Err(Stop::Park),
+            Some(result) => result.map_err(Stop::Error),
+            None => self.serve(),
+        };
+        let Call { number, arguments, .. } = self.call;
+        match reply {
+            Ok(result) => self.thread().tracee.finish(result),
+            Err(Stop::Error(error)) => self.thread().tracee.finish(-(error as i64)),
+            Err(Stop::Signal(code)) => self.thread().tracee.finish_for_signal(code),
+            Err(Stop::Pass) => self.thread().tracee.pass(),
+            Err(Stop::Gone) => {}
+            Err(Stop::Unsupported(detail)) => {
+                let call = format!("{} {detail}", calls::name(number));
+                self.fail(format!(
+                    "{} made the call {}, which the simulator cannot serve",
+                    self.program(),
+                    call.trim_end()
+                ));
+            }
+            Err(Stop::Park) => {
+                self.park_call();
+                return false;
+            }
+        }
+        let result = match reply {
+            // Addresses can differ between runs that are otherwise the same.
+            Ok(result) if result < 1 << 32 => result,
+            Err(Stop::Error(error)) => -(error as i64),
+            _ => 0,
+        };
+        let name = self.log.as_ref().map(|_| calls::name(number)).unwrap_or_default();
+        self.record([number, result], format_args!("{name} {reply:?} {arguments:x?}"));
+        if let Some(file) = self.call.file.take() {
+            self.release(file);
+        }
+        self.deliver_packets();
+        let is_alive = self.end.is_none() && reply != Err(Stop::Gone);
+        if is_alive && self.call.ends_turn {
+            self.park(self.now);
+        }
+        is_alive && !self.call.ends_turn
+    }
+
+    fn park_call(&mut self) {
+        let call = Call { is_resumed: true, ..mem::take(&mut self.call) };
+        let deadline = call.deadline.map(|deadline| self.clocks().due(deadline, self.now));
+        let until = [deadline, call.delayed_until].into_iter().flatten().filter(|time| *time > self.now).min();
+        let thread = self.thread();
+        (thread.call, thread.streak) = (Some(call), 0);
+        self.park(until.unwrap_or(NEVER));
+    }
+
+    /// Prepares the delivery of a signal, and returns its number.
+    fn deliver(&mut self, number: i32) -> i32 {
+        self.record([-1, number.into()], format_args!("signal {number}"));
+        let mut signal = self.thread().tracee.signal();
+        if number == SIGCHLD {
+            // These are the real processor times of the child.
+            signal[8..12].fill(0);
+            self.thread().tracee.set_signal(signal);
+        } else if number == SIGSYS && signal[2] == SYS_SECCOMP {
+            self.fail(format!("{} made a 32-bit call, which the simulator cannot serve", self.program()));
+        }
+        number
+    }
+
+    /// Adds a step of the current thread to the fingerprint and to the log.
+    pub(super) fn record(&mut self, [kind, value]: [i64; 2], text: Arguments<'_>) {
+        self.recorder.add(self.now, &[self.current as u64, kind as u64, value as u64]);
+        if let Some(log) = &mut self.log {
+            let _optional = writeln!(log, "{:.9} {} {text}", (self.now - START_NS) as f64 / 1e9, self.current);
+        }
+    }
+
+    /// Records bytes that the current thread writes or sends.
+    pub fn record_output(&mut self, bytes: &[u8]) {
+        self.thread().streak = 0;
+        let (digest, start) = (digest(bytes), bytes[..bytes.len().min(200)].escape_ascii());
+        self.record([-2, digest as i64], format_args!("bytes {digest:x} {start}"));
+    }
+
+    /// Writes a path of the current call to the log.
+    pub fn log_path(&mut self, path: &[u8]) {
+        self.record([-3, 0], format_args!("path {}", path.escape_ascii()));
+    }
+}

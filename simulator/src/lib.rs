@@ -1,0 +1,34 @@
+//! Runs unchanged Linux programs so that a seed always gives the same run.
+//!
+//! A [`Simulation`] starts one program, and traces it and all that it starts. Only one thread runs at a time, until its
+//! next system call. No call waits in the real kernel: the simulator leaves the thread stopped, and the seed chooses
+//! another one. If all threads wait, the virtual time jumps to the next timer.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `kernel` | the threads, processes, files and timers of a simulation, and the loop that runs them |
+//! | `calls` | serves system calls, a family in each file |
+//! | `net` | TCP and UDP, as pure functions of calls, packets and time |
+//! | `linux` | ptrace, seccomp and the other interfaces of the real kernel; has the `unsafe` code |
+//! | [`guest`] | lets a program inside connect hosts, change their clocks, and watch their disks |
+
+#![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
+
+#[cfg(target_arch = "x86_64")]
+mod calls;
+mod change;
+mod clock;
+mod fingerprint;
+pub mod guest;
+#[cfg(target_arch = "x86_64")]
+mod kernel;
+#[cfg(target_arch = "x86_64")]
+mod linux;
+#[cfg(target_arch = "x86_64")]
+mod net;
+mod simulation;
+
+pub use change::{Change, Moment, Name, Notice};
+pub use clock::{Clock, RIGHT_RATE, Relation, START_NS};
+pub use fingerprint::{Fingerprint, digest};
+pub use simulation::{End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};

@@ -1,0 +1,79 @@
+//! Calls on descriptors that the standard library lacks.
+
+use super::Tid;
+use nix::{errno::Errno, libc::*};
+use std::{
+    fs::File,
+    os::fd::{AsRawFd, FromRawFd},
+};
+
+/// The size of `struct epoll_event`.
+pub const EPOLL_EVENT_BYTES: usize = 12;
+
+fn open(call: i64, [a, b]: [i32; 2]) -> Result<File, Errno> {
+    // SAFETY: the callers name calls that take numbers, and that return a new descriptor.
+    unsafe { Ok(File::from_raw_fd(Errno::result(syscall(call, a, b, 0))? as i32)) }
+}
+
+/// Returns a descriptor that stands for a process.
+pub fn of_process(pid: Tid) -> Result<File, Errno> {
+    open(SYS_pidfd_open, [pid, 0])
+}
+
+/// Duplicates a descriptor of another process.
+pub fn borrow(process: &File, descriptor: i32) -> Result<File, Errno> {
+    open(SYS_pidfd_getfd, [process.as_raw_fd(), descriptor])
+}
+
+pub fn flags(file: &File) -> i32 {
+    // SAFETY: the call takes numbers.
+    unsafe { fcntl(file.as_raw_fd(), F_GETFL) }
+}
+
+pub fn set_flags(file: &File, flags: i32) {
+    // SAFETY: the call takes numbers.
+    unsafe { fcntl(file.as_raw_fd(), F_SETFL, flags) };
+}
+
+/// Fills in the events of each descriptor, without waiting.
+pub fn poll_all(descriptors: &mut [pollfd]) {
+    // SAFETY: the kernel uses only this slice.
+    while Errno::result(unsafe { poll(descriptors.as_mut_ptr(), descriptors.len() as u64, 0) }) == Err(Errno::EINTR) {}
+}
+
+pub fn events(file: &File) -> i16 {
+    let mut polled = [pollfd { fd: file.as_raw_fd(), events: POLLIN | POLLOUT | POLLPRI | POLLRDHUP, revents: 0 }];
+    poll_all(&mut polled);
+    polled[0].revents
+}
+
+/// Takes at most so many events from an epoll instance, without waiting.
+pub fn take_events(epoll: &File, most: usize) -> Vec<u8> {
+    let mut events = [0; 64 * EPOLL_EVENT_BYTES];
+    // SAFETY: the array has room for the events, whose structure is packed.
+    let count = unsafe { epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr().cast(), most.min(64) as i32, 0) };
+    events[..count.max(0) as usize * EPOLL_EVENT_BYTES].to_vec()
+}
+
+/// Returns the value of a socket's option, followed by zeros. It has only zeros if the file lacks the option.
+pub fn option(socket: &File, level: i32, name: i32) -> [i64; 2] {
+    let (mut value, mut length) = ([0; 2], 16);
+    // SAFETY: the kernel writes at most `length` bytes.
+    unsafe { getsockopt(socket.as_raw_fd(), level, name, value.as_mut_ptr().cast(), &mut length) };
+    value
+}
+
+pub fn set_option(socket: &File, level: i32, name: i32, value: [i64; 2]) {
+    // SAFETY: the kernel reads at most the 16 bytes of the value.
+    unsafe { setsockopt(socket.as_raw_fd(), level, name, value.as_ptr().cast(), 16) };
+}
+
+/// Starts the loopback device in the network namespace of this thread.
+pub fn start_loopback() -> Result<(), Errno> {
+    let socket = open(SYS_socket, [AF_INET, SOCK_DGRAM])?;
+    let mut request = [0_u8; size_of::<ifreq>()];
+    request[..2].copy_from_slice(b"lo");
+    request[IFNAMSIZ] = IFF_UP as u8;
+    // SAFETY: the kernel reads a `struct ifreq`.
+    Errno::result(unsafe { ioctl(socket.as_raw_fd(), SIOCSIFFLAGS, request.as_ptr()) }).map(drop)
+}

@@ -1,0 +1,16 @@
+//! Safe forms of the interfaces of the real kernel and the real processor. No file here knows about simulations.
+
+#![allow(unsafe_code)]
+
+pub mod descriptor;
+mod memory;
+pub mod process;
+pub mod processor;
+mod tracee;
+pub mod vdso;
+
+pub use memory::{Buffers, Memory};
+pub use tracee::{Event, Tracee};
+
+/// The ID of a thread. That of a process is the ID of its first thread.
+pub type Tid = i32;

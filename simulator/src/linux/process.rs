@@ -1,0 +1,158 @@
+//! Starts and signals processes, and receives the signals of this one.
+
+use super::{Tid, Tracee};
+use nix::{errno::Errno, libc::*};
+use std::{
+    io::{self, Read},
+    mem::{self, offset_of},
+    os::unix::process::CommandExt,
+    process::Command,
+    ptr,
+    sync::atomic::{AtomicBool, AtomicI32, Ordering::Relaxed},
+    time::Duration,
+};
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+static HAS_TICKED: AtomicBool = AtomicBool::new(false);
+static IS_ASKED_TO_END: AtomicBool = AtomicBool::new(false);
+/// The process to which SIGTERM is passed on.
+static CHILD: AtomicI32 = AtomicI32::new(0);
+
+extern "C" fn note(signal: i32) {
+    match CHILD.load(Relaxed) {
+        0 => (if signal == SIGALRM { &HAS_TICKED } else { &IS_ASKED_TO_END }).store(true, Relaxed),
+        child => drop(send(child, signal)),
+    }
+}
+
+fn catch(signal: i32) {
+    // SAFETY: the handler only uses atomics, and sends a signal. Without SA_RESTART, it ends a wait.
+    unsafe {
+        sigaction(signal, &sigaction { sa_sigaction: note as *const () as usize, ..mem::zeroed() }, ptr::null_mut())
+    };
+}
+
+/// Interrupts the waits of this process at this interval, which is below a second. An interval of zero ends that.
+pub fn tick(interval: Duration) {
+    catch(SIGALRM);
+    let time = timeval { tv_sec: 0, tv_usec: interval.as_micros() as i64 };
+    // SAFETY: the kernel only reads the structure.
+    unsafe { syscall(SYS_setitimer, ITIMER_REAL, &itimerval { it_interval: time, it_value: time }, 0_u64) };
+}
+
+/// Returns whether there was a tick since the last call.
+pub fn has_ticked() -> bool {
+    HAS_TICKED.load(Relaxed) && HAS_TICKED.swap(false, Relaxed)
+}
+
+/// Returns whether SIGTERM has come since the last call.
+pub fn is_asked_to_end() -> bool {
+    IS_ASKED_TO_END.swap(false, Relaxed)
+}
+
+/// Returns in a child process, which is killed when the caller ends. The caller passes SIGTERM on to it, and ends with its
+/// exit code. This process must have a single thread.
+pub fn continue_in_child() -> io::Result<()> {
+    let (reader, writer) = io::pipe()?;
+    catch(SIGTERM);
+    // SAFETY: with a single thread, no other one can hold a lock. The other calls take numbers, or a local set.
+    unsafe {
+        sigprocmask(SIG_SETMASK, &mem::zeroed(), ptr::null_mut());
+        signal(SIGCHLD, SIG_DFL);
+        let child = Errno::result(fork())?;
+        if child == 0 {
+            drop(writer);
+            prctl(PR_SET_PDEATHSIG, SIGKILL);
+            let is_orphan = super::descriptor::events(&std::os::fd::OwnedFd::from(reader).into()) != 0;
+            return if is_orphan { _exit(1) } else { Ok(()) };
+        }
+        CHILD.store(child, Relaxed);
+        match Tracee::new(child).wait() {
+            super::Event::Ended(code) => _exit(code),
+            _ => _exit(1),
+        }
+    }
+}
+
+/// Sends a signal to a process.
+pub fn send(pid: Tid, signal: i32) -> Result<(), Errno> {
+    // SAFETY: the call takes numbers.
+    Errno::result(unsafe { kill(pid, signal) }).map(drop)
+}
+
+/// Sends the signal of a timer, with its value, to a process or to one of its threads.
+pub fn send_for_timer(pid: Tid, tid: Option<Tid>, signal: i32, timer: i32, value: i64) {
+    let mut info = [0_i64; 16];
+    info[..4].copy_from_slice(&[signal.into(), (SI_TIMER as u32).into(), timer.into(), value]);
+    // SAFETY: the kernel reads a `siginfo_t`, which has the size of the array.
+    unsafe {
+        match tid {
+            Some(tid) => syscall(SYS_rt_tgsigqueueinfo, pid, tid, signal, &info),
+            None => syscall(SYS_rt_sigqueueinfo, pid, signal, &info),
+        }
+    };
+}
+
+/// Returns how long a process has run its own code.
+pub fn user_time(pid: Tid) -> Duration {
+    // The kernel's CPUCLOCK_VIRT of that process.
+    nix::time::ClockId::from_raw(!pid << 3 | 1).now().map_or(Duration::ZERO, Duration::from)
+}
+
+pub fn set_host_name(name: &str) -> Result<(), Errno> {
+    // SAFETY: the kernel reads only the bytes of the name.
+    Errno::result(unsafe { sethostname(name.as_ptr().cast(), name.len()) }).map(drop)
+}
+
+/// A call that the filter lets pass, unless one of its arguments has certain bits.
+pub struct Unseen {
+    pub number: i64,
+    /// The position of the argument, and the bits.
+    pub unless: Option<(usize, i32)>,
+}
+
+fn filter(unseen: &[Unseen]) -> Vec<sock_filter> {
+    // `yes` and `no` are the numbers of steps to skip.
+    let step = |code: u32, k, yes, no| sock_filter { code: code as u16, k, jt: yes, jf: no };
+    let load = |offset: usize| step(BPF_LD | BPF_W | BPF_ABS, offset as u32, 0, 0);
+    let [allow, trace, trap] = [SECCOMP_RET_ALLOW, SECCOMP_RET_TRACE, SECCOMP_RET_TRAP].map(|k| step(BPF_RET, k, 0, 0));
+    let is_native = step(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0);
+    let mut steps = vec![load(offset_of!(seccomp_data, arch)), is_native, trap, load(offset_of!(seccomp_data, nr))];
+    for &Unseen { number, unless } in unseen {
+        let body = unless.map_or(vec![allow], |(position, bits)| {
+            let argument = load(offset_of!(seccomp_data, args) + 8 * position);
+            vec![argument, step(BPF_JMP | BPF_JSET, bits as u32, 0, 1), trace, allow]
+        });
+        steps.push(step(BPF_JMP | BPF_JEQ, number as u32, 0, body.len() as u8));
+        steps.extend(body);
+    }
+    steps.push(trace);
+    steps
+}
+
+/// Starts a traced program with the same addresses and signal actions in each run. A filter stops all of its calls but
+/// these. This process must have a single thread.
+pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
+    let (mut steps, (mut is_traced, tracing)) = (filter(unseen), io::pipe()?);
+    // SAFETY: with a single thread, no other one can hold a lock. The kernel only reads the structures that it gets.
+    unsafe {
+        let child = Errno::result(fork())?;
+        if child != 0 {
+            let tracee = Tracee::new(child);
+            tracee.seize().inspect_err(|_| _ = send(child, SIGKILL))?;
+            return Ok(tracee);
+        }
+        drop(tracing);
+        let _closed = is_traced.read(&mut [0]);
+        (1..=64).for_each(|signal| _ = syscall(SYS_rt_sigaction, signal, &[0_u64; 4], 0_u64, 8_u64));
+        let program = sock_fprog { len: steps.len() as u16, filter: steps.as_mut_ptr() };
+        let is_ready = setsid() >= 0
+            && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
+            && personality(ADDR_NO_RANDOMIZE as u64) >= 0
+            && prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0
+            && syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program) == 0;
+        let error = if is_ready { command.exec() } else { io::Error::last_os_error() };
+        _exit(error.raw_os_error().unwrap_or(EINVAL))
+    }
+}

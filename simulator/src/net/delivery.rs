@@ -1,0 +1,174 @@
+//! The way of a packet from one socket to another.
+
+use super::{
+    Event, HostId, Network, SocketId,
+    packet::{ACK, Header, Packet, RST, SYN},
+    socket::{Socket, State},
+    tcp::{Connection, Phase},
+};
+use crate::clock::{MICROSECOND, NEVER};
+use nix::{
+    errno::Errno,
+    libc::{POLLERR, POLLIN},
+};
+use rand::RngExt;
+use std::{mem, net::SocketAddr, ops::Range};
+
+/// The time of a packet between two hosts, as in one data centre.
+const LATENCY: Range<i64> = 30 * MICROSECOND..300 * MICROSECOND;
+/// A socket or a device that has so many unread packets drops further ones.
+const UNREAD_MAX: usize = 4096;
+
+impl Network {
+    pub(super) fn transmit(&mut self, from: HostId, packet: Packet) {
+        let (host, ip) = (&mut self.hosts[from], packet.to.ip());
+        if host.owns(ip) {
+            return self.schedule(self.now, Event::Arrival(from, packet));
+        }
+        let busy_until = host.busy_until.entry(ip).or_default();
+        let time = (self.now + self.rng.random_range(LATENCY)).max(*busy_until);
+        *busy_until = time;
+        self.schedule(time, Event::Passage(from, packet));
+    }
+
+    pub(super) fn pass(&mut self, from: HostId, packet: Packet) {
+        let host = &mut self.hosts[from];
+        if let Some(&to) = host.direct.get(&packet.to.ip()) {
+            self.arrive(to, packet);
+        } else if let Some((_, owner)) = host.device.filter(|_| host.outbox.len() < UNREAD_MAX) {
+            host.outbox.push_back(packet.encode());
+            self.news.push((owner, POLLIN));
+        }
+    }
+
+    /// Takes a packet that was written to the device of a host.
+    pub fn inject(&mut self, host: HostId, bytes: &[u8]) {
+        match Packet::decode(bytes) {
+            Some(packet) => self.arrive(host, packet),
+            None => self.hosts[host].checksum_errors += 1,
+        }
+    }
+
+    pub(super) fn arrive(&mut self, host: HostId, packet: Packet) {
+        let Some(header) = packet.header else { return self.deliver_datagram(host, &packet) };
+        let (Packet { from, to, data, .. }, now) = (packet, self.now);
+        if let Some(&id) = self.hosts[host].connections.get(&[to, from]) {
+            self.drive(id, |connection| connection.receive(header, data, now));
+            return;
+        }
+        let listeners = self.receivers(host, to, &|socket| matches!(socket.state, State::Listening { .. }));
+        if header.flags == SYN && !listeners.is_empty() {
+            self.admit(listeners[usize::from(from.port()) % listeners.len()], [to, from], header);
+        } else if !header.has(RST) {
+            let (sequence, acknowledged) = (header.acknowledged, header.sequence.wrapping_add(1));
+            let header = Some(Header { flags: RST | ACK, sequence, acknowledged, window: 0 });
+            self.transmit(host, Packet { from: to, to: from, header, data: Vec::new() });
+        }
+    }
+
+    fn receivers(&self, host: HostId, to: SocketAddr, is_fit: &dyn Fn(&Socket) -> bool) -> Vec<SocketId> {
+        let bound = self.hosts[host].ports.get(&to.port()).into_iter().flatten().copied();
+        bound.filter(|id| self.sockets[id].covers(to.ip()) && is_fit(&self.sockets[id])).collect()
+    }
+
+    /// Answers a SYN, unless the listener's queue is full.
+    fn admit(&mut self, listener: SocketId, ends @ [local, peer]: [SocketAddr; 2], syn: Header) {
+        let Socket { host, is_v6, ref options, ref state, .. } = self.sockets[&listener];
+        if matches!(state, State::Listening { backlog, queue } if queue.len() > *backlog) {
+            return;
+        }
+        let (options, connection) = (options.clone(), Connection::open(self.rng.random(), Some(syn), self.now));
+        let id = self.open(host, true, is_v6);
+        let socket = self.socket(id);
+        (socket.local, socket.peer, socket.options, socket.listener) = (local, Some(peer), options, Some(listener));
+        socket.state = State::Connected(Box::new(connection));
+        self.hosts[host].connections.insert(ends, id);
+        self.drive(id, |_| ());
+    }
+
+    fn deliver_datagram(&mut self, host: HostId, &Packet { from, to, ref data, .. }: &Packet) {
+        let is_fit = |socket: &Socket| !socket.is_stream() && socket.peer.is_none_or(|peer| peer == from);
+        let mut receivers = self.receivers(host, to, &is_fit);
+        if to.ip().is_multicast() {
+            receivers.retain(|id| self.sockets[id].options.groups.contains(&to.ip()));
+        } else if !self.hosts[host].is_broadcast(to.ip()) {
+            let closeness = |id: &SocketId| (self.sockets[id].peer.is_some(), self.sockets[id].local == to);
+            receivers = receivers.into_iter().max_by_key(closeness).into_iter().collect();
+            if receivers.is_empty() && self.hosts[host].owns(from.ip()) {
+                for sender in self.receivers(host, from, &|socket| !socket.is_stream() && socket.peer == Some(to)) {
+                    self.socket(sender).error = Some(Errno::ECONNREFUSED);
+                    self.announce(sender, POLLERR);
+                }
+            }
+        }
+        for id in receivers {
+            if let State::Datagrams(queue) = &mut self.socket(id).state
+                && queue.len() < UNREAD_MAX
+            {
+                queue.push_back((from, data.clone()));
+                self.announce(id, POLLIN);
+            }
+        }
+    }
+
+    pub(super) fn announce(&mut self, id: SocketId, events: i16) {
+        self.news.extend(self.sockets[&id].owner.filter(|_| events != 0).map(|owner| (owner, events)));
+    }
+
+    pub(super) fn expire(&mut self, id: SocketId, time: i64) {
+        if let Some(socket) = self.sockets.get_mut(&id).filter(|socket| socket.timer == time) {
+            socket.timer = NEVER;
+            let (options, now) = (socket.options.clone(), self.now);
+            self.drive(id, |connection| connection.expire(&options, now));
+        }
+    }
+
+    /// Changes the connection of a socket, and carries out all that follows. Returns `None` if it has none.
+    pub(super) fn drive<T>(&mut self, id: SocketId, change: impl FnOnce(&mut Connection) -> T) -> Option<T> {
+        let socket = self.socket(id);
+        let before = (socket.events(), socket.unread());
+        let State::Connected(connection) = &mut socket.state else { return None };
+        let result = change(connection);
+        self.follow(id, before);
+        Some(result)
+    }
+
+    fn follow(&mut self, id: SocketId, (events, unread): (i16, usize)) {
+        let socket = self.socket(id);
+        let news = socket.events() & !events | if socket.unread() > unread { POLLIN } else { 0 };
+        let (State::Connected(connection), Some(to)) = (&mut socket.state, socket.peer) else { return };
+        let (output, due, phase) =
+            (mem::take(&mut connection.output), connection.due(&socket.options), connection.phase);
+        let listener = socket.listener.take_if(|_| phase == Phase::Open);
+        let (host, from, is_unowned) = (socket.host, socket.local, connection.is_orphan || socket.listener.is_some());
+        // A timer that comes too early does no harm, so most changes need no new one.
+        if due < socket.timer {
+            socket.timer = due;
+            self.schedule(due, Event::Timer(id));
+        }
+        for (header, data) in output {
+            self.transmit(host, Packet { from, to, header: Some(header), data });
+        }
+        self.announce(id, news);
+        if let Some(listener) = listener {
+            match self.sockets.get_mut(&listener).map(|socket| &mut socket.state) {
+                Some(State::Listening { queue, .. }) => queue.push_back(id),
+                _ => return self.reset(id),
+            }
+            self.announce(listener, POLLIN);
+        }
+        if phase == Phase::Closed {
+            if self.hosts[host].connections.get(&[from, to]) == Some(&id) {
+                self.hosts[host].connections.remove(&[from, to]);
+            }
+            if is_unowned {
+                self.sockets.remove(&id);
+            }
+        }
+    }
+
+    /// Ends a connection that no program has accepted.
+    pub(super) fn reset(&mut self, id: SocketId) {
+        self.drive(id, |connection| connection.close(true, 0));
+    }
+}

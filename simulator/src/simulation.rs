@@ -1,0 +1,65 @@
+//! The settings and the outcome of a simulation.
+
+use crate::Fingerprint;
+use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
+
+/// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
+pub const PRIVATE_FOLDERS: [&str; 4] = ["/tmp", "/var/tmp", "/dev/shm", "/run"];
+/// The size of each private folder.
+pub const FILE_BYTES_MAX: u64 = 4 << 30;
+/// The private memory of all processes together.
+pub const MEMORY_BYTES_MAX: u64 = 8 << 30;
+
+/// A program, and all inputs of its run besides the files of the machine.
+#[derive(Clone, Debug, Default)]
+pub struct Simulation {
+    pub seed: u64,
+    /// The program and its arguments. It gets the standard output and the standard error of this process.
+    pub command: Vec<OsString>,
+    pub environment: BTreeMap<OsString, OsString>,
+    /// The folder in which the program starts. It is created if it is missing.
+    pub folder: PathBuf,
+    /// Files and folders of the machine, each with its path in a private folder.
+    pub mounts: Vec<(PathBuf, PathBuf)>,
+    /// Files that exist in the private folders at the start.
+    pub files: Vec<(PathBuf, Vec<u8>)>,
+    /// Whether the first process never waits for another thread without a call, so that it may compute for any time.
+    pub first_never_spins: bool,
+    /// The time of the monotonic clock at which the simulation [stops](End::Stopped), in ns.
+    pub stop_at_ns: Option<i64>,
+    /// A file that gets a line for each system call.
+    pub log: Option<PathBuf>,
+}
+
+#[derive(Debug)]
+pub struct Outcome {
+    pub end: End,
+    pub fingerprint: Fingerprint,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum End {
+    /// The first process has ended, with this exit code or with 128 plus its signal. All others were killed.
+    Exited(i32),
+    /// The time has come. All processes are stopped and no longer traced, so that a debugger can attach to them.
+    Stopped,
+    /// The simulator cannot go on, for this reason. All processes were killed.
+    Failed(String),
+}
+
+impl Simulation {
+    /// Runs the simulation, and returns in a child process that still sees the private folders. The calling process must
+    /// have a single thread. It passes SIGTERM on to the first process, and ends with the exit code of that child. If it is
+    /// killed, all processes of the simulation end.
+    ///
+    /// The caller needs the right to create namespaces, which it has in a user namespace of its own.
+    ///
+    /// # Errors
+    /// If this machine cannot run simulations.
+    pub fn run(&self) -> io::Result<Outcome> {
+        #[cfg(target_arch = "x86_64")]
+        return crate::kernel::run(self);
+        #[cfg(not(target_arch = "x86_64"))]
+        Err(io::Error::other("the simulator needs an x86-64 processor"))
+    }
+}

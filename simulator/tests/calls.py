@@ -1,0 +1,350 @@
+"""Makes system calls, and prints their results. The real kernel and the simulator have to print the same.
+
+Each function tries one family of calls. No result depends on the speed of the machine.
+"""
+
+import ctypes
+import errno
+import fcntl
+import mmap
+import os
+import resource
+import select
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import termios
+import threading
+import time
+
+libc = ctypes.CDLL(None, use_errno=True)
+libc.syscall.restype = ctypes.c_long
+LONG = 60
+MILLISECOND = struct.pack("qq", 0, 1_000_000)
+
+
+def show(function, *arguments):
+    try:
+        result = function(*arguments)
+    except OSError as error:
+        result = errno.errorcode[error.errno]
+    print(sys._getframe(1).f_lineno, result)
+
+
+def call(number, *arguments):
+    result = libc.syscall(number, *(ctypes.c_long(it) if isinstance(it, int) else it for it in arguments))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), "")
+    return result
+
+
+def soon(function, *arguments):
+    thread = threading.Timer(0.02, function, arguments)
+    thread.start()
+    return thread
+
+
+def child(function):
+    pid = os.fork()
+    if pid == 0:
+        function()
+        os._exit(7)
+    return pid
+
+
+def events(file, awaited=None):
+    poll = select.poll()
+    if awaited:
+        poll.register(file, awaited)
+        poll.poll(LONG * 1000)
+    poll.register(file, select.POLLIN | select.POLLOUT | select.POLLRDHUP)
+    return [hex(bits) for _, bits in poll.poll(0)]
+
+
+def connected():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return socket.create_connection(listener.getsockname()), listener.accept()[0]
+
+
+def listeners():
+    one, two = socket.socket(), socket.socket()
+    for function in [one.getsockname, one.getpeername, one.accept, lambda: one.recv(1), lambda: one.send(b"a")]:
+        show(function)
+    show(events, one)
+    show(one.shutdown, socket.SHUT_RD)
+    show(one.bind, ("192.0.2.77", 0))
+    one.bind(("127.0.0.1", 0))
+    show(one.bind, ("127.0.0.1", 0))
+    show(two.bind, one.getsockname())
+    show(two.connect, one.getsockname())
+    two.setblocking(False)
+    show(two.connect, one.getsockname())
+    show(events, two, select.POLLOUT)
+    show(two.getsockopt, socket.SOL_SOCKET, socket.SO_ERROR)
+    show(two.getsockopt, socket.SOL_SOCKET, socket.SO_ERROR)
+    one.setsockopt(socket.SOL_TCP, socket.TCP_NODELAY, 1)
+    one.listen()
+    one.setblocking(False)
+    show(one.accept)
+    show(one.getsockopt, socket.SOL_SOCKET, socket.SO_ACCEPTCONN)
+    client = socket.create_connection(one.getsockname())
+    show(client.connect, one.getsockname())
+    show(events, one, select.POLLIN)
+    server, address = one.accept()
+    print(address == client.getsockname() == server.getpeername(), os.get_blocking(server.fileno()))
+    show(server.getsockopt, socket.SOL_TCP, socket.TCP_NODELAY)
+    show(server.getsockopt, socket.SOL_TCP, socket.TCP_INFO, 1)
+    waiting = socket.create_connection(one.getsockname())
+    events(one, select.POLLIN)
+    one.close()
+    show(waiting.recv, 1)
+
+
+def streams():
+    for pair in [connected, socket.socketpair]:
+        one, two = pair()
+        show(one.recv, 1, socket.MSG_DONTWAIT)
+        show(os.read, one.fileno(), 0)
+        show(os.pread, one.fileno(), 1, 0)
+        show(os.writev, one.fileno(), [b"ab", b"", b"cde"])
+        show(two.recv, 2, socket.MSG_PEEK)
+        show(fcntl.ioctl, two, termios.FIONREAD, bytes(4))
+        show(os.readv, two.fileno(), [bytearray(1), bytearray(1)])
+        show(two.recvmsg, 9, 64)
+        large = os.urandom(20 << 20)
+        sender = soon(one.sendmsg, [large[:999], large[999:]])
+        print(two.recv(len(large), socket.MSG_WAITALL) == large)
+        sender.join()
+        with open(__file__, "rb") as file:
+            show(os.sendfile, one.fileno(), file.fileno(), 3, 5)
+        show(two.recv, 9)
+        one.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack("qq", 0, 9000))
+        show(one.recv, 1)
+        one.shutdown(socket.SHUT_WR)
+        show(two.recv, 1)
+        show(events, two)
+        show(one.send, b"a")
+        two.setblocking(False)
+        show(lambda two=two, large=large: [two.send(large) for _ in range(99)])
+        events(one, select.POLLIN)
+        one.close()
+        events(two, select.POLLHUP)
+        show(two.send, b"a")
+
+
+def resets():
+    one, two = connected()
+    copy = one.dup()
+    one.close()
+    show(events, two)
+    copy.close()
+    show(two.recv, 1)
+    show(two.send, b"a")
+    show(events, two, select.POLLHUP)
+    show(two.send, b"a")
+    show(two.getpeername)
+    one, two = connected()
+    one.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    one.close()
+    show(two.recv, 1)
+    show(two.recv, 1)
+    (one, two), (left, right) = connected(), socket.socketpair()
+    socket.send_fds(left, [b"a"], [one.fileno()])
+    one.close()
+    passed = socket.recv_fds(right, 1, 1)[1][0]
+    os.write(passed, b"passed")
+    os.closerange(passed, passed + 1)
+    show(two.recv, 9, socket.MSG_WAITALL)
+
+
+def datagrams():
+    one, two = (socket.socket(type=socket.SOCK_DGRAM) for _ in range(2))
+    two.bind(("127.0.0.1", 0))
+    show(one.send, b"a")
+    show(one.listen)
+    for data in [bytes(70000), b"abcd", b"", b"efg"]:
+        show(one.sendto, data, two.getsockname())
+    print(two.recvmsg(2)[:3], two.recv(9), two.recvfrom(9)[1][1] == one.getsockname()[1])
+    one.connect(two.getsockname())
+    data = ctypes.create_string_buffer(b"many")
+    part = (ctypes.c_long * 2)(ctypes.addressof(data), 4)
+    message = (ctypes.c_long * 8)(0, 0, ctypes.addressof(part), 1)
+    print(libc.sendmmsg(one.fileno(), message, 1, 0), libc.recvmmsg(two.fileno(), message, 1, 0, None), message[7])
+    two.close()
+    show(one.send, b"a")
+    show(one.recv, 1)
+
+
+def readiness():
+    for flag in [0, select.EPOLLET, select.EPOLLONESHOT]:
+        for one, two in [connected(), socket.socketpair()]:
+            inner, outer = select.epoll(), select.epoll()
+            outer.register(inner, select.EPOLLIN)
+            show(inner.register, outer)
+            show(inner.modify, two, 0)
+            for _ in range(2):
+                show(inner.register, two, select.EPOLLIN | flag)
+            show(inner.poll, 0.002)
+            sender = soon(one.send, b"a")
+            print([len(it.poll(wait)) for it, wait in [(outer, LONG), (inner, 0), (inner, 0), (outer, 0)]])
+            sender.join()
+            inner.modify(two, select.EPOLLOUT)
+            print([bits for _, bits in inner.poll(0)], [len(it) for it in select.select([one, two], [two], [two])])
+            two.close()
+            show(inner.poll, 0)
+    with open(__file__) as file:
+        show(select.epoll().register, file)
+        show(events, file)
+    os.close(closed := os.dup(0))
+    show(events, closed)
+    show(select.select, [closed], [], [])
+    show(call, 271, 0, 0, ctypes.create_string_buffer(MILLISECOND), 0, 8)
+    for flag in [0, os.EFD_SEMAPHORE]:
+        counter = os.eventfd(2, os.EFD_NONBLOCK | flag)
+        show(os.read, counter, 4)
+        show(os.eventfd_write, counter, 2**64 - 2)
+        for _ in range(3):
+            show(events, counter)
+            show(os.eventfd_read, counter)
+
+
+def futexes():
+    memory = mmap.mmap(-1, 4096)
+    word, other = (ctypes.byref(ctypes.c_int.from_buffer(memory, at)) for at in [0, 4])
+    show(call, 202, word, 0, 1, 0)
+    show(call, 202, word, 0, 0, MILLISECOND)
+    show(call, 202, word, 9, 0, MILLISECOND, 0, 1)
+    show(call, 202, word, 9, 0, 0, 0, 0)
+    show(call, 202, word, 1, 1)
+    pid = child(lambda: call(202, word, 9, 0, 0, 0, 2))
+    while call(202, word, 4, 0, 1, other, 0) == 0:
+        os.sched_yield()
+    for place, bits in [(word, 2), (other, 1), (other, 2)]:
+        show(call, 202, place, 10, 1, 0, 0, bits)
+    print(os.waitpid(pid, 0)[1])
+
+
+def timers():
+    start = time.monotonic(), time.time()
+    time.sleep(0.03)
+    print(time.monotonic() - start[0] >= 0.03, time.time() - start[1] >= 0.029, abs(call(201, 0) - start[1]) < LONG)
+    show(call, 35, struct.pack("qq", 0, 10**9), 0)
+    show(time.clock_gettime, 77)
+    print(signal.alarm(9000), signal.alarm(0) // 1001, signal.getitimer(signal.ITIMER_REAL))
+    timer, times = call(283, time.CLOCK_MONOTONIC, 0), (ctypes.c_long * 4)()
+    show(events, timer)
+    call(286, timer, 0, MILLISECOND * 2, 0)
+    time.sleep(0.01)
+    print(os.eventfd_read(timer) >= 10, os.eventfd_read(timer) >= 1, call(287, timer, times), times[:2])
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
+    call(222, time.CLOCK_REALTIME, 0, times)
+    call(223, times[0], 0, bytes(16) + MILLISECOND, 0)
+    print(signal.sigwaitinfo([signal.SIGALRM]).si_code, call(226, times[0]))
+    show(call, 224, times[0], times)
+
+
+def signals():
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    reader, writer = os.pipe()
+    buffer, long = ctypes.create_string_buffer(8), struct.pack("qq", LONG, 0)
+    signal.setitimer(signal.ITIMER_REAL, 0.005, 0.005)
+    show(call, 0, reader, buffer, 1)
+    signal.siginterrupt(signal.SIGALRM, False)
+    for arguments in [(34,), (35, long, 0), (7, 0, 0, -1)]:
+        show(call, *arguments)
+    soon(os.write, writer, b"a")
+    show(call, 0, reader, buffer, 1)
+    signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    show(call, 7, 0, 0, 30)
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    signal.signal(signal.SIGUSR1, lambda *_: print("handled"))
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+    for arguments in [(130, bytes(8), 8), (271, 0, 0, 0, bytes(8), 8)]:
+        soon(signal.pthread_kill, threading.get_ident(), signal.SIGUSR1)
+        show(call, *arguments)
+    show(signal.pthread_sigmask, signal.SIG_BLOCK, [])
+    show(signal.sigtimedwait, [signal.SIGUSR1], 0.002)
+    file = call(289, -1, struct.pack("q", 1 << signal.SIGUSR1 - 1), 8, 0)
+    soon(signal.pthread_kill, threading.get_ident(), signal.SIGUSR1)
+    print(events(file, select.POLLIN), os.read(file, 128)[0], events(file))
+
+
+def processes():
+    show(os.wait)
+    for number in [signal.SIGKILL, signal.SIGTERM]:
+        pid = child(lambda: soon(time.sleep, LONG).join())
+        show(os.waitpid, pid, os.WNOHANG)
+        for sent in [signal.SIGSTOP, number, signal.SIGCONT]:
+            os.kill(pid, sent)
+        print(os.waitid(os.P_PID, pid, os.WEXITED)[2:])
+        show(os.kill, pid, 0)
+    print(os.waitpid(child(lambda: soon(os.execv, "/bin/false", ["false"]).join()), 0)[1])
+    print(os.waitpid(child(lambda: soon(ctypes.string_at, 1).join()), 0)[1] & 127)
+    print(subprocess.check_output("yes | head -c 300000 | wc -c; timeout 0.01 sleep 60; echo $?", shell=True))
+    one, two = connected()
+    os.waitpid(child(lambda: (child(lambda: (call(157, 1, 9), one.send(b"a"), signal.pause())), two.recv(1))), 0)
+    one.close()
+    show(two.recv, 1)
+    print(len(os.sched_getaffinity(0)) > 0, os.sysconf("SC_PHYS_PAGES") > 0, os.times().elapsed > 0, len(os.urandom(5)))
+    show(lambda: resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > 0)
+
+
+def locks():
+    for lock in [fcntl.flock, fcntl.lockf]:
+        with open("lock", "w") as file:
+            lock(file, fcntl.LOCK_EX)
+            other = os.open("lock", os.O_WRONLY)
+            os.waitpid(child(lambda lock=lock, other=other: show(lock, other, fcntl.LOCK_EX | fcntl.LOCK_NB)), 0)
+            pid = child(lambda lock=lock, other=other: show(lock, other, fcntl.LOCK_EX))
+            time.sleep(0.02)
+            print("unlocking")
+            lock(file, fcntl.LOCK_UN)
+            os.waitpid(pid, 0)
+    semaphores, queue = call(64, 0, 1, 0o600), call(68, 0, 0o600)
+    down, up = (struct.pack("hhh", 0, change, 0) for change in [-1, 1])
+    show(call, 220, semaphores, down, 1, MILLISECOND)
+    soon(call, 65, semaphores, up, 1)
+    show(call, 65, semaphores, down, 1)
+    soon(call, 69, queue, struct.pack("q3s", 1, b"abc"), 3, 0)
+    show(call, 70, queue, ctypes.create_string_buffer(16), 8, 0, 0)
+    print(call(66, semaphores, 0, 0), call(71, queue, 0, 0))
+
+
+def files():
+    file = os.open("a", os.O_RDWR | os.O_CREAT | os.O_DSYNC)
+    print(os.write(file, b"abc"), os.pwritev(file, [b"x", b"y"], 5), os.lseek(file, 0, os.SEEK_CUR))
+    os.posix_fallocate(file, 0, 12)
+    with mmap.mmap(file, 0) as memory:
+        memory[1:2] = b"m"
+        memory.flush()
+    os.truncate("a", 9)
+    os.pwrite(os.open("a", os.O_WRONLY | os.O_APPEND), b"z", 0)
+    print(os.pread(file, 99, 0), os.get_blocking(file), abs(os.stat("a").st_mtime - time.time()) < LONG)
+    os.utime("a", (5, 6))
+    print(os.fstat(file)[7:9], os.path.samestat(os.fstat(file), os.stat("a")), os.statvfs(".").f_bavail > 0)
+    show(os.write, os.open("a", os.O_RDONLY), b"a")
+    show(os.open, "a", os.O_CREAT | os.O_EXCL | os.O_TRUNC)
+    show(os.fsync, os.pipe()[0])
+    for _ in range(2):
+        show(os.mkdir, "d/")
+        show(os.link, "a", "d/b")
+        show(os.symlink, "d", "s")
+        show(os.rename, "s/b", "s/c")
+        show(os.rmdir, "d")
+        show(os.unlink, "a")
+    os.mkfifo("pipe")
+    for early, late in [(os.O_RDONLY, os.O_WRONLY), (os.O_WRONLY, os.O_RDONLY)]:
+        ends = []
+        opener = soon(lambda late=late, ends=ends: (print("the other end"), ends.append(os.open("pipe", late))))
+        ends.append(os.open("pipe", early))
+        print("opened")
+        opener.join()
+        print([os.close(end) for end in ends])
+
+
+with tempfile.TemporaryDirectory() as folder:
+    os.chdir(folder)
+    globals()[sys.argv[1]]()
