@@ -108,7 +108,7 @@ pub use remark::Remark;
 pub use results::{Aftermath, Obstacles, Results};
 pub use service::{
     Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
-    Situation, Staleness, Stats, availability, coverage, outlived, performance, standstills, stats,
+    Situation, Staleness, Stats, availability, coverage, is_served, outlived, performance, standstills, stats,
 };
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};

@@ -114,6 +114,8 @@ const BRIEF_OPTIONS: &[(&str, &str)] = &[
     ("system", "raft, etcd, ..., or a file such as mykv.toml"),
     ("workload", "What clients do, such as register or set"),
     ("nemesis", "The faults, such as partition,kill or all"),
+    ("budget", "How long to search, such as 10m"),
+    ("accept", "A file with known findings"),
     ("nodes", "The number of nodes"),
     ("concurrency", "The number of clients"),
     ("rate", "Operations per second; 0: no limit"),

@@ -12,7 +12,7 @@ mod standstill;
 mod stats;
 mod survival;
 
-pub use availability::{Availability, AvailabilityWindow, Gap, Recovery, availability};
+pub use availability::{Availability, AvailabilityWindow, Gap, Recovery, availability, is_served};
 pub use availability_rule::AvailabilityRule;
 pub use coverage::SURVIVAL;
 pub use coverage::{Situation, coverage};

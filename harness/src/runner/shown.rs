@@ -2,7 +2,7 @@
 //! effect and operations succeeded during that fault. If its faults stop all nodes, it is tested if data survived one.
 
 use crate::{
-    checker::{Record, outlived},
+    checker::{Record, is_served, outlived},
     history::{Effect, Fault, Operation, Outcome},
     test::Test,
 };
@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 
 /// A kind of operation that was tried less often may have failed by chance.
 const TRIES_MIN: usize = 10;
+/// The same for a kind that has worked before, and whose last tries may have met conflicts.
+const VAIN_TRIES_MIN: usize = 30;
 
 /// When at least one operation must have begun and succeeded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -71,6 +73,9 @@ fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec
         (format!("no `{name}`{which} was tried, so none was tested: the run had too few operations"), is_strict)
     });
     let untried = Vec::from_iter(untried);
+    let ceased = Vec::from_iter(
+        kinds.iter().filter(|_| is_strict).filter_map(|((function, _), tries)| ceased(function, tries, record)),
+    );
     kinds.retain(|_, tries| tries.iter().all(|operation| operation.outcome != Outcome::Ok));
     let sentence = |((function, only_reads), tries): ((&str, bool), Vec<&Operation>)| {
         let which = match (function, only_reads) {
@@ -82,7 +87,28 @@ fn without_success(record: &Record, demanded: &[String], is_strict: bool) -> Vec
         let sentence = format!("no `{function}`{which} succeeded ({count} tried), so none was tested: {error}");
         (sentence, count >= TRIES_MIN || is_strict && !only_reads && demanded.iter().any(|name| name == function))
     };
-    kinds.into_iter().map(sentence).chain(untried).collect()
+    kinds.into_iter().map(sentence).chain(untried).chain(ceased).collect()
+}
+
+/// Returns a sentence if one kind of operation has stopped working while others went on. It is decisive if no fail-over
+/// explains that.
+fn ceased(function: &str, tries: &[&Operation], record: &Record) -> Option<(String, bool)> {
+    let last = tries.iter().filter(|it| is_served(it)).map(|it| it.call_time).max()?;
+    let served = record.operations.iter().filter(|it| it.outcome == Outcome::Ok && it.call_time < record.workload_end);
+    let period = last + 1..served.map(|it| it.call_time).max()?;
+    let vain = |grace: u64| {
+        let is_disturbed = |time: u64, fault: &Fault| {
+            fault.started.is_some_and(|start| start <= time) && fault.healed.is_none_or(|end| time <= end + grace)
+        };
+        let is_calm = |time: &u64| *time > last + grace && !record.faults.iter().any(|it| is_disturbed(*time, it));
+        tries.iter().map(|it| it.call_time).filter(|time| period.contains(time)).filter(is_calm).count()
+    };
+    let count = Some(vain(0)).filter(|count| *count >= VAIN_TRIES_MIN)?;
+    let (seconds, error) = (last as f64 / 1e9, tries.last()?.error.as_deref().unwrap_or_default());
+    let sentence = format!(
+        "no `{function}` worked after {seconds:.1} s ({count} tried without a fault), although other operations did: {error}"
+    );
+    Some((sentence, vain(record.fail_over.as_nanos() as u64) >= VAIN_TRIES_MIN))
 }
 
 /// Returns whether the fault was planned to last less than two election timeouts.
@@ -180,6 +206,27 @@ mod tests {
         assert_eq!(gaps(&["read", "cas"], Some(0.0), EventType::Ok), [], "clients only read at the end");
         assert!(matches!(gaps(&["read"], None, EventType::Fail)[..], [(_, true)]));
         assert!(matches!(gaps(&[], None, EventType::Fail)[..], [(_, false)]));
+    }
+
+    #[test]
+    fn a_function_that_stops_working_is_named_and_proves_nothing_after_a_fail_over() {
+        let gaps = |error: &str, healed, fail_over| {
+            let outcome = |ms: u64| if ms > 100 && ms % 2 == 1 { EventType::Fail } else { EventType::Ok };
+            let operations = Vec::from_iter((0..400).map(|ms| (ms, ms + 1, outcome(ms))));
+            let mut record = record(vec![fault("kill", Effect::Installed, 100, Some(healed))], &operations);
+            (record.workload_end, record.fail_over) = (400 * MS, Duration::from_millis(fail_over));
+            record
+                .operations
+                .iter_mut()
+                .skip(1)
+                .step_by(2)
+                .for_each(|it| (it.f, it.error) = ("cas".into(), Some(error.into())));
+            Vec::from_iter(
+                untested_operations(&record, &Test::example()).into_iter().map(|(_, is_decisive)| is_decisive),
+            )
+        };
+        assert_eq!([gaps("refused", 150, 50), gaps("refused", 150, 300)], [[true], [false]]);
+        assert!(gaps("refused", 390, 50).is_empty() && gaps("mismatch", 150, 50).is_empty());
     }
 
     #[test]

@@ -86,6 +86,15 @@ impl Coverage {
         times
     }
 
+    /// Returns the nemeses of which no fault took effect.
+    pub(super) fn untested_nemeses(&self) -> Vec<&str> {
+        let mut worked = BTreeMap::<&str, u64>::new();
+        for (kind, tally) in &self.faults {
+            *worked.entry(kind.split(' ').next().unwrap_or(kind)).or_default() += tally.worked;
+        }
+        worked.into_iter().filter(|(_, count)| *count == 0).map(|(name, _)| name).collect()
+    }
+
     /// Returns the kinds of faults that never took effect, the workloads that never ran, and the situations that never arose.
     pub fn unreached(&self) -> [Vec<&str>; 3] {
         let [faults, workloads] = [&self.faults, &self.workloads].map(|tallies| {

@@ -5,12 +5,15 @@ use super::{
     signature::{PROCESSES, Signature, kind, nemeses_until},
 };
 use crate::{
-    checker::{Results, Verdict, Violation, Witness},
+    checker::{AvailabilityRule, Checker as _, Results, Verdict, Violation, Witness},
     pattern,
     shrink::{RECOVERY, Symptom},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+
+/// An outage counts from the last success, so the fault that causes it begins a little later: within this time.
+const ONSET_NS: u64 = 500_000_000;
 
 /// One symptom in one trial.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,12 +54,13 @@ impl Observed {
         for (checker, violation) in violations {
             let symptom = Symptom { checker: checker.to_owned(), property: violation.property.clone() };
             let identity = Identity::of(checker, &violation);
+            let time = violation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
             let observed = Observed {
-                signature: Signature { kind: identity.to_string(), nemeses: nemeses_until(results, violation.time) },
+                signature: Signature { kind: identity.to_string(), nemeses: nemeses_until(results, time) },
                 earlier_kind: kind(&symptom, &violation.summary, &violation.explanation),
                 variant: variant.map(str::to_owned),
                 summary: violation.summary,
-                time: violation.time,
+                time,
                 identity,
                 symptom,
             };

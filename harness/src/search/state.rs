@@ -23,6 +23,8 @@ pub const FILE: &str = "search.json";
 const VERSION: u32 = 1;
 /// The greatest time that a stored search can have taken, in seconds.
 const SPENT_MAX_S: f64 = 1e9;
+/// A workload or a variant does not work if it has had so many trials without a verdict, and none with one.
+const VAIN_TRIALS: u64 = 3;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct State {
@@ -291,11 +293,17 @@ impl State {
 
     /// Returns what the search has left open although no exit code says so, each part after a semicolon.
     fn gaps(&self) -> String {
-        let mut gaps = match &self.untested_variants()[..] {
+        let [_, workloads, _] = self.coverage.unreached();
+        let untested = [
+            ("variant", "variants", self.untested_variants()),
+            ("nemesis", "nemeses", self.coverage.untested_nemeses()),
+            ("workload", "workloads", workloads),
+        ];
+        let mut gaps = String::from_iter(untested.map(|(one, many, names)| match &names[..] {
             [] => String::new(),
-            [one] => format!("; the variant {one} was not tested"),
-            all => format!("; the variants {} were not tested", all.join(", ")),
-        };
+            [name] => format!("; the {one} {name} was not tested"),
+            _ => format!("; the {many} {} were not tested", names.join(", ")),
+        }));
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
@@ -342,7 +350,12 @@ impl State {
                 Some("no fault took effect".to_owned())
             }
             None if self.account.passed == 0 => Some("none of the drawn trials was clean".to_owned()),
-            None => None,
+            None => {
+                self.coverage.workloads.iter().chain(&self.variants).find_map(|(name, &Tally { tried, worked })| {
+                    (worked == 0 && tried >= VAIN_TRIALS)
+                        .then(|| format!("none of the {tried} trials of {name} gave a verdict"))
+                })
+            }
         };
         reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");

@@ -198,6 +198,30 @@ fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
 }
 
 #[test]
+fn clean_trials_hide_no_workload_that_never_works_and_no_untried_nemesis() {
+    let mut state = Stored::of("", &vec![Made::default(); 9]).state();
+    let faults = [("pause", 0), ("power whole", 0), ("power torn", 1)];
+    state.coverage.faults = faults.map(|(kind, worked)| (kind.to_owned(), Tally { tried: 1, worked })).into();
+    for (tried, expected) in [(1, Exit::Valid), (3, Exit::Nothing)] {
+        state.coverage.workloads.insert("queue".to_owned(), Tally { tried, worked: 0 });
+        let (exit, reason) = state.verdict();
+        assert_eq!(exit, expected);
+        assert!(reason.ends_with("the nemesis pause was not tested; the workload queue was not tested"), "{reason}");
+    }
+}
+
+#[test]
+fn an_outage_is_put_down_to_a_fault_just_after_the_last_success() {
+    let out = tempfile::tempdir().unwrap();
+    let test = crate::test::Test { nemesis: vec!["kill".to_owned()], out: out.path().into(), ..Default::default() };
+    for (said, nemeses) in [(OUTAGE, 1), (LOST, 0)] {
+        let (mut results, _) = with(&[said]).run(&test, &[]);
+        results.checkers.values_mut().for_each(|result| result.violations[0].time = Some(0));
+        assert_eq!(Observed::all(&results, None)[0].signature.nemeses.len(), nemeses);
+    }
+}
+
+#[test]
 fn two_symptoms_of_a_finding_have_two_names() {
     use crate::checker::objects::WrongAnswer;
     let mut state = Stored::of("", &[with(&[LOST])]).state();

@@ -50,7 +50,8 @@ impl fmt::Display for Scenario {
         let plural = if faults == 1 { "" } else { "s" };
         let rate = self.rate.map_or("any rate".to_owned(), |rate| format!("{rate}/s"));
         let limit = Span(Duration::from_nanos(self.time_limit_ns));
-        write!(f, "{faults} fault{plural} · {} nodes · {} clients · {rate} · {limit}", self.nodes, self.clients)
+        let nodes = crate::words::plural(self.nodes as u64, "node", "nodes");
+        write!(f, "{faults} fault{plural} · {nodes} · {} clients · {rate} · {limit}", self.clients)
     }
 }
 
