@@ -36,20 +36,20 @@ pub(crate) fn kill_together(processes: impl Fn() -> Vec<u32>) -> Vec<u32> {
 /// Returns whether every thread of a process is stopped by a signal. The signal reaches the threads one after the
 /// other.
 pub(crate) fn is_stopped(pid: u32) -> bool {
-    let states = states(pid);
-    !states.is_empty() && states.iter().all(|state| *state == 'T')
+    let mut states = states(pid);
+    states.next() == Some('T') && states.all(|state| state == 'T')
 }
 
 /// Returns whether no thread of a process can continue its program, after the process has received SIGSTOP. A thread in
 /// the state D is in the kernel, and stops before it leaves it. After vfork, for example, a thread remains there until
 /// its child executes a program, and the child may be stopped, too.
 pub(crate) fn is_halted(pid: u32) -> bool {
-    states(pid).iter().all(|state| ['T', 'D', 'Z', 'X'].contains(state))
+    states(pid).all(|state| ['T', 'D', 'Z', 'X'].contains(&state))
 }
 
 /// Returns whether a process has ended, even if it has not been reaped.
 pub(crate) fn has_ended(pid: u32) -> bool {
-    states(pid).iter().all(|state| ['Z', 'X'].contains(state))
+    states(pid).all(|state| ['Z', 'X'].contains(&state))
 }
 
 /// Returns the processes of a process group that have not ended.
@@ -78,8 +78,8 @@ pub(crate) fn next_instructions(pid: u32) -> io::Result<Vec<u64>> {
 }
 
 /// Returns the states of all threads, as proc(5) lists them.
-fn states(pid: u32) -> Vec<char> {
-    threads(pid).filter_map(|thread| state_letter(&fs::read_to_string(thread.join("stat")).ok()?)).collect()
+fn states(pid: u32) -> impl Iterator<Item = char> {
+    threads(pid).filter_map(|thread| state_letter(&fs::read_to_string(thread.join("stat")).ok()?))
 }
 
 fn threads(pid: u32) -> impl Iterator<Item = PathBuf> {

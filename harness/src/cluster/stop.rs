@@ -12,7 +12,6 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     convert::Infallible,
-    future::pending,
     sync::MutexGuard,
     time::{Duration, Instant},
 };
@@ -105,15 +104,22 @@ impl Cluster {
 
     /// Starts nodes again that have stopped because of their disk or their files, for as long as it is polled.
     pub async fn restart_stopped(&self) -> Infallible {
-        join_all(self.nodes().iter().map(|node| self.attend(node))).await;
-        pending().await
+        // Each look at the ends asks the kernel about every process, so the nodes share one.
+        let look = async {
+            loop {
+                self.sleep(POLL).await;
+                drop(self.ends());
+            }
+        };
+        tokio::join!(join_all(self.nodes().iter().map(|node| self.attend(node))), look).1
     }
 
     async fn attend(&self, node: &str) {
         loop {
             self.sleep(POLL).await;
             let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + ANNOUNCED_PAUSE > self.now();
-            if self.ends().open(node).any(is_new) {
+            let has_stopped = lock(&self.ends).open(node).next().is_some();
+            if !has_stopped || self.ends().open(node).any(is_new) {
                 continue;
             }
             if self.is_due(node) {
