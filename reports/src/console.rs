@@ -42,6 +42,13 @@ struct State {
     /// The phases so far, and when each began.
     phases: Vec<(Phase, Instant)>,
     last_line: Option<Instant>,
+    virtual_time: Option<Instant>,
+}
+
+impl State {
+    fn now(&self) -> Instant {
+        self.virtual_time.unwrap_or_else(Instant::now)
+    }
 }
 
 impl Default for Console {
@@ -66,7 +73,13 @@ impl Console {
     }
 
     fn with(bar: Option<ProgressBar>, painter: Painter, out: Box<dyn Write + Send>) -> Console {
-        let state = State { time_limit: Duration::ZERO, is_open: false, phases: Vec::new(), last_line: None };
+        let state = State {
+            time_limit: Duration::ZERO,
+            is_open: false,
+            phases: Vec::new(),
+            last_line: None,
+            virtual_time: None,
+        };
         Console { painter, bar, out: Mutex::new(out), state: Mutex::new(state) }
     }
 
@@ -105,13 +118,13 @@ impl Console {
     fn now(&self) -> Option<Duration> {
         self.state(|state| {
             let workload = state.phases.iter().find(|(phase, _)| *phase == Phase::Workload);
-            workload.map(|(_, begin)| begin.elapsed())
+            workload.map(|(_, begin)| state.now() - *begin)
         })
     }
 
     fn phase(&self, phase: Phase) {
         let (limit, is_open) = self.state(|state| {
-            state.phases.push((phase, Instant::now()));
+            state.phases.push((phase, state.now()));
             (state.time_limit, state.is_open)
         });
         let (word, mut text) = phase_words(phase, limit);
@@ -193,6 +206,10 @@ impl Console {
 }
 
 impl Observer for Console {
+    fn set_time(&self, now: Instant) {
+        self.state(|state| state.virtual_time = Some(now));
+    }
+
     fn observe(&self, event: &RunEvent) {
         match event {
             RunEvent::Started { summary, seed, directory, time_limit } => {
@@ -212,7 +229,7 @@ impl Observer for Console {
                 self.entry(self.now(), sign(result), ink(result), &format!("{name}: {}", found(result)));
             }
             RunEvent::Finished { results, .. } => {
-                let times = self.state(|state| times(&state.phases, Instant::now()));
+                let times = self.state(|state| times(&state.phases, state.now()));
                 self.entry(self.now(), "time", Ink::Faint, &times);
                 let headline = Headline::new(results);
                 self.entry(self.now(), "verdict", headline.tone.into(), headline.word);

@@ -7,7 +7,7 @@ use nix::{errno::Errno, libc};
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Read},
-    net::Ipv4Addr,
+    net::{Ipv4Addr, SocketAddr},
     os::fd::{AsRawFd, FromRawFd},
     path::Path,
     sync::OnceLock,
@@ -64,6 +64,12 @@ pub fn set_direct(from: Ipv4Addr, to: Ipv4Addr, is_direct: bool) -> io::Result<(
 /// Returns how many packets a host has rejected because of a wrong checksum.
 pub fn checksum_errors(host: Ipv4Addr) -> io::Result<u64> {
     request(CHECKSUM_ERRORS, [number(host), 0, 0]).map(i64::cast_unsigned)
+}
+
+/// Returns the addresses to which a process is connected. A simulation has no `/proc/net/tcp`.
+pub fn peers(pid: u32) -> Vec<SocketAddr> {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/peers")).unwrap_or_default();
+    text.lines().filter_map(|line| line.parse().ok()).collect()
 }
 
 /// Changes the clocks of a host. Its sleeps and timers follow them.

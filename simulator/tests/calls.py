@@ -176,6 +176,7 @@ def datagrams():
     two.close()
     show(one.send, b"a")
     show(one.recv, 1)
+    print(one.getsockname()[0], call(42, one.fileno(), bytes(16), 16), one.getsockname()[0])
 
 
 def readiness():

@@ -15,6 +15,7 @@ mod comebacks;
 mod compare;
 mod described_system;
 mod descriptions;
+mod deterministic;
 mod disks;
 mod endings;
 mod events;

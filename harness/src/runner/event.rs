@@ -5,7 +5,10 @@ use crate::{
     history::Fault,
 };
 use serde::{Deserialize, Serialize};
-use std::{path::PathBuf, time::Duration};
+use std::{
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 
 /// An event that an observer may want to show.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -89,4 +92,7 @@ pub struct Progress {
 pub trait Observer: Send + Sync {
     /// Receives an event.
     fn observe(&self, event: &RunEvent);
+
+    /// Receives the virtual time of the next event, if the run is deterministic.
+    fn set_time(&self, _now: Instant) {}
 }

@@ -8,15 +8,17 @@ use crate::{
     store::read_json,
     test::Test,
 };
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::Instant};
 
-struct Forwarder;
+struct Forwarder {
+    start: Instant,
+}
 
 impl Observer for Forwarder {
     fn observe(&self, event: &RunEvent) {
         // The caller reads the results from their file.
         if !matches!(event, RunEvent::Finished { .. }) {
-            Message::Event(Box::new(event.clone())).send();
+            Message::Event(Box::new(event.clone()), self.start.elapsed()).send();
         }
     }
 }
@@ -32,7 +34,9 @@ pub fn inside(
         return Err(Failure::bad_input("this command is a part of `test --deterministic`".to_owned()));
     }
     let job = read_json::<Job>(Path::new(JOB)).and_then(|job| job.open()).map_err(Failure::trouble);
-    if let Err(Failure { exit, text }) = job.and_then(|(test, faults)| run(test, faults, Arc::new(Forwarder))) {
+    if let Err(Failure { exit, text }) =
+        job.and_then(|(test, faults)| run(test, faults, Arc::new(Forwarder { start: Instant::now() })))
+    {
         Message::Failed(exit.into(), text).send();
     }
     Ok(Exit::Valid)

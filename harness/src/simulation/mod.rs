@@ -35,7 +35,8 @@ const RUNS: &str = "/tmp/.whitewater/runs";
 /// A line on the standard output of the second or the third process.
 #[derive(Serialize, Deserialize)]
 enum Message {
-    Event(Box<RunEvent>),
+    /// An event, with its virtual time since the start.
+    Event(Box<RunEvent>, std::time::Duration),
     /// The run has no results, for this reason, and with this exit code.
     Failed(i32, String),
     Stopped,

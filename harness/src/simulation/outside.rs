@@ -15,7 +15,13 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
-use std::{fs, io, path::PathBuf, process::Stdio, sync::Arc, time::SystemTime};
+use std::{
+    fs, io,
+    path::PathBuf,
+    process::Stdio,
+    sync::Arc,
+    time::{Instant, SystemTime},
+};
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
     process::{Child, Command},
@@ -95,6 +101,7 @@ impl Simulated {
     ) -> Result<Option<Vec<StoppedNode>>, Failure> {
         let (Some(output), Some(pid)) = (self.supervisor.stdout.take(), self.supervisor.id()) else { return Ok(None) };
         let (mut lines, mut failure, mut is_interrupted) = (BufReader::new(output).lines(), None, false);
+        let start = Instant::now();
         loop {
             let line = tokio::select! {
                 line = lines.next_line() => line.map_err(Failure::machine)?,
@@ -106,7 +113,10 @@ impl Simulated {
                 }
             };
             match line.map(|line| serde_json::from_str(&line)).transpose().map_err(Failure::trouble)? {
-                Some(Message::Event(event)) => self.pass_on(*event, observers),
+                Some(Message::Event(event, time)) => {
+                    observers.iter().for_each(|observer| observer.set_time(start + time));
+                    self.pass_on(*event, observers);
+                }
                 Some(Message::Failed(code, text)) => {
                     _ = failure.get_or_insert(Failure { exit: Exit::from(code), text })
                 }

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     Clock, MEMORY_BYTES_MAX,
     clock::{SECOND, WALL_LEAD},
-    kernel::{Kernel, Reply, machine::PROCESSORS, real_status},
+    kernel::{Kernel, Kind, Reply, machine::PROCESSORS, real_status},
     linux::Tid,
 };
 use nix::{errno::Errno, libc::*};
@@ -69,8 +69,19 @@ impl Kernel {
             (_, [] | ["task" | "net"]) => Ok(None),
             (_, ["net", name]) if OF_NETWORK.contains(name) => Ok(None),
             (_, [name, ..]) if OF_PROCESS.contains(name) => Ok(None),
+            (Some(pid), ["peers"]) => Ok(Some(self.peers(pid))),
             (Some(tid), [name, ..]) => Ok(Some(self.file_of_thread(tid, name).ok_or(Errno::ENOENT)?)),
         }
+    }
+
+    /// See [`crate::guest::peers`].
+    fn peers(&mut self, pid: Tid) -> String {
+        let files = self.processes.get(&pid).map(|process| process.descriptors.clone()).unwrap_or_default();
+        let line = |file| {
+            let Kind::Socket(socket) = self.file(file).kind else { return None };
+            Some(format!("{}\n", self.network().socket(socket).peer().ok()?))
+        };
+        files.into_values().filter_map(line).collect()
     }
 
     fn file_of_machine(&mut self, parts: &[&str]) -> Reply<Option<String>> {

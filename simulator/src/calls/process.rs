@@ -55,7 +55,10 @@ impl Kernel {
         if !is_wait4 && arguments[2] == 0 {
             arguments[2] = crate::linux::vdso::SCRATCH;
         }
-        let result = self.execute(self.call.number, &arguments)?;
+        // Most calls ask for a child that lives, which needs no help of the real kernel.
+        let creator = self.processes.get(&(arguments[0] as i32)).and_then(|child| self.threads.get(&child.creator?));
+        let is_alive = is_wait4 && creator.map(|creator| creator.pid) == Some(self.thread().pid);
+        let result = if is_alive { 0 } else { self.execute(self.call.number, &arguments)? };
         // waitid(2) returns the child in `si_pid`.
         if result != 0 || !is_wait4 && self.memory.int(arguments[2] + 16)? != 0 {
             self.memory.put_words(usage, &[0; 18])?;

@@ -21,7 +21,7 @@ pub struct Process {
     /// The thread that has to run before the others, so that it gets a signal.
     pub next: Option<Tid>,
     /// The thread that has started the process, and the signal for the time when that thread ends.
-    creator: Option<Tid>,
+    pub creator: Option<Tid>,
     pub death_signal: i32,
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,

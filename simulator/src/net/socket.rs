@@ -28,6 +28,8 @@ pub struct Socket {
     pub is_v6: bool,
     /// The port is 0 until the socket is bound. An address of IPv4 is never in its form for IPv6.
     pub local: SocketAddr,
+    /// The local address without a connection.
+    bound: IpAddr,
     pub options: Options,
     pub(super) peer: Option<SocketAddr>,
     pub(super) host: HostId,
@@ -135,11 +137,25 @@ impl Socket {
 
 impl Network {
     pub fn open(&mut self, host: HostId, is_stream: bool, is_v6: bool) -> SocketId {
-        let local = if is_v6 { (Ipv6Addr::UNSPECIFIED, 0).into() } else { (Ipv4Addr::UNSPECIFIED, 0).into() };
+        let local: SocketAddr =
+            if is_v6 { (Ipv6Addr::UNSPECIFIED, 0).into() } else { (Ipv4Addr::UNSPECIFIED, 0).into() };
         let state = if is_stream { State::Unconnected } else { State::Datagrams(VecDeque::new()) };
         let (owner, peer, options, error, is_shut, listener) = Default::default();
         self.serial += 1;
-        let socket = Socket { owner, is_v6, local, options, peer, host, state, error, is_shut, listener, timer: NEVER };
+        let socket = Socket {
+            owner,
+            is_v6,
+            local,
+            bound: local.ip(),
+            options,
+            peer,
+            host,
+            state,
+            error,
+            is_shut,
+            listener,
+            timer: NEVER,
+        };
         self.sockets.insert(self.serial, socket);
         self.serial
     }
@@ -160,6 +176,7 @@ impl Network {
         let port = if address.port() == 0 { self.free_port(host)? } else { address.port() };
         self.socket(id).local = (ip, port).into();
         self.check_port(id).inspect_err(|_| self.socket(id).local = unbound)?;
+        self.socket(id).bound = ip;
         self.hosts[host].ports.entry(port).or_default().push(id);
         Ok(())
     }
@@ -281,6 +298,7 @@ impl Network {
         self.drive(id, |connection| connection.abort(None));
         let socket = self.socket(id);
         socket.peer = None;
+        socket.local.set_ip(socket.bound);
         if socket.is_stream()
             && let State::Listening { queue, .. } = mem::replace(&mut socket.state, State::Unconnected)
         {

@@ -6,6 +6,7 @@
 //! through a proxy are opened by this process.
 
 use crate::history::Link;
+use simulator::guest;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
@@ -23,12 +24,15 @@ pub(super) struct Suspect {
 /// Returns the pairs of nodes that are connected directly at this moment. A process that ends in the meantime has no
 /// connections.
 pub(super) fn find(suspects: &[Suspect]) -> io::Result<BTreeSet<Link>> {
-    let sockets = established(&fs::read_to_string("/proc/net/tcp")?);
+    let sockets = if guest::is_inside() { None } else { Some(established(&fs::read_to_string("/proc/net/tcp")?)) };
+    let peers = |pid| match &sockets {
+        Some(sockets) => inodes(pid).iter().filter_map(|inode| sockets.get(inode).copied()).collect(),
+        None => guest::peers(pid),
+    };
     let mut leaks = BTreeSet::new();
     for from in suspects {
-        for inode in from.pids.iter().copied().flat_map(inodes) {
-            let Some(remote) = sockets.get(&inode) else { continue };
-            let to = suspects.iter().find(|to| to.name != from.name && to.addresses.contains(remote));
+        for remote in from.pids.iter().copied().flat_map(peers) {
+            let to = suspects.iter().find(|to| to.name != from.name && to.addresses.contains(&remote));
             leaks.extend(to.map(|to| Link { from: from.name.clone(), to: to.name.clone() }));
         }
     }

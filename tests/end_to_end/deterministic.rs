@@ -1,0 +1,135 @@
+//! Tests with `--deterministic`. Their results do not depend on the load of the machine, so none gets a second try.
+
+use super::{
+    endings::{signal, wait_for},
+    folder, latest, results, run_once,
+    small_system::SmallSystem,
+    stderr, stdout,
+};
+use nix::sys::signal::Signal;
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    path::Path,
+    process::Stdio,
+};
+
+const POWER: &str = "nemesis = 'power', kind = 'whole', target = 'all', start = '1s', duration = '100ms'";
+const UNDER_POWER: &str = "--deterministic --workload set --schedule faults.toml --time-limit 3s";
+
+/// Runs a test, and demands this exit code, evidence of each nemesis, and an exact replay in another folder.
+#[track_caller]
+fn repeats(arguments: &str, code: i32) {
+    let (out, elsewhere) = (folder(), folder());
+    let output = run_once(&format!("{arguments} --deterministic --seed 7"), out.path());
+    assert_eq!(output.status.code(), Some(code), "{}{}", stderr(&output), stdout(&output));
+    let run = latest(out.path());
+    let replay = run_once(&format!("replay {}", run.display()), elsewhere.path());
+    assert!(stdout(&replay).contains("\nexact: the same fingerprint"), "{}{}", stderr(&replay), stdout(&replay));
+    let again = fs::read_dir(elsewhere.path()).unwrap().next().unwrap().unwrap().path();
+    assert!(fs::read(run.join("history.jsonl")).unwrap() == fs::read(again.join("history.jsonl")).unwrap());
+    assert!(!results(&run)["warnings"].to_string().contains("took effect"), "{}", stdout(&output));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_own_store_repeats_with_and_without_a_bug() {
+    repeats("test --nemesis partition,kill,pause,power --nemesis-interval 3s --time-limit 12s --rate 40", 0);
+    repeats("test --nemesis partition --bug ack-before-quorum --fail-fast", 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn faults_of_packets_clocks_and_disks_have_their_evidence_in_a_simulation() {
+    for nemeses in ["loss,delay,duplicate,reorder", "corrupt,reset,rate,clients", "clock,disk,file-crash"] {
+        repeats(&format!("test --system raft-black-box --nodes 3 --nemesis {nemeses} --time-limit 12s --rate 40"), 0);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and etcd"]
+fn etcd_repeats() {
+    repeats("test --system etcd --nodes 3 --nemesis partition,kill,pause,power --nemesis-interval 6s --rate 20", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and PostgreSQL"]
+fn processes_with_shared_memory_repeat() {
+    repeats("test --system examples/postgres/postgres.toml --rate 20 --concurrency 3", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn nodes_on_pipes_repeat() {
+    let options = "--node-count 3 --time-limit 6 --nemesis partition --nemesis-interval 1";
+    repeats(&format!("maelstrom test -w broadcast --bin examples/maelstrom/broadcast.py {options}"), 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_write_through_a_map_survives_a_simulated_power_failure_only_if_it_is_synced() {
+    let server = "
+import mmap
+file = os.open(DATA + '/map', os.O_RDWR | os.O_CREAT)
+os.ftruncate(file, 1 << 16)
+memory = mmap.mmap(file, 0)
+values = json.loads(memory[:].rstrip(b'\\0 ') or '{}')
+def answer(request):
+    reply = execute(values, request | {'key': str(request['key'])})
+    memory[:8192] = json.dumps(values).encode().ljust(8192)
+    SYNC
+    return reply
+serve(answer)";
+    for (sync, code) in [("memory.flush()", 0), ("os.fdatasync(file)", 0), ("os.sync()", 0), ("pass", 1)] {
+        let said = SmallSystem::new(&server.replace("SYNC", sync)).faults(&[POWER]).test(UNDER_POWER, code);
+        assert_eq!(said.contains("Linearizability violated"), code == 1, "{said}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
+    let pause = "nemesis = 'pause', target = 'all', start = '300ms', duration = '100ms'";
+    let system = SmallSystem::new("serve(on_disk(lambda log: None))").faults(&[pause, POWER]);
+    system.test(UNDER_POWER, 1);
+    assert!(system.run("explain latest", 0).contains("replay latest --stop-at"));
+    assert!(system.run("compare latest latest", 254).contains("its times are virtual"));
+    let said = system.run("shrink latest", 1);
+    let (_, command) = said.rsplit_once(" test ").unwrap();
+    assert!(said.contains("still happens with 1 fault") && said.contains("reproduction exact"), "{said}");
+    let history = |run: &str| fs::read(system.folder().join(run).join("history.jsonl")).unwrap();
+    let shrunk = said.split('`').find_map(|it| it.strip_prefix("replay ")).unwrap();
+    system.run(&format!("test {} --out again", command.replace("\\ ", "")), 1);
+    assert!(history("again/latest") == history(shrunk));
+    let said = system.replace("server.py", "lambda log: None", "").run("replay latest", 0);
+    assert!(said.contains("NOT EXACT: the runs first differ") && said.contains("/server.py"), "{said}");
+    assert!(said.contains("10 other seeds, it did not come back"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_call_that_the_simulator_lacks_accuses_no_node() {
+    let system = SmallSystem::new("import ctypes\nctypes.CDLL(None).tee(0, 1, 1, 0)\nserve(on_disk())");
+    assert!(system.test("--deterministic --nemesis kill", 255).contains("made the call tee"));
+    let said = system.run("doctor --system system.toml --nodes 1", 0);
+    assert!(said.contains("not deterministic:") && said.contains("call tee"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_stopped_replay_shows_the_files_of_that_moment_and_ends_with_its_command() {
+    let system = SmallSystem::new("serve(on_disk())").faults(&[POWER]);
+    system.test(UNDER_POWER, 0);
+    let mut replay = system.command("replay latest --stop-at 0.5s").stdout(Stdio::piped()).spawn().unwrap();
+    let lines = BufReader::new(replay.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let said = Vec::from_iter(lines.take_while(|line| !line.starts_with("Ctrl-C"))).join(" ");
+    let after = |start| said.split_once(start).and_then(|(_, rest)| rest.split(' ').next()).unwrap_or_default();
+    let (early, status) =
+        (fs::read(format!("{}/data/log", after(" ls "))), format!("/proc/{}/status", after("gdb -p ")));
+    wait_for("a stopped node", || fs::read_to_string(&status).is_ok_and(|it| it.contains("T (stopped)")));
+    signal(&replay, Signal::SIGKILL);
+    replay.wait().unwrap();
+    let (early, whole) = (early.unwrap(), fs::read(system.folder().join("runs/latest/nodes/n1/data/log")).unwrap());
+    assert!(!early.is_empty() && early.len() < whole.len() && whole.starts_with(&early) && !said.contains("NOT EXACT"));
+    wait_for("the end of the node", || !Path::new(&status).exists());
+}
