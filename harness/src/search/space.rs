@@ -33,6 +33,7 @@ const LEARNING: Duration = Duration::from_secs(1);
 const LONG: Duration = Duration::from_secs(12);
 /// The share of a time limit that the user has chosen in which episodes begin. The rest is for the last faults.
 const EPISODES_SHARE: f64 = 0.7;
+const SIMULATED_RATE_MAX: f64 = 400.0;
 /// The greatest `--max-elections`. A trial has two episodes for each election.
 const ELECTIONS_MAX: u64 = 1000;
 /// The settings that episodes cannot follow.
@@ -132,7 +133,13 @@ impl Space {
 
     /// Returns the trial that measures the greatest rate.
     pub fn rate_trial(&self, seed: u64) -> Result<Proposal, Failure> {
-        self.small(seed, LEARNING, Some(0.0))
+        self.small(seed, LEARNING, Some(self.limited(0.0)))
+    }
+
+    /// Returns the rate of a trial, where 0 means no limit. In a simulation, computing takes no time, so only the real
+    /// machine would limit it.
+    fn limited(&self, rate: f64) -> f64 {
+        if rate == 0.0 && self.usual.deterministic { SIMULATED_RATE_MAX } else { rate }
     }
 
     /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left. Its episodes
@@ -162,7 +169,7 @@ impl Space {
         let usual = Load { clients: self.usual.concurrency, rate, patience: None };
         let has_programs = self.profile.conventions.has_client_programs;
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
-        (drawn.clients, drawn.rate) = (Some(load.clients), Some(load.rate));
+        (drawn.clients, drawn.rate) = (Some(load.clients), Some(self.limited(load.rate)));
         let length = (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER);
         let mut length = length.min(longest).max(LENGTH_MIN).max(Duration::from_millis(timeouts.0 + 1));
 

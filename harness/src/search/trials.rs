@@ -75,7 +75,8 @@ impl Search<'_> {
     /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
     /// On an idle machine, the cause is a slow recovery.
     fn adapt_width(&mut self, outcome: &Outcome, took: Duration) {
-        let Some(profile) = self.state.profile.as_ref().filter(|_| self.jobs.is_none()) else { return };
+        let is_fixed = self.jobs.is_some() || self.variants.first().usual.deterministic;
+        let Some(profile) = self.state.profile.as_ref().filter(|_| !is_fixed) else { return };
         let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
         let steps = match (self.headroom.has_room(), is_slow) {
             (true, _) => 1.0,

@@ -120,7 +120,10 @@ impl Series {
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
             let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
             if self.jobs.is_none() {
-                let jobs = *self.jobs.insert(meter.jobs(proposal.test.nodes, self.processor_share, self.jobs_max));
+                let fitting = meter.jobs(proposal.test.nodes, self.processor_share, self.jobs_max);
+                // A simulation keeps one processor busy, and other work does not disturb it.
+                let jobs =
+                    *self.jobs.insert(if proposal.test.deterministic { threads().min(self.jobs_max) } else { fitting });
                 self.host.say(&format!("{jobs} at a time, by what the first one cost (--jobs)"));
             }
             let mut outcome = Outcome::new(&proposal, ended, &*self.wanted);

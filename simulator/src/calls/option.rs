@@ -1,5 +1,6 @@
 //! The options of sockets. The placeholder checks and keeps them, and the network gets those that have an effect there.
 
+use super::error;
 use crate::{
     clock::MILLISECOND,
     kernel::{FileId, Kernel, Kind, Reply, Stop},
@@ -23,6 +24,12 @@ const INHERITED: [Name; 7] = [
     (SOL_TCP, TCP_USER_TIMEOUT),
 ];
 
+/// Returns whether an option would change how data is sent. Older kernels lack these, so programs do without them.
+fn is_missing(name: Name) -> bool {
+    const SO_ZEROCOPY: i32 = 60;
+    matches!(name, (SOL_UDP, _) | (SOL_SOCKET, SO_ZEROCOPY) | (SOL_TCP, TCP_ULP | TCP_INQ))
+}
+
 impl Kernel {
     pub(super) fn set_option(&mut self, descriptor: u64, name: Name, address: u64) -> Reply {
         let (file, Kind::Socket(socket)) = self.find(descriptor)? else { return Err(Stop::Pass) };
@@ -31,6 +38,8 @@ impl Kernel {
             let group = Ipv4Addr::from(self.memory.int(address)?.to_le_bytes());
             options.groups.retain(|other| *other != group);
             options.groups.extend((name.1 == IP_ADD_MEMBERSHIP).then_some(std::net::IpAddr::V4(group)));
+        } else if is_missing(name) {
+            return error(ENOPROTOOPT);
         } else {
             self.perform()?;
         }
@@ -77,6 +86,7 @@ impl Kernel {
                 let info = (0..self.memory.int(place[1])?).map(|index| if index == 0 { state } else { 0 });
                 self.memory.put(place[0], &Vec::from_iter(info))?;
             }
+            _ if is_missing(name) => return error(ENOPROTOOPT),
             _ => return Err(Stop::Pass),
         }
         Ok(0)

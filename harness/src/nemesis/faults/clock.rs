@@ -14,6 +14,7 @@ use crate::system::{InnerFault, InnerRequest, NodePart};
 /// Numbers in the evidence of clocks that the harness changes. Summaries leave out names with a space.
 const MONOTONIC_MS: &str = "ms_strayed_on_the_monotonic_clock";
 const SET_BACK_MS: &str = "set back ms";
+const WAITS_FOLLOW: &str = "followed by all waits";
 const UNREACHED: &str = "processes unreached";
 const UNTRACED: &str = "not traced";
 
@@ -87,6 +88,10 @@ const FREEZE: FaultKind = FaultKind {
 fn warning(faults: &[Fault]) -> Option<String> {
     let most = |name| faults.iter().filter_map(|fault| fault.evidence.numbers.get(name).copied()).max();
     let clocks = match (most(UNTRACED)?, most(MONOTONIC_MS)?) {
+        (1.., _) if most(WAITS_FOLLOW).is_some() => "only the wall clock was wrong (`wall_clock_only`)",
+        (0, 1..) if most(WAITS_FOLLOW).is_some() => {
+            "the wall clock and the monotonic clock were wrong, and all waits followed them"
+        }
         (1.., _) => {
             "only the wall clock was wrong (`wall_clock_only`); the monotonic clock and waits with a deadline kept the true time"
         }
@@ -158,6 +163,7 @@ async fn inject(
     fault.evidence.numbers.insert("ms_strayed".to_owned(), farthest / 1000);
     fault.evidence.note += &format!(", and their clocks strayed by up to {:?}", Duration::from_millis(farthest / 1000));
     if let Some(us) = monotonic_us {
+        fault.evidence.numbers.extend(context.cluster.test().deterministic.then(|| (WAITS_FOLLOW.to_owned(), 1)));
         let is_traced = context.cluster.profile().allows_tracing;
         let numbers = [
             (MONOTONIC_MS, us / 1000),
