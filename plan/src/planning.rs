@@ -25,6 +25,8 @@ use std::{
 /// The greatest number of nodes. There is a proxy for every directed link, so more nodes would overload a machine.
 const NODES_MAX: usize = 15;
 pub const CONCURRENCY_MAX: usize = 1000;
+/// The rate that stands for "as many as possible" in a simulation, where computing takes no time and so sets no limit.
+const SIMULATED_RATE: f64 = 1500.0;
 
 /// Returns the test with these settings, which are complete. It lacks only the command that repeats it.
 pub(crate) fn validated(
@@ -116,7 +118,7 @@ pub(crate) fn validated(
         file_system: settings.file_system.expect(BUILT_IN),
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, nodes_max - other_nodes)? + other_nodes,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,
-        rate: (rate > 0.0).then_some(rate),
+        rate: (rate > 0.0).then_some(rate).or(settings.deterministic.then_some(SIMULATED_RATE)),
         time_limit_ms: ms("--time-limit", Some(times.time_limit))?,
         end_after_faults_ms: settings.end_after_faults.map(|time| ms("--end-after-faults", Some(time))).transpose()?,
         operation_timeout_ms: ms("--operation-timeout", Some(times.operation_timeout))?,

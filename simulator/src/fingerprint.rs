@@ -2,7 +2,10 @@
 
 use crate::START_NS;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The first distance between checkpoints, in ns. It doubles whenever there are too many.
 const STEP_NS: i64 = 10_000_000;
@@ -21,6 +24,8 @@ pub struct Fingerprint {
     pub step_ns: i64,
     /// The programs and other files of the machine that were opened, each with a hash of its content.
     pub inputs: BTreeMap<String, String>,
+    /// The calls that have failed as on a kernel without them.
+    pub missing_calls: BTreeSet<String>,
     /// Whether the processor lets the simulator answer `cpuid`, and so hide `rdrand` from programs.
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.

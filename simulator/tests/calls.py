@@ -314,6 +314,38 @@ def locks():
     print(call(66, semaphores, 0, 0), call(71, queue, 0, 0))
 
 
+def deadlocks():
+    file, (one, two) = os.open("lock", os.O_WRONLY | os.O_CREAT), socket.socketpair()
+
+    def cross(own, end):
+        fcntl.lockf(file, fcntl.LOCK_EX, 1, own)
+        end.send(b"a")
+        end.recv(1)
+        show(fcntl.lockf, file, fcntl.LOCK_EX, 1, 1 - own)
+
+    print([os.waitpid(pid, 0)[1] for pid in [child(lambda: cross(0, one)), child(lambda: cross(1, two))]])
+
+
+def copies():
+    source, target = (os.open(name, os.O_RDWR | os.O_CREAT) for name in "ab")
+    print(os.pwritev(source, [b"abc"], -1, os.RWF_DSYNC), os.pwritev(source, [b"def"], 0, os.RWF_APPEND))
+    print(os.copy_file_range(source, target, 2), os.copy_file_range(source, target, 9, 1, 4), os.read(source, 9))
+    reader, writer = os.pipe()
+    show(os.splice, source, target, 1)
+    show(os.splice, reader, target, 1, None, None, os.SPLICE_F_NONBLOCK)
+    for one, two in [connected(), socket.socketpair()]:
+        soon(one.send, b"xyz")
+        print(os.splice(two.fileno(), writer, 9), os.splice(reader, target, 1), os.splice(reader, two.fileno(), 9))
+        show(one.recv, 9)
+    show(os.pread, target, 99, 0)
+    one, two = connected()
+    one.send(b"a")
+    soon(one.send, b"b")
+    show(two.recv, 2, socket.MSG_PEEK | socket.MSG_WAITALL)
+    os.utime("b", (5, 6))
+    print(subprocess.check_output(["stat", "-c", "%s %f %u %g %h %X %Y", "b"]))
+
+
 def files():
     file = os.open("a", os.O_RDWR | os.O_CREAT | os.O_DSYNC)
     print(os.write(file, b"abc"), os.pwritev(file, [b"x", b"y"], 5), os.lseek(file, 0, os.SEEK_CUR))

@@ -19,7 +19,9 @@ fn python(seed: Option<u64>, arguments: &[&str]) -> [String; 2] {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn simulated_calls_have_the_results_of_the_real_kernel() {
-    for family in "listeners streams resets datagrams readiness futexes timers signals processes locks files".split(' ')
+    for family in
+        "listeners streams resets datagrams readiness futexes timers signals processes locks deadlocks copies files"
+            .split(' ')
     {
         let [real, errors] = python(None, &[CALLS, family]);
         assert!(errors.is_empty() && !real.is_empty(), "{family}: {errors}");

@@ -1,7 +1,7 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
 use super::{
-    carry_out::{enter_network, folder, interruptible},
+    carry_out::{enter_world, folder, interruptible},
     print,
 };
 use crate::{Failure, exit::Exit};
@@ -21,6 +21,9 @@ pub struct DoctorOptions {
     /// The number of nodes, as for `test`
     #[arg(long, value_name = "N", requires = "system")]
     pub nodes: Option<usize>,
+    /// Try only whether the system is deterministic, which needs neither /dev/net/tun nor /dev/fuse
+    #[arg(long, requires = "system")]
+    pub deterministic: bool,
     /// Where to make the folder `doctor` with the output of the nodes. It is deleted if all is well [default: runs]
     #[arg(long, value_name = "DIR", requires = "system")]
     pub out: Option<PathBuf>,
@@ -43,25 +46,37 @@ fn machine() -> Result<Exit, Failure> {
     Ok(if checks.iter().all(|(_, is_allowed)| is_allowed.is_ok()) { Exit::Valid } else { Exit::Trouble })
 }
 
-fn system(DoctorOptions { system, variant, nodes, out }: &DoctorOptions) -> Result<Exit, Failure> {
+fn system(DoctorOptions { system, variant, nodes, deterministic, out }: &DoctorOptions) -> Result<Exit, Failure> {
     let (system, variant, out, nemesis) =
         (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
-    let options = TestOptions { system, variant, nodes: *nodes, out, nemesis: Some(nemesis), ..TestOptions::default() };
+    let options = TestOptions {
+        system,
+        variant,
+        nodes: *nodes,
+        deterministic: *deterministic,
+        out,
+        nemesis: Some(nemesis),
+        ..TestOptions::default()
+    };
     let test = plan::test(&options).map_err(Failure::bad_input)?;
     let system = system_file::system(&test).map_err(Failure::bad_input)?;
     if let Some(missing) = missing(system.programs(), &test) {
         return Err(Failure::bad_input(missing));
     }
-    enter_network(test.network)?;
+    enter_world(&test)?;
     raise_open_files();
     let folder = folder(&test.out, "doctor")?;
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
     let is_wrong = Cell::new(false);
     let is_complete = interruptible(async |mut interrupt| {
         let steps = async {
-            Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)).await;
+            if !test.deterministic {
+                Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)).await;
+            }
             if !is_wrong.get() {
-                print(&doctor::determinism(&test, &run).await);
+                let (line, is_mistake) = doctor::determinism(&test, &run).await;
+                print(&line);
+                is_wrong.set(is_mistake);
             }
         };
         tokio::select! {

@@ -80,7 +80,13 @@ def answer(request):
     SYNC
     return reply
 serve(answer)";
-    for (sync, code) in [("memory.flush()", 0), ("os.fdatasync(file)", 0), ("os.sync()", 0), ("pass", 1)] {
+    for (sync, code) in [
+        ("memory.flush()", 0),
+        ("os.fdatasync(file)", 0),
+        ("os.sync()", 0),
+        ("pass", 1),
+        ("memory.flush(8192, 4096)", 1),
+    ] {
         let said = SmallSystem::new(&server.replace("SYNC", sync)).faults(&[POWER]).test(UNDER_POWER, code);
         assert_eq!(said.contains("Linearizability violated"), code == 1, "{said}");
     }
@@ -111,7 +117,7 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
 fn a_call_that_the_simulator_lacks_accuses_no_node() {
     let system = SmallSystem::new("import ctypes\nctypes.CDLL(None).tee(0, 1, 1, 0)\nserve(on_disk())");
     assert!(system.test("--deterministic --nemesis kill", 255).contains("made the call tee"));
-    let said = system.run("doctor --system system.toml --nodes 1", 0);
+    let said = system.run("doctor --system system.toml --nodes 1 --deterministic", 254);
     assert!(said.contains("not deterministic:") && said.contains("call tee"), "{said}");
 }
 

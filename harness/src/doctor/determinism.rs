@@ -6,20 +6,18 @@ use crate::{
     store::RunDir,
     test::Test,
 };
-use std::fs;
 use tokio::sync::watch;
 
 const LENGTH_MS: u64 = 1000;
 
-/// Returns a line for the user. A system that is not deterministic is not wrong, as only `--deterministic` needs that.
-pub async fn determinism(test: &Test, run: &RunDir) -> String {
+/// Returns a line for the user, and whether it reports a mistake. It is one only if the test is deterministic.
+pub async fn determinism(test: &Test, run: &RunDir) -> (String, bool) {
+    let (is_needed, word) = (test.deterministic, if test.deterministic { "wrong" } else { "note" });
     let out = run.path().join("simulations");
     let test = Test { deterministic: true, time_limit_ms: LENGTH_MS, pacing: None, out, ..test.clone() };
-    let compared = compare(&test).await;
-    let _removed_later = fs::remove_dir_all(&test.out);
-    match compared {
-        Ok(()) => "ok       deterministic: two short simulations of one seed were the same".to_owned(),
-        Err(why) => format!("note     not deterministic: {}", why.trim_end().replace('\n', "\n         ")),
+    match compare(&test).await {
+        Ok(()) => ("ok       deterministic: two short simulations of one seed were the same".to_owned(), false),
+        Err(why) => (format!("{word:8} not deterministic: {}", why.trim_end().replace('\n', "\n         ")), is_needed),
     }
 }
 

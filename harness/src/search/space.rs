@@ -136,8 +136,8 @@ impl Space {
         self.small(seed, LEARNING, Some(self.limited(0.0)))
     }
 
-    /// Returns the rate of a trial, where 0 means no limit. In a simulation, computing takes no time, so only the real
-    /// machine would limit it.
+    /// Returns the rate of a trial, where 0 means no limit. A simulation bears any rate, but with a high one its real
+    /// time would exceed the budget.
     fn limited(&self, rate: f64) -> f64 {
         if rate == 0.0 && self.usual.deterministic { SIMULATED_RATE_MAX } else { rate }
     }

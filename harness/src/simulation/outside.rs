@@ -46,6 +46,7 @@ pub async fn run(
         save_json(&run.test(), &observed.placed_as(&simulated.test)).map_err(|error| unsaved(&run, &error))?;
     }
     if let Err(Failure { exit, text }) = followed {
+        let text = simulated.warnings(exit).fold(text, |text, warning| format!("{text}\n({warning})"));
         // A verdict from a simulation that has failed must not be read as that of the run.
         let _missing =
             if simulated.inside.is_some() { fs::remove_file(run.results()) } else { fs::remove_dir_all(run.path()) };
@@ -144,6 +145,15 @@ impl Simulated {
         text.replace(&escape(&inside.to_string_lossy()), &escape(&self.run.path().to_string_lossy()))
     }
 
+    /// Returns what the user should know about a simulation with this exit code.
+    fn warnings(&self, exit: Exit) -> impl Iterator<Item = String> + use<> {
+        let run = Record::read(&self.run).ok().and_then(|record| record.fingerprint).unwrap_or_default();
+        let missing =
+            Some(Vec::from_iter(run.missing_calls).join(", ")).filter(|calls| !calls.is_empty() && exit != Exit::Valid);
+        let missing = missing.map(|calls| format!("the simulator lacks {calls}, as some kernels do; a program that needs that fails only with --deterministic"));
+        missing.into_iter().chain(run.inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")))
+    }
+
     /// Adds what the runner could not know to its results.
     fn results(&self) -> io::Result<Results> {
         let as_json = |text: &str| {
@@ -152,8 +162,7 @@ impl Simulated {
         };
         let text = self.with_real_paths(&fs::read_to_string(self.run.results())?, as_json);
         let mut results = Results { reproduce: self.test.reproduce.clone(), ..serde_json::from_str(&text)? };
-        let inexact = Record::read(&self.run).map_err(io::Error::other)?.fingerprint.and_then(|run| run.inexact);
-        results.warnings.extend(inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")));
+        results.warnings.extend(self.warnings(Exit::of(&results)));
         save_json(&self.run.results(), &results).map(|()| results)
     }
 }

@@ -70,7 +70,7 @@ impl Record {
         let moment = match period.map(|time| time.as_secs_f64() - start) {
             [from, to] if epoch.is_none() => format!("between {from:.2} s and {to:.2} s after the start of the nodes"),
             [_, ..=0.0] => "while the nodes start".to_owned(),
-            [from, to] => format!("between {:.2} s and {to:.2} s", from.max(0.0)),
+            [from, to] => format!("between {:.3} s and {to:.3} s", from.max(0.0)),
         };
         Err(format!("the runs first differ {moment}. {}", self.cause(earlier, [new, old])))
     }
@@ -103,8 +103,8 @@ impl Record {
             let rdrand =
                 if new.hides_rdrand { "without asking `cpuid` for it" } else { "(this processor cannot hide it)" };
             sentences.push(format!(
-                "No file that the programs have opened has changed. A program may use the instruction `rdrand` {rdrand}, or \
-                 depend on the names or times of files outside of its data folder"
+                "No file that the programs have opened has changed. A program may depend on whether a file outside of its data \
+                 folder exists, or on its time. Or it uses the instruction `rdrand` {rdrand}"
             ));
         }
         sentences.join(". ")

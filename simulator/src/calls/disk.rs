@@ -1,6 +1,11 @@
 //! The calls that change or sync the content of files, and the notices with which a watcher follows a file system.
 
-use super::{error, map::MappedFile, name::Place, transfer::Transfer};
+use super::{
+    error,
+    map::{MappedFile, WHOLE},
+    name::Place,
+    transfer::Transfer,
+};
 use crate::{
     Change, FILE_BYTES_MAX, Moment, Notice,
     clock::MICROSECOND,
@@ -13,7 +18,7 @@ use nix::{errno::Errno, libc::*};
 use rand::RngExt;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io::{Seek, Write},
+    io::{Seek, SeekFrom, Write},
     mem,
     ops::Range,
     os::unix::fs::FileExt,
@@ -109,7 +114,7 @@ impl Kernel {
             return self.ask(device, Moment::Before, change);
         }
         if let Change::SetLength { file, .. } | Change::Allocate { file, .. } = change {
-            self.write_back(device, Some(file));
+            self.write_back(device, Some(file), WHOLE);
         }
         let reply = perform(self, &mut change);
         let result = self.check_space(reply).inspect_err(|_| self.tell(device, Moment::Never, change.clone()))?;
@@ -148,7 +153,7 @@ impl Kernel {
     }
 
     pub(super) fn write_file(&mut self, id: FileId, (device, file): Inode, transfer: &Transfer) -> Reply {
-        let flags = descriptor::flags(&self.file(id).twin);
+        let flags = descriptor::flags(&self.file(id).twin) | transfer.mode;
         if self.call.done == 0 {
             let (bytes, mut twin) = (Bytes::from(self.outgoing(transfer, usize::MAX)?), &self.file(id).twin);
             let offset = match transfer.offset {
@@ -164,6 +169,9 @@ impl Kernel {
                 return self.ask(device, Moment::Before, change);
             }
             let twin = &mut self.file(id).twin;
+            if transfer.mode & O_APPEND != 0 && transfer.offset.is_none() {
+                twin.seek(SeekFrom::End(0))?;
+            }
             let written =
                 if transfer.offset.is_some() { twin.write_all_at(&bytes, offset) } else { twin.write_all(&bytes) };
             if self.check_space(written.map(|()| bytes.len() as i64).map_err(Stop::from))? == 0 {
@@ -177,7 +185,7 @@ impl Kernel {
             }
         }
         if flags & O_DSYNC != 0 {
-            self.sync(device, Some(file), flags & O_SYNC != O_SYNC)
+            self.sync(device, Some(file), 0..0, flags & O_SYNC != O_SYNC)
         } else {
             self.progress(self.call.done)
         }
@@ -220,8 +228,8 @@ impl Kernel {
 
     pub(super) fn sync_descriptor(&mut self, descriptor: u64) -> Reply {
         match (self.hold(descriptor)?.1, self.call.number) {
-            (Kind::Private((device, _)), SYS_syncfs) => self.sync(device, None, false),
-            (Kind::Private((device, file)), number) => self.sync(device, Some(file), number == SYS_fdatasync),
+            (Kind::Private((device, _)), SYS_syncfs) => self.sync(device, None, WHOLE, false),
+            (Kind::Private((device, file)), number) => self.sync(device, Some(file), WHOLE, number == SYS_fdatasync),
             _ => Err(Stop::Pass),
         }
     }
@@ -232,22 +240,23 @@ impl Kernel {
         let left =
             self.disks.0.iter().filter(|(_, disk)| disk.watch > last && !disk.has_ended && disk.users.contains(&host));
         let Some((watch, device)) = left.map(|(device, disk)| (disk.watch, *device)).min() else { return Ok(0) };
-        let reply = self.sync(device, None, false);
+        let reply = self.sync(device, None, WHOLE, false);
         if self.call.result.take().is_some() {
             self.call.done = watch as usize;
         }
         reply
     }
 
-    /// Lets a sync take its time, and ends the call with the number of bytes that it has written.
-    pub(super) fn sync(&mut self, device: u64, file: Option<u64>, is_data_only: bool) -> Reply {
+    /// Lets a sync take its time, and ends the call with the number of bytes that it has written. Of the writes through maps,
+    /// it stores those in a range of the file.
+    pub(super) fn sync(&mut self, device: u64, file: Option<u64>, mapped: Range<u64>, is_data_only: bool) -> Reply {
         let time = self.rng.random_range(SYNC_TIME);
         self.delay(time)?;
         let result = self.progress(self.call.done)?;
         if !self.disks.has(device) {
             return Ok(result);
         }
-        self.write_back(device, file);
+        self.write_back(device, file, mapped);
         self.call.result = Some(Ok(result));
         self.ask(device, Moment::Before, Change::Sync { file, is_data_only })
     }

@@ -1,6 +1,6 @@
 //! Serves the requests of [`crate::guest`].
 
-use super::error;
+use super::{error, map::WHOLE};
 use crate::{
     Clock, Relation,
     clock::{Clocks, NEVER},
@@ -47,7 +47,7 @@ impl Kernel {
             ANSWER => return self.answer(a as i32, b as i32),
             ASK_BEFORE_WRITES | END_WATCH => {
                 let (watch, Kind::Watch(device)) = self.find(a)? else { return error(EINVAL) };
-                self.write_back(device, None);
+                self.write_back(device, None, WHOLE);
                 let disk = self.disks.0.entry(device).or_default();
                 *(if request == END_WATCH { &mut disk.has_ended } else { &mut disk.asks_before_writes }) = true;
                 self.notify(watch, POLLIN);

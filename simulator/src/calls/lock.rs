@@ -11,6 +11,9 @@ use crate::{
 };
 use nix::libc::*;
 
+/// So many tries take longer than the longest pause between two.
+const CYCLES_MAX: u32 = 16;
+
 impl Kernel {
     /// Makes the current call with these arguments, until it no longer fails with `busy`.
     pub(super) fn retry(&mut self, arguments: &[u64], busy: i32) -> Reply {
@@ -20,6 +23,26 @@ impl Kernel {
             self.try_later(if is_lock { Restart::IfAsked } else { Restart::Never })?;
         }
         self.progress(reply? as usize)
+    }
+
+    /// F_SETLKW. While it waits, the progress of the call is the process that has the lock.
+    pub(super) fn lock_range(&mut self, descriptor: u64, lock: u64) -> Reply {
+        let reply = self.retry(&[descriptor, F_SETLK as u64, lock], EAGAIN);
+        if reply != Err(Stop::Park) {
+            return reply;
+        }
+        self.memory.put_words(SCRATCH, &self.memory.words::<4>(lock)?)?;
+        self.execute(SYS_fcntl, &[descriptor, F_GETLK as u64, SCRATCH])?;
+        let (own, holder) = (self.thread().pid, self.memory.int(SCRATCH + 24)?);
+        // The others note their holders anew with each try, so a cycle counts only if it lasts.
+        self.call.done = holder as usize;
+        let awaited = |pid: &i32| {
+            let mut calls = self.processes.get(pid)?.threads.iter().filter_map(|tid| self.threads[tid].call.as_ref());
+            calls.find(|call| call.number == SYS_fcntl).map(|call| call.done as i32)
+        };
+        let is_cycle = std::iter::successors(Some(holder), awaited).take(10).any(|pid| pid == own);
+        self.call.cycles = if is_cycle { self.call.cycles + 1 } else { 0 };
+        if self.call.cycles > CYCLES_MAX { error(EDEADLK) } else { reply }
     }
 
     /// Serves a call that fails with `busy` instead of waiting, if one of its arguments has a flag.

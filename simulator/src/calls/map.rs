@@ -20,6 +20,7 @@ use std::{
     os::{fd::AsRawFd, unix::fs::FileExt},
 };
 
+pub const WHOLE: Range<u64> = 0..u64::MAX;
 const PAGE_BYTES: usize = 4096;
 /// How often writes are reported without a sync, so that the watcher knows their age.
 const WRITE_BACK_INTERVAL: i64 = 5 * SECOND;
@@ -58,7 +59,7 @@ impl MappedFile {
     fn make_writable(&mut self) {
         if self.known.is_none() {
             self.known = Some(BTreeMap::new());
-            self.take_writes();
+            self.take_writes(WHOLE);
         }
     }
 
@@ -78,20 +79,21 @@ impl MappedFile {
             // All writes before such a change were reported.
             (Change::SetLength { .. } | Change::Allocate { .. }, Some(known)) => {
                 known.clear();
-                self.take_writes();
+                self.take_writes(WHOLE);
             }
             _ => {}
         }
     }
 
-    /// Returns the pages that differ from the copy, each with its offset, and updates the copy.
-    fn take_writes(&mut self) -> Vec<(u64, Bytes)> {
+    /// Returns the pages in a range that differ from the copy, each with its offset, and updates the copy.
+    fn take_writes(&mut self, range: Range<u64>) -> Vec<(u64, Bytes)> {
         let Some(known) = &mut self.known else { return Vec::new() };
-        let (mut writes, mut block, mut next) = (Vec::new(), vec![0; 32 * PAGE_BYTES], 0);
+        let (mut writes, mut block, mut next) = (Vec::new(), vec![0; 32 * PAGE_BYTES], range.start as i64);
         while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
+            && range.contains(&(start as u64))
             && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
         {
-            for (offset, page) in (start as u64..).step_by(PAGE_BYTES).zip(block[..count].chunks(PAGE_BYTES)) {
+            for (offset, page) in (start as u64..range.end).step_by(PAGE_BYTES).zip(block[..count].chunks(PAGE_BYTES)) {
                 if !known.get(&offset).map_or(&[0; PAGE_BYTES][..], Vec::as_slice).starts_with(page) {
                     known.entry(offset).or_insert_with(|| vec![0; PAGE_BYTES])[..page.len()].copy_from_slice(page);
                     writes.push((offset, Bytes::copy_from_slice(page)));
@@ -136,25 +138,30 @@ impl Kernel {
         }
     }
 
-    /// Syncs the whole file of a map, or the whole disk if the range has several files.
     pub(super) fn sync_map(&mut self, address: u64, length: u64, flags: u64) -> Reply {
         self.perform()?;
         let is_hit = |map: &Map| map.addresses.start < address + length && address < map.addresses.end;
         let hit =
             Vec::from_iter(maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.0)));
-        match hit.first().filter(|_| has(flags, MS_SYNC)) {
-            Some(&Map { inode, .. }) => {
-                self.sync(inode.0, hit.iter().all(|map| map.inode == inode).then_some(inode.1), true)
-            }
-            None => Ok(0),
+        let Some(first) = hit.first().filter(|_| has(flags, MS_SYNC)) else { return Ok(0) };
+        if hit.iter().any(|map| map.inode != first.inode) {
+            return Err(Stop::Unsupported("for several files"));
         }
+        let offset =
+            |map: &Map, at: u64| map.offset + at.clamp(map.addresses.start, map.addresses.end) - map.addresses.start;
+        let ends = || hit.iter().flat_map(|map| [offset(map, address), offset(map, address + length)]);
+        self.sync(first.inode.0, Some(first.inode.1), ends().min().unwrap_or(0)..ends().max().unwrap_or(0), true)
     }
 
     /// Reports the writes through the maps of a file, or of all files.
-    pub(super) fn write_back(&mut self, device: u64, only: Option<u64>) {
+    pub(super) fn write_back(&mut self, device: u64, only: Option<u64>, range: Range<u64>) {
         let files = self.disks.0.get_mut(&device).into_iter().flat_map(|disk| &mut disk.mapped);
         let writes = files.filter(|(file, _)| only.is_none_or(|only| only == **file)).flat_map(|(&file, mapped)| {
-            mapped.take_writes().into_iter().map(move |(offset, bytes)| Change::Write { file, offset, bytes })
+            mapped.take_writes(range.clone()).into_iter().map(move |(offset, bytes)| Change::Write {
+                file,
+                offset,
+                bytes,
+            })
         });
         Vec::from_iter(writes).into_iter().for_each(|write| self.tell(device, Moment::Past, write));
     }
@@ -162,7 +169,7 @@ impl Kernel {
     /// Reports the writes through all maps of a watch, now and from now on.
     pub fn write_back_regularly(&mut self, watch: crate::kernel::FileId) {
         if let Some((&device, _)) = self.disks.0.iter().find(|(_, disk)| disk.watch == watch) {
-            self.write_back(device, None);
+            self.write_back(device, None, WHOLE);
             self.set_alarm(self.now + WRITE_BACK_INTERVAL, Alarm::WriteBack(watch));
         }
     }

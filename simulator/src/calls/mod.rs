@@ -3,6 +3,7 @@
 #![allow(non_upper_case_globals, reason = "the numbers of the calls have their names from C")]
 
 mod address;
+mod copy;
 mod descriptor;
 mod disk;
 mod epoll;
@@ -68,7 +69,10 @@ impl Kernel {
             SYS_writev => self.write(several()?),
             SYS_pwrite64 => self.write(single().at(d)),
             SYS_pwritev => self.write(several()?.at(d)),
-            SYS_sendfile => self.send_file(a, b, c, d),
+            SYS_preadv2 => self.read(several()?.extended(d, f)?),
+            SYS_pwritev2 => self.write(several()?.extended(d, f)?),
+            SYS_sendfile => self.copy([b, c], [a, 0], d, 0),
+            SYS_copy_file_range | SYS_splice => self.copy([a, b], [c, d], e, f),
             SYS_recvfrom => self.read(single().with_flags(d, [e, f])),
             SYS_sendto => self.write(single().with_flags(d, [e, f])),
             SYS_recvmsg => self.receive_message(a, b, c),
@@ -131,6 +135,7 @@ impl Kernel {
 
             SYS_stat | SYS_lstat | SYS_fstat => self.status(b),
             SYS_newfstatat => self.status(c),
+            SYS_statx => self.extended_status(Place(a, b), c, e),
             SYS_statfs => self.space(here(a), b),
             SYS_fstatfs => self.space(Place(a, 0), b),
             SYS_utime | SYS_utimes => self.set_times(here(a), b, 0),
@@ -180,7 +185,12 @@ impl Kernel {
 
             number => {
                 self.files.are_streams_touched = true;
-                table::reply(number)
+                let reply = table::reply(number);
+                // The C library tries these two in each program, and does without them.
+                if reply == error(ENOSYS) && ![SYS_rseq, SYS_clone3].contains(&number) {
+                    self.recorder.so_far.missing_calls.insert(name(number));
+                }
+                reply
             }
         }
     }

@@ -49,6 +49,8 @@ impl Kernel {
             (SOL_SOCKET, SO_REUSEADDR) => options.reuses_address = value(name) != 0,
             (SOL_SOCKET, SO_REUSEPORT) => options.reuses_port = value(name) != 0,
             (SOL_SOCKET, SO_BROADCAST) => options.may_broadcast = value(name) != 0,
+            (SOL_SOCKET, SO_RCVBUF) => options.receive_bytes = Some(value(name) as usize),
+            (SOL_SOCKET, SO_RCVLOWAT) if value(name) > 1 => return Err(Stop::Unsupported("with SO_RCVLOWAT")),
             // The option is on, and its time is 0.
             (SOL_SOCKET, SO_LINGER) => options.resets_on_close = value(name) == 1,
             (SOL_IPV6, IPV6_V6ONLY) => options.is_v6_only = value(name) != 0,

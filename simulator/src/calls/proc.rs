@@ -112,7 +112,7 @@ impl Kernel {
                 format!("{}{processors}ctxt 0\nbtime {}\n", line(" ".to_owned(), PROCESSORS), WALL_LEAD / SECOND)
             }
             ["loadavg"] => "0.00 0.00 0.00 1/1 1\n".to_owned(),
-            ["uptime"] => format!("{0}.00 {0}.00\n", uptime / SECOND),
+            ["uptime"] => format!("{0:.2} {0:.2}\n", uptime as f64 / 1e9),
             ["sys", "kernel", "random", "boot_id"] => format!("00000000-0000-4000-8000-{:012x}\n", self.thread().host),
             ["sys", "kernel", "random", "uuid"] => {
                 let hex = String::from_iter(self.random_bytes(15).iter().map(|byte| format!("{byte:02x}")));

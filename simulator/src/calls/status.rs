@@ -5,6 +5,7 @@ use crate::{
     Change, Clock, FILE_BYTES_MAX, Moment,
     clock::SECOND,
     kernel::{Kernel, Reply, Stop},
+    linux::vdso::SCRATCH,
 };
 use nix::libc::*;
 
@@ -14,6 +15,23 @@ impl Kernel {
         let mut status = self.memory.words(address)?;
         self.disguise(&mut status);
         self.memory.put_words(address, &status)?;
+        Ok(0)
+    }
+
+    /// statx(2), with the fields that stat(2) has.
+    pub(super) fn extended_status(&mut self, Place(directory, path): Place, flags: u64, address: u64) -> Reply {
+        self.execute(SYS_newfstatat, &[directory, path, SCRATCH, flags & !(AT_STATX_SYNC_TYPE as u64)])?;
+        let mut status = self.memory.words(SCRATCH)?;
+        self.disguise(&mut status);
+        let [device, inode, links, mode_and_user, group, special, size, block, blocks, ref times @ ..] = status;
+        let pair = |low: i64, high: i64| low & 0xffff_ffff | high << 32;
+        let devices = [special, device].map(|it| pair(major(it as u64).into(), minor(it as u64).into()));
+        let (mask, owner) = (pair(STATX_BASIC_STATS.into(), block), pair(links, mode_and_user >> 32));
+        let start = [mask, 0, owner, pair(group, mode_and_user), inode, size, blocks, 0];
+        self.memory.put_words(
+            address,
+            &[&start[..], &times[..2], &[0; 2], &times[4..6], &times[2..4], &devices, &[0; 14]].concat(),
+        )?;
         Ok(0)
     }
 

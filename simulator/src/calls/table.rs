@@ -49,11 +49,11 @@ const FORBIDDEN: Calls = calls!(
 );
 
 /// Kernels in use lack these, because of their age or their configuration, so programs do without them. The same holds for
-/// all calls after `rseq`, such as `clone3` and those of io_uring.
+/// all other calls after `rseq`.
 const MISSING: Calls = calls!(
-    SYS_rseq SYS_statx SYS_copy_file_range SYS_preadv2 SYS_pwritev2 SYS_perf_event_open SYS_bpf SYS_userfaultfd
+    SYS_rseq SYS_clone3 SYS_io_uring_setup SYS_openat2 SYS_pidfd_open SYS_perf_event_open SYS_bpf SYS_userfaultfd
     SYS_seccomp SYS_mbind SYS_get_mempolicy SYS_set_mempolicy SYS_move_pages SYS_migrate_pages SYS_add_key
-    SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl SYS_io_setup
+    SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl
 );
 
 /// The names of the other calls. `mod.rs` serves most of them, and the last ones end the simulation.
@@ -73,10 +73,11 @@ const OTHERS: Calls = calls!(
     SYS_kill SYS_rt_sigqueueinfo SYS_tkill SYS_tgkill SYS_rt_tgsigqueueinfo SYS_pause SYS_rt_sigsuspend
     SYS_rt_sigtimedwait SYS_signalfd SYS_signalfd4 SYS_clone SYS_unshare SYS_setns SYS_exit SYS_exit_group SYS_wait4
     SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
-    SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect
+    SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
+    SYS_preadv2 SYS_pwritev2
 
     SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
-    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
+    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib SYS_io_setup
 );
 
 /// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do.
@@ -92,8 +93,6 @@ pub(super) fn reply(number: i64) -> Reply {
     match number {
         // This stands for the nice value 0.
         SYS_getpriority => Ok(20),
-        // Linux says this for files that cannot be spliced, and programs then copy the bytes themselves.
-        SYS_splice => error(EINVAL),
         _ if is_in(PASSED) => Err(Stop::Pass),
         _ if is_in(IGNORED) => Ok(0),
         _ if is_in(FORBIDDEN) => error(EPERM),

@@ -7,10 +7,7 @@ use crate::{
     net::SocketId,
 };
 use nix::{errno::Errno, libc::*};
-use std::{
-    io::{Read, Seek, SeekFrom, Write},
-    os::unix::fs::FileExt,
-};
+use std::io::{Read, Write};
 
 /// The most that is copied from or to a stream at once. No buffer of the real kernel takes more by default.
 const STREAM_BYTES_MAX: usize = 256 << 10;
@@ -28,11 +25,43 @@ pub struct Transfer {
     peer: [u64; 2],
     /// The place for the flags of a received message.
     pub result_flags: u64,
+    /// The flags of open(2) that hold for this call alone.
+    pub mode: i32,
+    pub may_wait: bool,
+    /// Whether a write that may wait ends only with its last byte.
+    pub wants_all: bool,
 }
 
 impl Transfer {
     pub fn new(descriptor: u64, buffers: Buffers) -> Transfer {
-        Transfer { descriptor, buffers, bytes: None, offset: None, flags: None, peer: [0; 2], result_flags: 0 }
+        let (bytes, offset, flags, peer, result_flags, mode) = Default::default();
+        Transfer {
+            descriptor,
+            buffers,
+            bytes,
+            offset,
+            flags,
+            peer,
+            result_flags,
+            mode,
+            may_wait: true,
+            wants_all: true,
+        }
+    }
+
+    pub fn of_bytes(descriptor: u64, bytes: Vec<u8>) -> Transfer {
+        let buffers = Buffers(vec![[0, bytes.len() as u64]]);
+        Transfer { bytes: Some(bytes), ..Transfer::new(descriptor, buffers) }
+    }
+
+    /// Adds the offset and the flags of preadv2(2) or pwritev2(2). Many file systems lack the other flags.
+    pub fn extended(self, offset: u64, flags: u64) -> Reply<Transfer> {
+        if has(flags, !(RWF_HIPRI | RWF_DSYNC | RWF_SYNC | RWF_APPEND)) {
+            return error(EOPNOTSUPP);
+        }
+        let modes = [(RWF_DSYNC, O_DSYNC), (RWF_SYNC, O_SYNC), (RWF_APPEND, O_APPEND)];
+        let mode = modes.into_iter().filter(|(flag, _)| has(flags, *flag)).fold(0, |all, (_, mode)| all | mode);
+        Ok(Transfer { offset: (offset != u64::MAX).then_some(offset), mode, ..self })
     }
 
     pub fn at(self, offset: u64) -> Transfer {
@@ -40,7 +69,7 @@ impl Transfer {
     }
 
     pub fn with_flags(self, flags: u64, peer: [u64; 2]) -> Transfer {
-        Transfer { flags: Some(flags), peer, ..self }
+        Transfer { flags: Some(flags), peer, may_wait: !has(flags, MSG_DONTWAIT | MSG_ERRQUEUE), ..self }
     }
 
     fn has(&self, flag: i32) -> bool {
@@ -76,9 +105,18 @@ impl Kernel {
             }),
         };
         let wants_all = transfer.has(MSG_WAITALL)
-            && !transfer.has(MSG_PEEK)
             && descriptor::option(&self.file(file).twin, SOL_SOCKET, SO_TYPE)[0] == i64::from(SOCK_STREAM);
-        self.end_transfer(reply, file, POLLIN, &transfer, wants_all)
+        let is_short =
+            wants_all && matches!((kind, &reply), (Kind::Socket(_), Ok(count)) if (*count as usize) < length);
+        if is_short
+            && transfer.has(MSG_PEEK)
+            && transfer.may_wait
+            && self.is_blocking(file)
+            && self.events(file) & POLLRDHUP == 0
+        {
+            self.block(file, POLLIN)?;
+        }
+        self.end_transfer(reply, file, POLLIN, &transfer, wants_all && !transfer.has(MSG_PEEK))
     }
 
     fn take_bytes(&mut self, id: FileId, most: usize) -> Reply<Vec<u8>> {
@@ -150,7 +188,7 @@ impl Kernel {
         if reply == error(EPIPE) && !transfer.has(MSG_NOSIGNAL) {
             self.execute(SYS_tkill, &[self.current as u64, SIGPIPE as u64])?;
         }
-        self.end_transfer(reply, file, POLLOUT, &transfer, !matches!(kind, Kind::Counter { .. }))
+        self.end_transfer(reply, file, POLLOUT, &transfer, transfer.wants_all && !matches!(kind, Kind::Counter { .. }))
     }
 
     fn put_bytes(&mut self, id: FileId, bytes: &[u8]) -> Reply {
@@ -175,6 +213,8 @@ impl Kernel {
     fn send(&mut self, id: SocketId, transfer: &Transfer) -> Reply {
         if transfer.has(MSG_OOB) {
             return Err(Stop::Unsupported("with MSG_OOB"));
+        } else if transfer.has(MSG_MORE) && !self.network().socket(id).is_stream() {
+            return Err(Stop::Unsupported("with MSG_MORE for a datagram"));
         } else if transfer.has(MSG_FASTOPEN) {
             return error(EOPNOTSUPP);
         }
@@ -187,28 +227,6 @@ impl Kernel {
         Ok(count as i64)
     }
 
-    pub(super) fn send_file(&mut self, target: u64, source: u64, offset: u64, count: u64) -> Reply {
-        let ((source, Kind::Private(_) | Kind::Plain), (_, kind)) = (self.find(source)?, self.hold(target)?) else {
-            return error(EINVAL);
-        };
-        if kind == Kind::Plain {
-            return Err(Stop::Pass);
-        }
-        let [start] =
-            if offset == 0 { [self.file(source).twin.stream_position()? as i64] } else { self.memory.words(offset)? };
-        let mut bytes = vec![0; (count as usize).min(4 * STREAM_BYTES_MAX)];
-        let length = self.file(source).twin.read_at(&mut bytes, start as u64)?;
-        bytes.truncate(length);
-        let written =
-            self.write(Transfer { bytes: Some(bytes), ..Transfer::new(target, Buffers(vec![[0, length as u64]])) });
-        // A write that is also a sync has its result before it ends.
-        if let Some(&count) = written.as_ref().ok().or(self.call.result.and_then(Result::ok).as_ref()) {
-            self.memory.put_words(offset, &[start + count])?;
-            self.file(source).twin.seek(SeekFrom::Current(if offset == 0 { count } else { 0 }))?;
-        }
-        written
-    }
-
     /// Ends a read or a write after an attempt, unless it has to wait for more.
     fn end_transfer(
         &mut self,
@@ -218,7 +236,7 @@ impl Kernel {
         transfer: &Transfer,
         wants_all: bool,
     ) -> Reply {
-        let may_wait = !transfer.has(MSG_DONTWAIT | MSG_ERRQUEUE);
+        let may_wait = transfer.may_wait;
         if let Ok(count) = reply {
             self.call.done += count as usize;
             let is_part = count > 0 && (count as usize) < transfer.buffers.length();
@@ -269,7 +287,7 @@ impl Kernel {
     }
 
     /// Uses a stream of the real kernel in non-blocking mode. No other thread runs, so none notices that.
-    fn without_waiting(&mut self, file: FileId, attempt: &mut dyn FnMut(&mut Kernel) -> Reply) -> Reply {
+    pub(super) fn without_waiting(&mut self, file: FileId, attempt: &mut dyn FnMut(&mut Kernel) -> Reply) -> Reply {
         let blocking = Some(descriptor::flags(&self.file(file).twin)).filter(|flags| flags & O_NONBLOCK == 0);
         blocking.inspect(|flags| descriptor::set_flags(&self.file(file).twin, flags | O_NONBLOCK));
         let reply = attempt(self);

@@ -54,6 +54,8 @@ pub struct Call {
     pub delayed_until: Option<i64>,
     /// The bytes that were transferred, or other progress.
     pub done: usize,
+    /// How many tries for a lock in a row have met a deadlock.
+    pub cycles: u32,
     /// The file of the call. It stays open even if another thread closes its descriptor.
     pub file: Option<FileId>,
     /// Whether the watcher of a disk was asked before the change, and whether an answer is outstanding.

@@ -4,6 +4,7 @@ use super::Tid;
 use nix::{errno::Errno, libc::*};
 use std::{
     fs::File,
+    io::{self, Read},
     os::fd::{AsRawFd, FromRawFd},
 };
 
@@ -53,6 +54,26 @@ pub fn take_events(epoll: &File, most: usize) -> Vec<u8> {
     // SAFETY: the array has room for the events, whose structure is packed.
     let count = unsafe { epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr().cast(), most.min(64) as i32, 0) };
     events[..count.max(0) as usize * EPOLL_EVENT_BYTES].to_vec()
+}
+
+/// Returns the next bytes of a socket or a pipe, and leaves them there. Does not wait.
+pub fn peek(stream: &File, most: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; most];
+    // SAFETY: the kernel writes at most so many bytes.
+    let count = match Errno::result(unsafe {
+        recv(stream.as_raw_fd(), bytes.as_mut_ptr().cast(), most, MSG_PEEK | MSG_DONTWAIT)
+    }) {
+        Err(Errno::ENOTSOCK) => {
+            let (mut reader, writer) = io::pipe()?;
+            // SAFETY: the call takes numbers.
+            Errno::result(unsafe { tee(stream.as_raw_fd(), writer.as_raw_fd(), most, SPLICE_F_NONBLOCK) })?;
+            drop(writer);
+            reader.read(&mut bytes)?
+        }
+        count => count? as usize,
+    };
+    bytes.truncate(count);
+    Ok(bytes)
 }
 
 /// Returns the value of a socket's option, followed by zeros. It has only zeros if the file lacks the option.

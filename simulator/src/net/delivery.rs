@@ -16,7 +16,10 @@ use std::{mem, net::SocketAddr, ops::Range};
 
 /// The time of a packet between two hosts, as in one data centre.
 const LATENCY: Range<i64> = 30 * MICROSECOND..300 * MICROSECOND;
-/// A socket or a device that has so many unread packets drops further ones.
+/// Linux's `rmem_default`, and the least part of it that a datagram takes besides its data.
+const RECEIVE_BYTES: usize = 212_992;
+const DATAGRAM_OVERHEAD: usize = 576;
+/// A device that has so many unread packets drops further ones.
 const UNREAD_MAX: usize = 4096;
 
 impl Network {
@@ -102,8 +105,9 @@ impl Network {
             }
         }
         for id in receivers {
-            if let State::Datagrams(queue) = &mut self.socket(id).state
-                && queue.len() < UNREAD_MAX
+            if let Socket { state: State::Datagrams(queue), options, .. } = self.socket(id)
+                && queue.iter().map(|(_, data)| DATAGRAM_OVERHEAD + data.len()).sum::<usize>()
+                    < options.receive_bytes.unwrap_or(RECEIVE_BYTES)
             {
                 queue.push_back((from, data.clone()));
                 self.announce(id, POLLIN);

@@ -56,6 +56,8 @@ pub struct Options {
     pub keep_alive: Option<[i64; 3]>,
     /// In ns.
     pub user_timeout: Option<i64>,
+    /// The size of the buffer for datagrams.
+    pub receive_bytes: Option<usize>,
     pub groups: Vec<IpAddr>,
 }
 

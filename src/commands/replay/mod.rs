@@ -133,7 +133,7 @@ fn phrase(results: &Results) -> String {
     let (verdict, violated) = (results.verdict, Vec::from_iter(violated(results)).join(", "));
     match Exit::of(results) {
         _ if !violated.is_empty() => format!("{verdict} ({violated})"),
-        Exit::Valid | Exit::Violation => verdict.to_string(),
+        Exit::Valid | Exit::Violation | Exit::Interrupted => verdict.to_string(),
         exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),
     }
 }
