@@ -1,7 +1,7 @@
 //! `whitewater doctor`: prints what this machine supports, one line each, with the command that enables what is missing.
 
 use super::{
-    carry_out::{enter_world, folder, interruptible},
+    carry_out::{enter_network, folder, interruptible},
     print,
 };
 use crate::{Failure, exit::Exit};
@@ -63,14 +63,16 @@ fn system(DoctorOptions { system, variant, nodes, deterministic, out }: &DoctorO
     if let Some(missing) = missing(system.programs(), &test) {
         return Err(Failure::bad_input(missing));
     }
-    enter_world(&test)?;
+    if !deterministic {
+        enter_network(test.network)?;
+    }
     raise_open_files();
     let folder = folder(&test.out, "doctor")?;
     let run = RunDir::new(fs::canonicalize(&folder).map_err(Failure::machine)?);
     let is_wrong = Cell::new(false);
     let is_complete = interruptible(async |mut interrupt| {
         let steps = async {
-            if !test.deterministic {
+            if !deterministic {
                 Box::pin(doctor::examine(&test, system, promise::workload(&test), &run, &print, &is_wrong)).await;
             }
             if !is_wrong.get() {

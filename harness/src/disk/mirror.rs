@@ -64,7 +64,7 @@ impl Mirror {
         let shared =
             Arc::new(Shared { volume: Arc::clone(volume), watch: Watch::begin(path)?, reached: Mutex::default() });
         let mut server = Server { shared: Arc::clone(&shared), files, failure: None };
-        let server = thread::Builder::new().name("disk".to_owned()).spawn(move || {
+        let server = thread::Builder::new().name("mirror".to_owned()).spawn(move || {
             Arc::clone(&server.shared).watch.read(&mut |notice| server.serve(notice))?;
             server.failure.map_or(Ok(()), |error| Err(error.into()))
         })?;
