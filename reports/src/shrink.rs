@@ -135,9 +135,9 @@ impl ShrinkResult {
             Rate { trials: 0, .. } => String::new(),
             rate => format!("; the start: {rate}"),
         };
-        let rates = match self.run.as_ref().filter(|_| self.test.deterministic) {
-            Some(run) => format!("exact, with this seed, or by `replay {}`", quote(run)),
-            None => format!("{}{fresh}{start}", self.rate.rate),
+        let rates = match self.test.deterministic {
+            true => "exact, by the command below, or by a replay of the report's run".to_owned(),
+            false => format!("{}{fresh}{start}", self.rate.rate),
         };
         text += &format!("\n{}", beside("reproduction  ", &rates));
         let search = format!("{} trials in {}; {}", self.trials, duration_of(self.duration.0), self.ending);

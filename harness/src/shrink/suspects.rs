@@ -81,9 +81,9 @@ impl<R: TrialRunner> Search<'_, R> {
         self.go_on_from(shown);
     }
 
-    /// Returns the symptom that a candidate showed most often, if it did so more than once.
+    /// Returns the symptom that a candidate showed most often, if it did so more than once or can repeat that.
     fn shown_by(&self, place: usize) -> Option<(Symptom, Accepted)> {
-        self.suspects[place].most(&self.wanted).filter(|(_, shown)| shown.rate.shown > 1)
+        self.suspects[place].most(&self.wanted).filter(|(_, shown)| shown.rate.shown > 1 || self.is_exact)
     }
 
     /// Creates the candidates, those with the fewest faults first, without duplicates.

@@ -23,6 +23,7 @@ struct Simulated<'a> {
     /// The number of batches after which the user interrupts the search.
     patience: u32,
     batches: u32,
+    is_exact: bool,
     steps: Vec<Step>,
 }
 
@@ -30,7 +31,16 @@ impl<'a> Simulated<'a> {
     fn new(seed: u64, rate: &'a dyn Fn(&Scenario) -> f64) -> Simulated<'a> {
         let rng = Xoshiro256PlusPlus::seed_from_u64(seed);
         let overhead = Duration::from_millis(800);
-        Simulated { rate, culprits: [].into(), rng, overhead, patience: u32::MAX, batches: 0, steps: vec![] }
+        Simulated {
+            rate,
+            culprits: [].into(),
+            rng,
+            overhead,
+            patience: u32::MAX,
+            batches: 0,
+            is_exact: false,
+            steps: vec![],
+        }
     }
 
     fn shrink(&mut self, start: &Scenario, budget_s: u64) -> Option<Shrunk> {
@@ -61,6 +71,10 @@ impl TrialRunner for Simulated<'_> {
         Ok(Batch { trials, cost: self.overhead + Duration::from_nanos(scenario.time_limit_ns) })
     }
 
+    fn is_exact(&self) -> bool {
+        self.is_exact
+    }
+
     fn tell(&mut self, step: &Step) {
         self.steps.push(step.clone());
     }
@@ -70,6 +84,19 @@ impl TrialRunner for Simulated<'_> {
 fn dozen() -> Scenario {
     let times: Vec<(u64, u64)> = (0..12).map(|number| (400 + 450 * number, 600 + 480 * number)).collect();
     Scenario { time_limit_ns: 6 * SECOND, ..scene(&times) }
+}
+
+#[test]
+fn one_exact_trial_with_the_symptom_is_enough() {
+    for (seed, seen_ns) in (0..40).zip([None, Some(3 * SECOND)].into_iter().cycle()) {
+        let rate =
+            |scenario: &Scenario| if scenario.faults.iter().any(|fault| fault.random == 105) { 0.8 } else { 0.0 };
+        let mut system = Simulated { is_exact: true, culprits: [5].into(), ..Simulated::new(seed, &rate) };
+        let settings = Settings { budget: Duration::from_secs(600), side_by_side: 1, seen_ns };
+        let Ok(shrunk) = shrink(&[dozen()], &[symptom("Durability")], settings, &mut system);
+        assert!(shrunk.is_some_and(|it| rate(&it.scenario) > 0.0 && it.scenario.faults.len() < 12), "seed {seed}");
+        assert!(system.steps.iter().all(|step| step.rate.shown == u32::from(step.is_accepted)), "seed {seed}");
+    }
 }
 
 /// Returns the faults that the scenario still has, by their numbers in the start.
