@@ -264,7 +264,9 @@ impl Cluster {
     /// # Errors
     /// Returns an error if the node is running, or cannot be started.
     pub fn restart(&self, node: &str) -> Result<u32, WorldError> {
-        self.start_as(&self.current_spec(node), None)
+        // Beyond the contract, damage stays, so the node may refuse its data at any later start.
+        let may_refuse = self.test.beyond_contract && self.system.data_files().is_some() && self.has_damaged_data(node);
+        self.start_as(&self.current_spec(node), may_refuse.then_some(OwnEnd::Failed))
     }
 
     /// Starts a node as [`Cluster::restart`] does, but with damaged data, so it may fail. `has_trace` must be false for

@@ -47,6 +47,18 @@ fn faults_of_packets_clocks_and_disks_have_their_evidence_in_a_simulation() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
+fn a_wiped_node_may_refuse_its_data_at_a_later_start() {
+    let system = SmallSystem::new("").faults(&[
+        "nemesis = 'partition', nodes = ['n1'], start = '500ms', duration = '2s'",
+        "nemesis = 'disk', kind = 'wipe', nodes = ['n1'], start = '1s', duration = '300ms'",
+        "nemesis = 'kill', nodes = ['n1'], start = '2s', duration = '100ms'",
+    ]);
+    system.run("test --schedule faults.toml --beyond-contract --deterministic --time-limit 4s --rate 20 --seed 1", 1);
+    assert_eq!(system.results()["checkers"]["processes"]["verdict"], "valid");
+}
+
+#[test]
 #[ignore = "needs a sandbox and etcd"]
 fn etcd_repeats() {
     repeats("test --system etcd --nodes 3 --nemesis partition,kill,pause,power --nemesis-interval 6s --rate 20", 0);
@@ -104,7 +116,7 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
     let (_, command) = said.rsplit_once(" test ").unwrap();
     assert!(said.contains("still happens with 1 fault") && said.contains("reproduction exact"), "{said}");
     let history = |run: &str| fs::read(system.folder().join(run).join("history.jsonl")).unwrap();
-    let shrunk = said.split('`').find_map(|it| it.strip_prefix("replay ")).unwrap();
+    let shrunk = said.split(' ').find_map(|it| it.strip_suffix("/report.html")).unwrap();
     system.run(&format!("test {} --out again", command.replace("\\ ", "")), 1);
     assert!(history("again/latest") == history(shrunk));
     let said = system.replace("server.py", "lambda log: None", "").run("replay latest", 0);
