@@ -25,7 +25,6 @@ use crate::{
     text::{from_here, plural},
     write,
 };
-use harness::shell::quote;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
 
@@ -151,10 +150,6 @@ fn masthead(run: &Run, headline: &Headline) -> Markup {
                 @if let Some(command) = run.reproduce() {
                     dt { "Reproduce" }
                     dd { (explanation::command("", command)) }
-                }
-                @if let Some(command) = run.stop_command(&quote(from_here(run.dir.path())), run.first_violation()) {
-                    dt { "Look inside" }
-                    dd { (explanation::command("", &command)) }
                 }
                 @if warnings > 0 {
                     dt { "Warnings" }
