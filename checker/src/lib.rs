@@ -58,12 +58,14 @@
 //! - `durability`: the final reads of a run show every acknowledged commit.
 //! - [`raft_safety`]: the properties of Raft, checked against the traces of the nodes.
 //! - `service`: when and how well clients were served, and what the run exercised.
+//! - [`assertions`]: what the programs under test have checked themselves.
 //! - `results`: the contents of `results.json`.
 //! - [`judge`](mod@judge): runs all checkers and combines their verdicts.
 //! - [`reader`], [`synthetic`]: histories from files, and generated ones.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod access;
+pub mod assertions;
 mod durability;
 pub mod history;
 mod impossible;
@@ -108,7 +110,8 @@ pub use remark::Remark;
 pub use results::{Aftermath, Obstacles, Results};
 pub use service::{
     Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
-    Situation, Staleness, Stats, availability, coverage, is_served, outlived, performance, standstills, stats,
+    Situation, Staleness, Stats, availability, coverage, is_served, outlived, performance, protocol_coverage,
+    standstills, stats,
 };
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};

@@ -11,7 +11,7 @@ use crate::{
 pub struct Remark {
     /// A clause for the verdict line.
     pub sentence: String,
-    /// An example from the history.
+    /// An example from the history, or nothing.
     pub example: String,
     /// Whether the history has proved nothing because of it.
     pub is_decisive: bool,

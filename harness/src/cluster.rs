@@ -1,6 +1,7 @@
 //! A system under test in a [`World`].
 
 mod clock;
+mod commands;
 mod disk;
 mod leaders;
 mod members;
@@ -12,6 +13,7 @@ mod tail;
 pub(crate) use tail::Tail;
 
 use crate::{
+    assertions::{Collector, Followed, Source},
     client::Endpoint,
     disk::{NodeDisk, Wound},
     future::within,
@@ -52,6 +54,11 @@ const POLL: Duration = Duration::from_millis(10);
 /// kills all nodes.
 pub struct Cluster {
     world: Box<dyn World>,
+    /// It is dropped after the world, whose processes use its files.
+    assertions: Option<Collector>,
+    /// The files for the assertions of each node since its last start.
+    outlets: Mutex<BTreeMap<String, Vec<Arc<Followed>>>>,
+    pub(crate) activity: commands::Activity,
     system: Arc<dyn System>,
     profile: Profile,
     test: Test,
@@ -90,10 +97,10 @@ impl Cluster {
                 let pipes = Pipes::of(test).map_err(WorldError::Pipes)?;
                 let post = pipes.post().clone();
                 system.use_pipes(post.clone());
-                return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test).await;
+                return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test, run).await;
             }
         };
-        Cluster::start_in(world, None, system, test).await
+        Cluster::start_in(world, None, system, test, run).await
     }
 
     /// Starts a cluster behind proxies that run on a separate thread. The nodes write no traces.
@@ -106,7 +113,8 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::UntracedProxies(proxies), test, run).await?, None, system, test).await
+        Cluster::start_in(local::open(Wiring::UntracedProxies(proxies), test, run).await?, None, system, test, run)
+            .await
     }
 
     /// Starts a cluster whose nodes connect to each other directly, and write no traces.
@@ -114,7 +122,7 @@ impl Cluster {
     /// # Errors
     /// As for [`Cluster::start`].
     pub async fn start_direct(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test).await
+        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test, run).await
     }
 
     /// Starts a cluster in a sandbox, whatever network and faults the test names. If `has_bridge`, a kernel bridge replaces
@@ -129,7 +137,7 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test).await
+        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test, run).await
     }
 
     async fn start_in(
@@ -137,10 +145,19 @@ impl Cluster {
         post: Option<Post>,
         system: Arc<dyn System>,
         test: &Test,
+        run: &RunDir,
     ) -> Result<Cluster, WorldError> {
+        let (profile, nodes) = (Profile::of(&*system, test), [world.nodes(), world.spares()].concat());
+        let may_mount = test.network == NetworkKind::Sandbox && !test.deterministic;
+        let assertions =
+            (profile.may_assert || test.commands.is_some()).then(|| Collector::open(run, &nodes, may_mount));
+        let unwritten = |source| WorldError::File { node: nodes[0].clone(), path: run.assertions(), source };
         let mut cluster = Cluster {
             world: Box::new(world),
-            profile: Profile::of(&*system, test),
+            assertions: assertions.transpose().map_err(unwritten)?,
+            outlets: Mutex::default(),
+            activity: commands::Activity::default(),
+            profile,
             system,
             test: test.clone(),
             upgraded: Mutex::default(),
@@ -175,9 +192,17 @@ impl Cluster {
         }
         cluster.start_time = cluster.now() - start;
         cluster.prepare(limit).await?;
-        // Nodes are set up long before their power fails.
-        cluster.nodes().iter().filter_map(|node| cluster.disk(node)).for_each(NodeDisk::settle);
+        cluster.settle_disks();
         Ok(cluster)
+    }
+
+    /// Nodes are set up long before their power fails.
+    pub(crate) fn settle_disks(&self) {
+        self.nodes().iter().filter_map(|node| self.disk(node)).for_each(NodeDisk::settle);
+    }
+
+    pub(crate) fn assertions(&self) -> Option<&Collector> {
+        self.assertions.as_ref()
     }
 
     async fn prepare(&self, limit: Duration) -> Result<(), WorldError> {
@@ -298,6 +323,7 @@ impl Cluster {
 
     fn start_as(&self, spec: &NodeSpec, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.prepare_data(spec)?;
+        lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
         self.begin_setup(spec);
         let pid = self.world.start(&spec.name, commands, may_end)?;
@@ -324,6 +350,12 @@ impl Cluster {
         let main = if has_main { self.system.command(&test, spec) } else { Command::new("") };
         let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
         self.follow_clock(&spec.name, &mut commands);
+        if let Some(assertions) = &self.assertions {
+            let source = Source { node: Some(spec.name.clone()), name: spec.name.clone() };
+            let all = commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]);
+            let files = all.map(|command| assertions.direct(command, source.clone()));
+            lock(&self.outlets).entry(spec.name.clone()).or_default().extend(files);
+        }
         commands
     }
 

@@ -51,6 +51,14 @@ impl RunDir {
     pub fn simulation(&self) -> PathBuf {
         self.0.join("simulation.json")
     }
+    /// Returns the folder to which programs write their assertions.
+    pub fn assertions(&self) -> PathBuf {
+        self.0.join("assertions")
+    }
+    /// Returns the folder with the output and the notes of the commands of a workload.
+    pub fn commands(&self) -> PathBuf {
+        self.0.join("commands")
+    }
     /// Returns the path of the events of the nodes. Only the trials of a search have it.
     pub fn events(&self) -> PathBuf {
         self.0.join("events.json")

@@ -1,10 +1,12 @@
 //! The plan of a run, and of each node in it.
 
+mod commands;
 mod conventions;
 mod equipment;
 mod maelstrom;
 mod role;
 
+pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
 pub use equipment::Equipment;
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
@@ -58,6 +60,12 @@ pub struct Test {
     pub keep_data: KeepData,
     /// The name of the workload.
     pub workload: String,
+    /// The files that run in place of clients, if that is the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commands: Option<Commands>,
+    /// Whether an assertion that is never reached fails the gate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub requires_assertions: bool,
     /// The functions of the workload that the system offers. Each has to succeed, or the run proves nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub functions: Vec<String>,
@@ -307,7 +315,11 @@ impl Test {
     /// includes the start of a client program.
     pub fn give_up_after(&self) -> Duration {
         let is_known = !self.conventions().has_client_programs || self.clients.is_some();
-        if is_known { Duration::from_millis(self.operation_timeout_ms) } else { Duration::ZERO }
+        if is_known && self.commands.is_none() {
+            Duration::from_millis(self.operation_timeout_ms)
+        } else {
+            Duration::ZERO
+        }
     }
 
     /// Returns the conventions that follow from the system's settings in this test.
@@ -332,7 +344,7 @@ impl Test {
 
     /// Returns whether the harness sends requests of its own, to see whether the cluster serves.
     pub(crate) fn has_probes(&self) -> bool {
-        !self.is_idle() && self.conventions().allows_probes
+        !self.is_idle() && self.commands.is_none() && self.conventions().allows_probes
     }
 
     /// # Errors

@@ -52,10 +52,28 @@ pub(crate) fn has_ended(pid: u32) -> bool {
     states(pid).all(|state| ['Z', 'X'].contains(&state))
 }
 
+/// Returns those of these processes that are `first`, in its process group, or its descendants.
+pub(crate) fn family(first: u32, pids: Vec<u32>) -> Vec<u32> {
+    // The name of the program is in parentheses, and may contain any character.
+    let parent_and_group = |pid: u32| {
+        let status = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        let mut numbers = status.rsplit_once(") ")?.1.split(' ').skip(1).map(|number| number.parse::<u32>().ok());
+        Some((numbers.next()??, numbers.next()??))
+    };
+    let belongs = |pid: &u32| {
+        let mut line = std::iter::successors(parent_and_group(*pid), |(parent, _)| parent_and_group(*parent));
+        *pid == first || line.any(|(parent, group)| parent == first || group == first)
+    };
+    pids.into_iter().filter(belongs).collect()
+}
+
+pub(crate) fn all() -> impl Iterator<Item = u32> {
+    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+}
+
 /// Returns the processes of a process group that have not ended.
 pub(crate) fn group(id: u32) -> Vec<u32> {
-    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
+    let pids = all().map(u32::cast_signed);
     let members = pids.filter(|pid| getpgid(Some(Pid::from_raw(*pid))) == Ok(Pid::from_raw(id.cast_signed())));
     members.map(i32::cast_unsigned).filter(|pid| !has_ended(*pid)).collect()
 }

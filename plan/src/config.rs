@@ -8,7 +8,7 @@
 pub use crate::options::SpanRange;
 use crate::{TestOptions, promise, registry, toml_text};
 pub use harness::span::Span;
-use harness::{nearest, store::read_text};
+use harness::{nearest, store::read_text, test::Commands};
 use std::{collections::BTreeMap, path::Path, sync::LazyLock};
 use toml::{Table, Value};
 
@@ -23,7 +23,12 @@ pub static DEFAULTS: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
 
 /// Returns the settings of these files, with the built-in defaults for the others. A later file overrides an earlier one.
 pub(crate) fn completed<'a>(files: impl IntoIterator<Item = &'a Table>) -> Result<TestOptions, String> {
-    typed(built_in().into_iter().chain(files.into_iter().flat_map(Table::clone)).collect())
+    let mut all = built_in();
+    for file in files {
+        all.extend(file.contains_key("commands").then(|| ("workload".to_owned(), Commands::NAME.into())));
+        all.extend(file.clone());
+    }
+    typed(all)
 }
 
 /// Returns the value of a setting as written on the command line.

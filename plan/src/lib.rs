@@ -6,6 +6,7 @@ extern crate harness;
 
 pub mod bugs;
 pub mod check;
+mod commands;
 pub mod config;
 pub mod fault_words;
 pub mod maelstrom;

@@ -20,6 +20,7 @@ pub fn matrix(options: &TestOptions, times: u32) -> Result<Vec<Proposal>, String
     // Without a choice, everything is tested that the system can have.
     let workloads = match &options.workload {
         Some(names) => names.split(',').map(str::to_owned).collect(),
+        None if any.commands.is_some() => vec![any.workload.clone()],
         None => keeping(any.consistency.as_deref(), workloads_of(&*planner.system))?,
     };
     let nemeses = match (&options.schedule, &options.nemesis) {
@@ -107,7 +108,7 @@ mod tests {
         let all = slice("--seed 5", 2, "1/1").expect("a matrix");
         // `upgrade` needs a program that only the user can name, and `file-crash`, `file-damage` and `action` another
         // system. Six workloads need a client program or nodes of Maelstrom.
-        let pairs = (registry::WORKLOADS.iter().count() - 6) * (registry::nemeses().iter().count() - 4);
+        let pairs = (registry::WORKLOADS.iter().count() - 7) * (registry::nemeses().iter().count() - 4);
         assert_eq!(all.len(), 2 * pairs);
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len(), "no test comes twice");
         assert!(all[..pairs].iter().all(|(.., seed)| *seed == 5) && all[pairs..].iter().all(|(.., seed)| *seed == 6));

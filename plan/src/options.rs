@@ -34,6 +34,15 @@ pub struct TestOptions {
     /// The operations that clients perform
     #[arg(long, value_name = "NAME")]
     pub workload: Option<String>,
+    /// A folder of executable files as the workload. Their names say when they run, such as parallel_driver_write.sh
+    #[arg(long, value_name = "DIR")]
+    pub commands: Option<PathBuf>,
+
+    /// End with exit code 3 if an assertion of the programs was never reached
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
+    pub require_assertions: bool,
+
     /// The promise of the system, such as snapshot-isolation or eventual. Anomalies that it allows are counted, and are no violation
     /// [default: the strongest one]
     #[arg(long, value_name = "NAME")]
@@ -184,7 +193,7 @@ macro_rules! for_all_settings {
 }
 
 for_all_settings! {
-    system binary upgrade_to workload consistency may_lose_commits nemesis skip_faults role process schedule variant
+    system binary upgrade_to workload commands require_assertions consistency may_lose_commits nemesis skip_faults role process schedule variant
     network deterministic file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
     end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
     snapshot_bytes reads max_elections seed bug config out keep_data

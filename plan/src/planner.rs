@@ -1,14 +1,14 @@
 //! Reads all files that a test depends on once, and then plans any number of tests from them.
 
 use crate::{
-    TestOptions, config, planning::validated, reproduce, schedule::ScheduleFile, system_defaults::SystemDefaults,
-    system_file,
+    TestOptions, commands, config, planning::validated, reproduce, schedule::ScheduleFile,
+    system_defaults::SystemDefaults, system_file,
 };
 use harness::{
     nemesis::{self, PlannedFault, Targets},
     shell::quote,
     system::System,
-    test::{SystemFile, Test},
+    test::{Commands, SystemFile, Test},
 };
 use std::{
     collections::BTreeMap,
@@ -32,6 +32,15 @@ impl Planner {
     /// # Errors
     /// If a file is invalid. The error is a sentence that names the file, its line and the nearest valid choice.
     pub fn new(options: &TestOptions) -> Result<Planner, String> {
+        let mut options = options.clone();
+        if options.commands.is_some() {
+            let named = options.workload.get_or_insert_with(|| Commands::NAME.to_owned());
+            if !named.split(',').any(|name| name.trim() == Commands::NAME) {
+                return Err(format!(
+                    "--commands cannot be combined with --workload {named}: the commands are the workload"
+                ));
+            }
+        }
         let mut chosen = Vec::from_iter(options.names().map(str::to_owned));
         let drawing = ["nemesis", "skip_faults", "role", "process"].map(str::to_owned);
         if let Some(name) = drawing.iter().find(|name| options.schedule.is_some() && chosen.contains(name)) {
@@ -71,7 +80,14 @@ impl Planner {
         let seed = changes.seed.or(self.settings().seed).unwrap_or_else(random_seed);
         let variant = self.defaults.variant(changes.variant.as_deref().or(self.settings().variant.as_deref()), seed)?;
         let settings = TestOptions { seed: Some(seed), variant: variant.clone(), ..changes.clone() };
-        let mut test = validated(settings.or(&self.settings[&variant]), &*self.system, self.system_file.clone())?;
+        let mut settings = settings.or(&self.settings[&variant]);
+        if settings.workload.as_deref() == Some(Commands::NAME) {
+            // A rate that a search has drawn suits requests, and not programs.
+            let is_chosen =
+                self.chosen.iter().any(|name| name == "rate") || self.defaults.has(variant.as_deref(), "rate");
+            settings.rate = if is_chosen { self.settings[&variant].rate } else { Some(commands::RATE) };
+        }
+        let mut test = validated(settings, &*self.system, self.system_file.clone())?;
         test.reproduce = self.command(&test, &reproduce::nemeses(&test));
         Ok(test)
     }

@@ -1,7 +1,7 @@
 //! Checks the settings of a test against each other and against its system.
 
 use crate::{
-    TestOptions,
+    TestOptions, commands,
     config::{Span, SpanRange},
     promise, registry,
     system_file::{self, absolute},
@@ -13,7 +13,7 @@ use harness::{
     runner::offered,
     span::TIME_LIMIT_MAX,
     system::{Profile, System},
-    test::{ANY_READS, STALE_READS, SystemFile, Test},
+    test::{ANY_READS, Commands, NetworkKind, STALE_READS, SystemFile, Test},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
@@ -96,6 +96,21 @@ pub(crate) fn validated(
     // The rule of availability tries all majorities.
     let nodes_max = if profile.conventions.demands_service { nodes_max.min(NODES_MAX) } else { nodes_max };
     let workload = registry::WORKLOADS.find("workload", &settings.workload.expect(BUILT_IN))?;
+    let commands = match (workload == Commands::NAME, settings.commands) {
+        (false, _) if !profile.has_client => {
+            return Err(format!(
+                "the file of {} has neither [client] nor [http], so a test needs --commands",
+                system.name()
+            ));
+        }
+        (false, _) => None,
+        (true, None) => return Err("the workload commands needs a folder: name it with --commands".to_owned()),
+        (true, Some(_)) if !profile.has_addresses || settings.network == Some(NetworkKind::Proxies) => {
+            return Err("--commands needs nodes in a sandbox, where commands can reach them by their names".to_owned());
+        }
+        (true, Some(folder)) => Some(commands::read(&folder)?),
+    };
+    let network = settings.network.or(profile.network).or(commands.as_ref().map(|_| NetworkKind::Sandbox));
     let roles = system.roles();
     let other_nodes = roles.iter().filter_map(|role| role.count).fold(0, usize::saturating_add);
     if other_nodes >= NODES_MAX {
@@ -114,7 +129,9 @@ pub(crate) fn validated(
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,
         swarm: names == [registry::SWARM],
-        network: settings.network.or(profile.network).unwrap_or_default(),
+        network: network.unwrap_or_default(),
+        commands,
+        requires_assertions: settings.require_assertions,
         file_system: settings.file_system.expect(BUILT_IN),
         nodes: within("--nodes", settings.nodes.expect(BUILT_IN), 1, nodes_max - other_nodes)? + other_nodes,
         concurrency: within("--concurrency", settings.concurrency.expect(BUILT_IN), 1, CONCURRENCY_MAX)?,

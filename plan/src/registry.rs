@@ -73,6 +73,7 @@ pub const WORKLOADS: Names = names(&[
     ("g-set", "for nodes of Maelstrom: the same as `broadcast`, with other requests"),
     ("g-counter", "for nodes of Maelstrom: add to one counter at any node; every node has to end with the sum"),
     ("pn-counter", "the same, with negative numbers"),
+    ("commands", "start the files of the folder that --commands names; none may fail by itself"),
 ]);
 
 pub const CHECKERS: Names = names(&[
@@ -102,6 +103,9 @@ pub const CHECKERS: Names = names(&[
     ("message-log", "each offset has one message, none is lost, doubled or skipped, and committed offsets hide none"),
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
+    ("commands", "no file of --commands fails by itself"),
+    ("assertions", "no assertion of a node or a command fails"),
+    ("reached", "with --require-assertions, each assertion is reached (exit code 3 if not)"),
     ("protocol", "each line that a node of Maelstrom prints is a message"),
     ("answers", "in a run as Maelstrom, each type of request succeeds at least once, and `echo` always"),
     ("limits", "a node of Maelstrom keeps the limits for availability, messages and latency (exit code 3 if not)"),
@@ -302,6 +306,7 @@ pub fn workload(name: &str, test: &Test) -> Option<Box<dyn Workload>> {
         "pn-counter" => Some(Box::new(workloads::Sum { may_fall: true, recovery })),
         // As in Maelstrom, logs are polled for the whole time once more after the wait.
         "kafka" => Some(Box::new(workloads::Kafka { recovery: whole_recovery })),
+        "commands" => Some(Box::new(workloads::CommandFiles(test.commands.clone()?))),
         "echo" => Some(Box::new(workloads::Echo)),
         _ => None,
     }
@@ -318,11 +323,11 @@ mod tests {
 
     #[test]
     fn every_name_has_its_constructor() {
+        let commands = Some(harness::test::Commands { folder: "/".into(), names: Vec::new() });
+        let test = Test { commands, ..Test::example() };
         assert!(SYSTEMS.iter().all(|(name, _)| system(name).is_some_and(|system| system.name() == name)));
         assert!(
-            WORKLOADS
-                .iter()
-                .all(|(name, _)| workload(name, &Test::example()).is_some_and(|workload| workload.name() == name))
+            WORKLOADS.iter().all(|(name, _)| workload(name, &test).is_some_and(|workload| workload.name() == name))
         );
     }
 

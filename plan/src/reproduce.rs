@@ -44,6 +44,7 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
     let drawn = |name: &Option<String>| name.clone().filter(|_| !faults.starts_with("--schedule")).unwrap_or_default();
     let settings = [
         ("system", system),
+        ("commands", test.commands.as_ref().map(|it| it.folder.display().to_string()).unwrap_or_default()),
         ("variant", test.variant.clone().unwrap_or_default()),
         ("role", drawn(&test.role)),
         ("process", drawn(&test.process)),
@@ -74,6 +75,7 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
         ("may_lose_commits", test.may_lose_commits.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),
+        ("require_assertions", test.requires_assertions.to_string()),
         ("fail_fast", test.fail_fast.to_string()),
     ];
     let is_needed = |(name, value): &(&str, String)| {

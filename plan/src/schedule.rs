@@ -79,6 +79,7 @@ pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32))
     let mut options = TestOptions::parse(command.split_once(" test ").map_or("", |(_, options)| options))?;
     // The file is meant to be kept beside the system's own.
     options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
+    options.commands = options.commands.map(|folder| from_here(&folder).to_owned());
     let settings = Table::try_from(&options).map(|settings| Table::from_iter([(SETTINGS.to_owned(), settings.into())]));
     let schedule = Schedule { epoch: None, ..Schedule::of(0, &round.faults, &BTreeMap::new()) };
     let printable = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));

@@ -72,7 +72,8 @@ impl VariantPlanner {
         };
         let reads_anywhere = Profile::of(&*system, &usual).offers_any_reads;
         let is_promised = |reads| reads == ReadConsistency::Leader || reads_anywhere;
-        let workloads = match named.or((!search::Planner::is_free(&self, "workload")).then_some(&usual.workload)) {
+        let is_fixed = !search::Planner::is_free(&self, "workload") || usual.commands.is_some();
+        let workloads = match named.or(is_fixed.then_some(&usual.workload)) {
             Some(names) => {
                 names.split(',').map(|name| reads(name).map(|_| name.trim().to_owned())).collect::<Result<_, _>>()?
             }

@@ -12,6 +12,8 @@ use toml::Table;
 
 /// The settings for which a file can have no default: they decide where the file and its runs are.
 const NOT_IN_FILE: [&str; 2] = ["system", "out"];
+/// The defaults of a machine on which only commands run.
+const WITHOUT_SERVER: &str = "nodes = 1\nnemesis = 'kill,power'";
 const VARIANT: &str = "variant";
 /// The time between two faults for nodes of Maelstrom that state no fail-over, for which a fault could wait.
 const NEMESIS_INTERVAL: &str = "10s";
@@ -22,6 +24,7 @@ pub struct SystemDefaults {
     test: Table,
     variants: BTreeMap<String, Variant>,
     maelstrom: Option<Maelstrom>,
+    node: Table,
 }
 
 #[derive(Default, Deserialize)]
@@ -36,11 +39,18 @@ impl SystemDefaults {
     /// # Errors
     /// If a setting is unknown or has a wrong value. The error names the line.
     pub fn of(file: Option<&SystemFile>) -> Result<SystemDefaults, String> {
-        let Some(SystemFile { text, .. }) = file else { return Ok(SystemDefaults::default()) };
+        let Some(SystemFile { text, path }) = file else { return Ok(SystemDefaults::default()) };
         let mut defaults: SystemDefaults = toml_text::parse(text)?;
         if let Some(nodes) = &defaults.maelstrom {
             nodes.check().map_err(|(field, sentence)| toml_text::at(text, &["maelstrom", field], &sentence))?;
             defaults.test = of_maelstrom(nodes).into_iter().chain(defaults.test).collect();
+        } else if !defaults.node.contains_key("command") {
+            defaults.test = toml_text::parse::<Table>(WITHOUT_SERVER)?.into_iter().chain(defaults.test).collect();
+        }
+        for table in defaults.variants.values_mut().map(|variant| &mut variant.test).chain([&mut defaults.test]) {
+            if let Some(toml::Value::String(folder)) = table.get_mut("commands") {
+                *folder = path.with_file_name(&folder).display().to_string();
+            }
         }
         let of_variants =
             defaults.variants.iter().map(|(name, variant)| (vec!["variants", name, "test"], &variant.test));

@@ -6,7 +6,7 @@ use crate::{
     wrap::NO_BREAK,
 };
 use harness::{
-    checker::{Aftermath, Availability, Gap, Situation, Stats},
+    checker::{Aftermath, Availability, Gap, Situation, Stats, assertions},
     history::event_number,
     net::ProxyCost,
 };
@@ -69,7 +69,11 @@ pub fn recovery(outages: &Outages) -> String {
 
 /// Returns the situations that occurred, with their frequencies, and those that never occurred.
 pub fn coverage(situations: &[Situation]) -> (String, String) {
-    let (seen, unseen): (Vec<_>, Vec<_>) = situations.iter().partition(|situation| situation.count > 0);
+    // There may be thousands of assertions. The verdict names some that were not reached, and the report lists all.
+    let (seen, unseen): (Vec<_>, Vec<_>) = situations
+        .iter()
+        .filter(|it| !it.name.starts_with(assertions::SITUATION))
+        .partition(|situation| situation.count > 0);
     // There are many situations for each kind of fault. Those that occurred are listed only in the report.
     let is_short = |situation: &&&Situation| !situation.name.contains(" under ") && !situation.name.contains(" edge ");
     let seen = seen.iter().filter(is_short).map(|situation| format!("{} {}×", situation.name, count(situation.count)));

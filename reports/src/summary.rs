@@ -96,7 +96,9 @@ impl Text {
         self.row("left broken", &left_broken(results.aftermath.as_ref()));
         self.row("operations", &operations(&results.stats));
         self.row("availability", &availability(&results.availability));
-        self.row("recovery", &recovery(&Outages::of(results)));
+        if !results.availability.windows.is_empty() {
+            self.row("recovery", &recovery(&Outages::of(results)));
+        }
         let (seen, unseen) = coverage(&results.coverage);
         self.row("seen", &seen);
         self.row("not seen", &unseen);

@@ -18,6 +18,9 @@ pub struct DoctorOptions {
     /// The variant of the system's settings, as for `test`
     #[arg(long, value_name = "NAME", requires = "system")]
     pub variant: Option<String>,
+    /// A folder of commands to try, as for `test`
+    #[arg(long, value_name = "DIR", requires = "system")]
+    pub commands: Option<PathBuf>,
     /// The number of nodes, as for `test`
     #[arg(long, value_name = "N", requires = "system")]
     pub nodes: Option<usize>,
@@ -46,12 +49,15 @@ fn machine() -> Result<Exit, Failure> {
     Ok(if checks.iter().all(|(_, is_allowed)| is_allowed.is_ok()) { Exit::Valid } else { Exit::Trouble })
 }
 
-fn system(DoctorOptions { system, variant, nodes, deterministic, out }: &DoctorOptions) -> Result<Exit, Failure> {
+fn system(
+    DoctorOptions { system, variant, commands, nodes, deterministic, out }: &DoctorOptions,
+) -> Result<Exit, Failure> {
     let (system, variant, out, nemesis) =
         (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
     let options = TestOptions {
         system,
         variant,
+        commands: commands.clone(),
         nodes: *nodes,
         deterministic: *deterministic,
         out,

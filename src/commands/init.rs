@@ -8,13 +8,14 @@ use std::{
     fmt::Write as _,
     fs,
     io::Write as _,
+    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
 };
 
 /// Options of `init`.
 #[derive(Debug, clap::Args)]
 pub struct InitOptions {
-    /// The example: postgres, mongodb, rabbitmq, pysyncobj or galera. Any other single word is the folder for the small
+    /// The example: postgres, mongodb, rabbitmq, pysyncobj, galera, hashicorp-raft or sqlite. Any other single word is the folder for the small
     /// example mykv, which is the default
     #[arg(value_name = "NAME")]
     pub name: Option<PathBuf>,
@@ -51,6 +52,8 @@ enum Preparation {
     Packages(&'static str),
     /// Runs a command, in which each word that begins with `./` is a path in the user's folder.
     Command(&'static str),
+    /// Installs packages, and then runs a command.
+    Both(&'static str, &'static str),
 }
 
 struct Example {
@@ -123,6 +126,46 @@ const REAL_SYSTEMS: &[Example] = &[
         files: &[client("client.py", text!("galera/client.py"))],
         preparation: Some(Preparation::Packages("mariadb-server galera-4 rsync python3-pymysql")),
     },
+    Example {
+        name: "hashicorp-raft",
+        system: text!("hashicorp-raft/hashicorp-raft.toml"),
+        files: &[File {
+            path: "server.go",
+            text: text!("hashicorp-raft/server.go"),
+            purpose: "is a server on the library",
+        }],
+        preparation: Some(Preparation::Both(
+            "golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev",
+            "GO111MODULE=off GOPATH=/usr/share/gocode go build -o ./server ./server.go",
+        )),
+    },
+    Example {
+        name: "sqlite",
+        system: text!("sqlite/sqlite.toml"),
+        files: &[
+            File {
+                path: "commands/helper_db.py",
+                text: text!("sqlite/commands/helper_db.py"),
+                purpose: "opens the database",
+            },
+            File {
+                path: "commands/first_create.py",
+                text: text!("sqlite/commands/first_create.py"),
+                purpose: "creates a table",
+            },
+            File {
+                path: "commands/parallel_driver_insert.py",
+                text: text!("sqlite/commands/parallel_driver_insert.py"),
+                purpose: "inserts rows under faults",
+            },
+            File {
+                path: "commands/eventually_check.py",
+                text: text!("sqlite/commands/eventually_check.py"),
+                purpose: "looks for each committed row",
+            },
+        ],
+        preparation: None,
+    },
 ];
 
 /// The client that `examples/mykv/mykv.toml` names.
@@ -173,6 +216,9 @@ impl Preparation {
                 let sudo = if nix::unistd::geteuid().is_root() { "" } else { "sudo " };
                 format!("{sudo}apt-get install {names}")
             }
+            Preparation::Both(names, command) => {
+                [Preparation::Packages(names), Preparation::Command(command)].map(|step| step.line(folder)).join("\n")
+            }
             Preparation::Command(command) => {
                 let word =
                     |word: &str| word.strip_prefix("./").map_or(word.to_owned(), |path| quote(folder.join(path)));
@@ -213,7 +259,7 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
         }
         None => (example.system.to_owned(), &[][..], example.preparation),
         Some(_) => {
-            return Err(Failure::bad_input(format!("--client is only for mykv; the client of {name} is in Python")));
+            return Err(Failure::bad_input(format!("--client is only for mykv, and not for {name}")));
         }
     };
     let system_path = folder.join(format!("{name}.toml"));
@@ -226,8 +272,10 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
         return Err(Failure::bad_input(format!("{} exists already; name another folder", path.display())));
     }
     for (path, text, _) in &files {
-        let written = fs::create_dir_all(path.parent().unwrap_or(folder))
-            .and_then(|()| fs::File::create_new(path)?.write_all(text.as_bytes()));
+        let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
+        let written = fs::create_dir_all(path.parent().unwrap_or(folder)).and_then(|()| {
+            fs::File::options().write(true).create_new(true).mode(mode).open(path)?.write_all(text.as_bytes())
+        });
         written.map_err(|error| Failure::bad_input(format!("{}: {error}", path.display())))?;
     }
 

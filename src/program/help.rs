@@ -91,7 +91,10 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "bug",
         ],
     ),
-    ("Limits", &["operation_timeout", "fail_fast", "recovery", "max_elections", "may_lose_commits"]),
+    (
+        "Limits",
+        &["operation_timeout", "fail_fast", "recovery", "max_elections", "require_assertions", "may_lose_commits"],
+    ),
     ("Settings and results", &["config", "out", "keep_data", "format"]),
 ];
 

@@ -41,6 +41,7 @@ fn each_real_system_is_written_whole_and_accepted_in_each_variant() {
         ("rabbitmq", "apt-get install rabbitmq-server "),
         ("pysyncobj", "./env/bin/pip install pysyncobj=="),
         ("galera", "apt-get install mariadb-server "),
+        ("hashicorp-raft", "go build -o ./server "),
     ] {
         let folder = crate::folder();
         let said = init(folder.path(), &[name]);
@@ -49,7 +50,8 @@ fn each_real_system_is_written_whole_and_accepted_in_each_variant() {
         assert!(places[0].is_some() && places.is_sorted(), "{said}");
 
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples").join(name);
-        let sources = names_in(&source).into_iter().filter(|file| file.ends_with(".py") || file.ends_with(".toml"));
+        let sources =
+            names_in(&source).into_iter().filter(|file| [".py", ".go", ".toml"].iter().any(|end| file.ends_with(end)));
         assert_eq!(names_in(folder.path()), sources.collect());
 
         let system = folder.path().join(format!("{name}.toml"));
@@ -179,4 +181,14 @@ fn postgres_without_synchronous_commit_loses_commits() {
     let output = run(&format!("test --system {} --rate 500 --time-limit 8s --seed 2", system.display()), &out);
     assert_exit(&output, 1);
     assert_eq!(results(&latest(&out))["checkers"]["durability"]["verdict"], "invalid");
+}
+
+#[test]
+#[ignore = "needs a sandbox and etcd"]
+fn the_gateway_of_etcd_is_linearizable_unless_reads_are_serializable() {
+    let test =
+        "test --system examples/etcd-gateway.toml --deterministic --rate 30 --time-limit 12s --fail-fast --seed 1";
+    let out = crate::folder();
+    assert_exit(&run(test, out.path()), 0);
+    assert_exit(&run(&format!("{test} --variant serializable"), out.path()), 1);
 }

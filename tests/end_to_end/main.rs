@@ -3,6 +3,8 @@
 mod acceptance;
 mod aftermath;
 mod answers;
+#[cfg(target_arch = "x86_64")]
+mod assertions;
 mod bad_input;
 mod bench;
 mod black_box;
@@ -12,6 +14,8 @@ mod clients;
 #[cfg(target_arch = "x86_64")]
 mod clocks;
 mod comebacks;
+#[cfg(target_arch = "x86_64")]
+mod commands;
 mod compare;
 mod described_system;
 mod descriptions;

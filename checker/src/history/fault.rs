@@ -2,7 +2,7 @@
 
 use super::Processes;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, fmt};
+use std::{collections::BTreeMap, fmt, ops::RangeInclusive};
 
 /// A fault: its targets, its duration, and the evidence that it took effect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -52,6 +52,22 @@ impl Fault {
     /// Returns when the fault began and ended, or `None` if it never began. One that was not healed ends at `u64::MAX`.
     pub(crate) fn period(&self) -> Option<(u64, u64)> {
         Some((self.started?, self.healed.unwrap_or(u64::MAX)))
+    }
+
+    /// Returns a sentence that names the faults in force during a period, or else the last one before it.
+    pub fn around(faults: &[Fault], period: RangeInclusive<u64>) -> String {
+        let name = |fault: &Fault| match fault.summary.starts_with(&fault.nemesis) {
+            true => fault.summary.clone(),
+            false => format!("{} {}", fault.nemesis, fault.summary),
+        };
+        let begun = || faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= *period.end()));
+        let in_force =
+            Vec::from_iter(begun().filter(|it| it.healed.is_none_or(|end| end >= *period.start())).map(name));
+        match begun().max_by_key(|fault| fault.healed) {
+            None => "No fault had begun.".to_owned(),
+            Some(last) if in_force.is_empty() => format!("No fault was in force; the last one was: {}.", name(last)),
+            Some(_) => format!("Faults at that time: {}.", in_force.join("; ")),
+        }
     }
 
     pub(crate) fn is_in_force(&self, time: u64) -> bool {

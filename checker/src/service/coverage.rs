@@ -26,11 +26,17 @@ pub const SURVIVAL: &str = "data survived a fault";
 /// Counts all situations: first those in the traces, if there are any, then those of operations, overall and under each
 /// kind of fault.
 pub fn coverage(record: &Record) -> Vec<Situation> {
+    let mut situations = protocol_coverage(record);
+    clients(record, &mut situations);
+    situations
+}
+
+/// Counts only the situations in the traces.
+pub fn protocol_coverage(record: &Record) -> Vec<Situation> {
     let mut situations = Vec::new();
     if !record.traces.is_empty() {
         protocol(record, &mut situations);
     }
-    clients(record, &mut situations);
     situations
 }
 

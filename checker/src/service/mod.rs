@@ -15,7 +15,7 @@ mod survival;
 pub use availability::{Availability, AvailabilityWindow, Gap, Recovery, availability, is_served};
 pub use availability_rule::AvailabilityRule;
 pub use coverage::SURVIVAL;
-pub use coverage::{Situation, coverage};
+pub use coverage::{Situation, coverage, protocol_coverage};
 pub use elections::ElectionsRule;
 pub use performance::{Performance, performance};
 pub use staleness::Staleness;
@@ -26,5 +26,8 @@ pub use survival::outlived;
 /// The name of the result for the limits that the file of a Maelstrom node states.
 pub const LIMITS: &str = "limits";
 
+/// The name of the gate that every assertion was reached.
+pub const REACHED: &str = "reached";
+
 /// The names of the checkers that enforce a gate: a system that misses it is safe, but not good enough.
-pub const GATES: [&str; 3] = [availability_rule::NAME, elections::NAME, LIMITS];
+pub const GATES: [&str; 4] = [availability_rule::NAME, elections::NAME, LIMITS, REACHED];

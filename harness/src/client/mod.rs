@@ -57,7 +57,7 @@ pub struct Answer {
 
 impl Answer {
     /// Creates the answer of a node to an operation whose call has had this result.
-    fn of(result: Result<Completion, CallError>, operation: &Invocation, node: String) -> Answer {
+    pub(crate) fn of(result: Result<Completion, CallError>, operation: &Invocation, node: String) -> Answer {
         let is_unavailable = result.as_ref().is_err_and(CallError::is_unavailable);
         let completion = result.unwrap_or_else(|error| Completion::error(operation.value.clone(), &error));
         Answer { node, completion, is_unavailable }

@@ -32,6 +32,7 @@ pub use file_system::FileSystem;
 pub use loss::Loss;
 pub use node_disk::NodeDisk;
 pub use server::DEVICE;
+pub(crate) use server::serve;
 pub use step::{DiskAction, DiskStep, is_meant};
 pub use unsynced::Unsynced;
 pub(crate) use usage::{DiskError, refusal};

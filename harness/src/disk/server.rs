@@ -35,13 +35,17 @@ const TTL: Duration = Duration::from_secs(3600);
 const THREADS: usize = 2;
 
 pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundSession> {
+    serve(Server(Arc::clone(volume)), path, THREADS)
+}
+
+pub(crate) fn serve(system: impl Filesystem, path: &Path, threads: usize) -> io::Result<BackgroundSession> {
     map_buffers_lazily();
     let mut config = Config::default();
     config.mount_options = vec![MountOption::FSName("whitewater".to_owned()), MountOption::DefaultPermissions];
     // A node that root has started may become another user.
     config.acl = fuser::SessionACL::All;
-    config.n_threads = Some(THREADS);
-    fuser::spawn_mount(Server(Arc::clone(volume)), path, &config)
+    config.n_threads = Some(threads);
+    fuser::spawn_mount(system, path, &config)
 }
 
 /// Each thread of a mount has a buffer of 16 MiB, and uses little of it. After the first one is freed, glibc would take the

@@ -1,5 +1,6 @@
 //! Tries whether a machine supports tests, and whether a system works as it is described.
 
+mod commands;
 mod determinism;
 mod keys;
 mod operations;

@@ -59,13 +59,19 @@ fn rounded(time: Duration) -> String {
 pub async fn examine(
     test: &Test,
     system: Arc<dyn System>,
-    usual: Option<Box<dyn Workload>>,
+    mut usual: Option<Box<dyn Workload>>,
     run: &RunDir,
     print: &dyn Fn(&str),
     is_wrong: &Cell<bool>,
 ) {
     let lines = &Lines { print, is_wrong };
     let (kinds, parts) = operations::offered(|data, function| system.offers(data, function));
+    if let Some(workload) = usual.take_if(|_| test.commands.is_some()) {
+        lines.say("commands", super::commands::try_all(test, Arc::clone(&system), workload, run).await);
+        if kinds.is_empty() {
+            return;
+        }
+    }
     let usual = usual.map(|workload| offered(workload, &*system).map(|it| it.data()));
     let Some(data) = usual.clone().and_then(Result::ok).or(kinds.first().map(|(_, data, _)| *data)) else {
         lines.say("operations", Err("they are not enough for any workload".to_owned()));

@@ -70,7 +70,8 @@ impl Need {
     fn is_met(self, system: &dyn System, is_in_sandbox: bool, has_new_program: bool) -> bool {
         let has = |part| system.inner_faults().is_some_and(|faults: &dyn InnerFaults| faults.has(part));
         match self {
-            Need::Processes | Need::ClientLinks => true,
+            Need::Processes => true,
+            Need::ClientLinks => Profile::flags_of(system).has_server,
             Need::NewProgram => has_new_program,
             Need::Links => Profile::flags_of(system).has_links,
             Need::Members => system.membership().is_some(),

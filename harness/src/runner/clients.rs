@@ -72,7 +72,7 @@ pub struct Counts {
 }
 
 impl Counts {
-    fn add(&self, outcome: Outcome) {
+    pub(super) fn add(&self, outcome: Outcome) {
         let count = match outcome {
             Outcome::Ok => &self.ok,
             Outcome::Fail => &self.fail,
@@ -160,8 +160,11 @@ impl Clients {
         let stays = stays || client.keeps_home();
         // The home moves on by one node with each successor, so it is the same again after as many as there are homes.
         let step = self.concurrency * if stays { homes } else { 1 };
-        // The function of the first refusal since the last success of that function. A follower may serve only reads.
-        let mut refused: Option<(String, Instant)> = None;
+        // The function of the first refusal since the last success of that function, with its time and the number of all
+        // successes until then. A follower may serve only reads.
+        let mut refused: Option<(String, Instant, u64)> = None;
+        // While no node serves, the clients that stay and one more look for one. The others would start programs in vain.
+        let waits_for_others = !redirects && process % self.concurrency > homes;
         loop {
             tokio::select! {
                 biased;
@@ -173,15 +176,16 @@ impl Clients {
             let (event, is_unavailable) = self.call(&mut *client, process, &invocation, timeout).await?;
             shift.generator().complete(&event);
             if is_unavailable {
-                refused.get_or_insert_with(|| (invocation.f.clone(), Instant::now()));
+                refused.get_or_insert_with(|| (invocation.f.clone(), Instant::now(), self.counts.read().0));
             } else if event.error.as_deref().is_none_or(|error| error == MISMATCH) {
-                refused.take_if(|(function, _)| *function == invocation.f);
+                refused.take_if(|(function, ..)| *function == invocation.f);
             }
             let is_stuck =
-                is_unavailable && refused.as_ref().is_some_and(|(_, since)| since.elapsed() > self.timeouts[1]);
+                is_unavailable && refused.as_ref().is_some_and(|(_, since, _)| since.elapsed() > self.timeouts[1]);
+            let is_vain = waits_for_others && refused.as_ref().is_some_and(|it| it.2 == self.counts.read().0);
             // After an unknown outcome, the operation may still be running, and a process runs only one at a time. A
             // program cannot turn to another node, and takes long to start, so it is replaced only after many refusals.
-            if event.kind == EventType::Info || is_stuck && !stays && !client.moves_on() {
+            if event.kind == EventType::Info || is_stuck && !stays && !is_vain && !client.moves_on() {
                 process += step;
                 (client, refused) = (self.client(process), None);
             } else if is_unavailable && stays && client.moves_on() {

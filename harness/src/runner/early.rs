@@ -12,7 +12,7 @@ use crate::{
     nemesis::Schedule,
     store::RunDir,
     system::Profile,
-    test::Test,
+    test::{Commands, Test},
     workload::Workload,
 };
 use std::{fs, path::PathBuf};
@@ -31,7 +31,8 @@ impl Early {
     /// Creates a check for a run of this test.
     pub(super) fn new(test: &Test, run: &RunDir, workload: &dyn Workload, profile: &Profile) -> Early {
         let mut checkers = workload.checkers();
-        let names = [Linearizability::default().name(), Sequential::NAME, Eventual::NAME, AtLeastOnce::NAME];
+        let names =
+            [Linearizability::default().name(), Sequential::NAME, Eventual::NAME, AtLeastOnce::NAME, Commands::NAME];
         checkers.retain(|checker| names.contains(&checker.name()));
         Early { traces: profile.has_trace.then(|| Traces::of(test, run)), checkers, schedule: run.schedule() }
     }

@@ -2,7 +2,7 @@
 
 use crate::{
     checker::{
-        CheckResult, Obstacles, Verdict, Violation,
+        CheckResult, Obstacles, Verdict, Violation, assertions,
         judge::{is_gate, is_judged, is_trouble},
     },
     exit::Exit,
@@ -115,7 +115,16 @@ fn lack(findings: &Findings<'_>) -> Option<String> {
         return Some("no operation succeeded: nothing was tested".to_string());
     }
     // The harness's checks of itself, and the fact that no node crashed, say nothing about the behaviour of the nodes.
-    let besides = [RECORD, PROCESSES, NETWORK, super::logs::LOGS, OWN_CHECK, super::traffic::PROTOCOL];
+    let besides = [
+        RECORD,
+        PROCESSES,
+        NETWORK,
+        super::logs::LOGS,
+        OWN_CHECK,
+        super::traffic::PROTOCOL,
+        assertions::NAME,
+        assertions::GATE,
+    ];
     let others = findings.checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
     let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
     let judges = if others.is_empty() { gates } else { others };

@@ -1,7 +1,7 @@
 //! Computes the results of a run from its recorded events.
 
 use super::{
-    Clock,
+    Clock, assertions, commands,
     exit::{Findings, NETWORK, OWN_CHECK, PROCESSES, RECORD, exit_code, obstacles},
     fail_over::{self, Leaders},
     logs::{self, LOGS},
@@ -15,6 +15,7 @@ use super::{
     watch::Scans,
 };
 use crate::{
+    assertions::Assertions,
     checker::{
         self, Aftermath, AvailabilityRule, Budget, CheckResult, Checker, ElectionsRule, NodeTrace, Record, Remark,
         Results, Situation, Verdict, Violation, Witness, judge::is_gate, raft_safety,
@@ -74,6 +75,7 @@ pub(super) struct Facts {
     /// `None` if the system does not report its leader.
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
+    pub(super) assertions: Assertions,
     pub(super) log_rules: LogRules,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
@@ -90,7 +92,8 @@ pub(super) struct Facts {
 /// Returns all checkers for a run of this test with this workload. `untraced` is the run if its nodes write no traces.
 pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&RunDir>) -> Vec<Box<dyn Checker>> {
     let mut checkers = workload.checkers();
-    if test.demands_service() {
+    // Only a command knows whether the system has served it.
+    if test.demands_service() && test.commands.is_none() {
         checkers.push(Box::new(AvailabilityRule));
     }
     if let Some(most) = test.elections_max {
@@ -106,6 +109,14 @@ pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&R
 /// Judges a run. This can take long, so it must not be called on an async thread.
 pub(super) fn judge(mut facts: Facts) -> Results {
     let (traces, safety) = traces(&facts.sources, facts.profile.has_trace, &mut facts.warnings);
+    let commands = facts.sources.test.commands.clone();
+    if commands.is_some() {
+        commands::discount_idle_faults(
+            &mut facts.progress.faults,
+            &facts.recorded.operations,
+            facts.profile.has_server,
+        );
+    }
     let mut record = Record {
         defect: facts.recorded.error.as_ref().map(ToString::to_string),
         faults: facts.progress.faults.clone(),
@@ -138,6 +149,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, &mut facts.warnings);
     results.extend(logs.map(|result| (LOGS.to_owned(), result)));
     results.extend(facts.progress.own_check.take().map(|result| (OWN_CHECK.to_owned(), result)));
+    let asserted = assertions::judge(&facts.assertions, &record, facts.sources.test.requires_assertions, &mut results);
+    let unreached = asserted.iter().filter(|it| it.count == 0 && !facts.sources.test.requires_assertions);
+    facts.progress.remarks.extend(checker::assertions::gap(unreached.map(|it| it.name.as_str())));
     results.insert(NETWORK.to_string(), network);
     if let Some(traffic) = &facts.traffic {
         let is_whole = !facts.interrupted && facts.trouble.is_none() && facts.exits.is_empty();
@@ -150,7 +164,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let (are_named, demands_service) = (facts.are_named, facts.sources.test.demands_service());
     let needed = match (facts.are_scheduled, are_named) {
         // No other node can serve in place of one that is down.
-        _ if !facts.profile.has_links || !demands_service => Service::Ever,
+        _ if !facts.profile.has_links || !demands_service || commands.is_some() => Service::Ever,
         (true, _) => Service::Ever,
         (false, true) => Service::DuringEach,
         (false, false) => Service::DuringAny,
@@ -182,7 +196,15 @@ pub(super) fn judge(mut facts: Facts) -> Results {
             .find(|(_, is_decisive)| *is_decisive);
     }
     let obstacles = obstacles(&findings, gap.map(|(sentence, _)| sentence));
-    let mut coverage = checker::coverage(&record);
+    let availability =
+        if commands.is_none() { checker::availability(&record, AVAILABILITY_WINDOW) } else { Default::default() };
+    let mut coverage = match &commands {
+        Some(commands) => {
+            [checker::protocol_coverage(&record), commands::situations(commands, &record.operations)].concat()
+        }
+        None => checker::coverage(&record),
+    };
+    coverage.extend(asserted);
     if let Some(leaders) = facts.leaders.as_ref().filter(|_| !facts.profile.has_trace && record.nodes.len() > 1) {
         coverage.splice(0..0, leaders.situations(&record.faults));
     }
@@ -202,7 +224,11 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let stats = checker::stats(&record);
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
-    facts.warnings.extend(slow(facts.sources.test.rate.filter(|_| !is_cut_short), &stats, &record.operations));
+    facts.warnings.extend(slow(
+        facts.sources.test.rate.filter(|_| !is_cut_short && commands.is_none()),
+        &stats,
+        &record.operations,
+    ));
     facts.warnings.extend(nemesis::warnings(&record.faults));
     facts.warnings.extend(announced(&record.stops));
     facts.warnings.extend(forgetful(&coverage).filter(|_| verdict != Verdict::Invalid));
@@ -214,7 +240,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         obstacles,
         checkers: results,
         stats,
-        availability: checker::availability(&record, AVAILABILITY_WINDOW),
+        availability,
         performance: Some(checker::performance(&record)),
         coverage,
         faults: facts.progress.faults,
@@ -246,7 +272,7 @@ fn qualify(
     }
     for remark in of_checkers {
         gaps.push((remark.sentence, remark.is_decisive));
-        facts.warnings.push(remark.example);
+        facts.warnings.extend(Some(remark.example).filter(|example| !example.is_empty()));
     }
     let missing =
         fail_over::missing(&facts.sources.test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);

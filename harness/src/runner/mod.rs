@@ -4,9 +4,11 @@
 //!
 //! The verdict is saved before the cluster is stopped, so that an error during the stop cannot lose it.
 
+mod assertions;
 mod clients;
 mod clock;
 mod comeback;
+mod commands;
 mod disks;
 mod early;
 mod event;

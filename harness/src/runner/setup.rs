@@ -23,7 +23,8 @@ pub enum NotUp {
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
 pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
-    if !cluster.test().has_probes() {
+    let needs_leader = cluster.test().commands.is_some() && cluster.profile().names_leader;
+    if !cluster.test().has_probes() && !needs_leader {
         return Ok(());
     }
     if !cluster.profile().names_leader {

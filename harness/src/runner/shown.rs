@@ -57,6 +57,10 @@ pub fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
 /// The same for a run of this test. It has also proved nothing if a function of its workload never succeeded, however
 /// seldom it was tried.
 pub fn untested_operations(record: &Record, test: &Test) -> Vec<(String, bool)> {
+    if test.commands.is_some() {
+        // Their checker knows which of them are needed.
+        return Vec::new();
+    }
     let is_strict = test.conventions().needs_each_function;
     without_success(record, if test.rate == Some(0.0) { &[] } else { &test.functions }, is_strict)
 }

@@ -7,7 +7,12 @@ use crate::{
     nemesis::{Event, Sighting},
     pattern::constant_part,
 };
-use std::{collections::BTreeSet, convert::Infallible, future::pending, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+    future::pending,
+    time::Duration,
+};
 
 const INTERVAL: Duration = Duration::from_millis(50);
 /// The greatest number of sightings in a run, and of lines that are read from a node in one interval.
@@ -22,6 +27,7 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
     let mut nodes: Vec<_> =
         cluster.nodes().iter().map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.pid(node))).collect();
     let (mut leader, mut in_force, mut noted) = (None, Vec::new(), BTreeSet::new());
+    let mut reached = BTreeMap::new();
     loop {
         let before = std::mem::replace(&mut leader, cluster.leaders().pop().map(|(_, leader)| leader));
         if std::mem::replace(&mut in_force, log.in_force()) != in_force {
@@ -37,6 +43,14 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
             // An indented line continues a message, as those of a stack trace do.
             let messages = lines.lines().filter(|line| !line.starts_with(char::is_whitespace));
             events.extend(messages.take(LINES_MAX).filter_map(constant_part).map(Event::Line));
+            if let Some(all) = cluster.assertions() {
+                for (message, count) in
+                    all.so_far().reached(node).filter(|(it, count)| *count > 0 && !it.trim().is_empty())
+                {
+                    let event = Event::Assertion(message.to_owned());
+                    events.extend((reached.insert((*node, event.clone()), count) != Some(count)).then_some(event));
+                }
+            }
             let (pid, leads) = (cluster.pid(node), leader.as_ref() == Some(node));
             events.extend((std::mem::replace(last_pid, pid) != pid && pid.is_some()).then_some(Event::Start));
             match before.as_ref().map(|before| (before == *node, leads)) {

@@ -3,9 +3,10 @@
 mod workload_phase;
 
 use super::{
-    Clients, Clock, Counts, Observer, Phase, RunEvent,
+    Clients, Clock, Counts, Observer, Phase, RunEvent, assertions,
     clients::told,
     comeback::{self, Shortfalls},
+    commands::CommandRunner,
     disks,
     fail_over::Leaders,
     folder::{Folders, deleted},
@@ -35,7 +36,7 @@ use crate::{
     workload::Workload,
     world::{UnexpectedExit, WorldError},
 };
-use futures_util::FutureExt as _;
+use futures_util::{FutureExt as _, future::OptionFuture};
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use std::{
@@ -202,7 +203,10 @@ async fn begin(
     };
     let folders = Folders::hold(run, cluster.nodes())?;
     let nodes = cluster.client_endpoints().into();
+    let commands = test.commands.as_ref().map(|commands| CommandRunner::new(commands, &cluster, run)).transpose();
+    let commands = commands.map_err(|error| RunError::Io { path: run.commands(), error })?;
     let life = TestRun {
+        commands: commands.as_ref(),
         test,
         system: &system,
         workload,
@@ -218,6 +222,7 @@ async fn begin(
     let results = tokio::select! {
         results = Box::pin(life.live(plan)) => results,
         never = cluster.restart_stopped() => match never {},
+        Some(never) = OptionFuture::from(commands.as_ref().map(CommandRunner::grant_quiet)) => match never {},
         never = cluster.print_logs() => match never {},
         error = cluster.detached(), if cluster.profile().may_detach => Err(error.into()),
     };
@@ -275,6 +280,8 @@ struct TestRun<'a> {
     system: &'a Arc<dyn System>,
     workload: Arc<dyn Workload>,
     cluster: &'a Cluster,
+    /// It takes the place of the clients, if the test has commands.
+    commands: Option<&'a CommandRunner<'a>>,
     folders: Folders,
     /// The number of connections that the machine had refused to the harness before this run.
     refusals: u64,
@@ -316,6 +323,13 @@ impl TestRun<'_> {
             sentence = self.cluster.await_mistake() => not_recovered = Some(sentence),
             () = told(&self.interrupt) => return never_begun(self.test, self.run),
         }
+        let has_waited = self.cluster.assertions().is_some_and(|all| all.so_far().setup.is_some());
+        if let Some(commands) = self.commands.filter(|_| not_recovered.is_none()) {
+            tokio::select! {
+                begun = commands.begin() => not_recovered = begun.map_err(|error| self.commands_error(error))?,
+                () = told(&self.interrupt) => return never_begun(self.test, self.run),
+            }
+        }
         let clock = Clock::start().map_err(RunError::Clock)?;
         let history = HistoryWriter::create(&self.run.history(), move || clock.now());
         let history = Arc::new(history.map_err(|error| self.history_error(error))?);
@@ -333,6 +347,7 @@ impl TestRun<'_> {
             concurrency: self.test.concurrency as u64,
             timeouts: [timeout, timeout.min(profile.short_timeout)],
         });
+        self.commands.map_or(Ok(()), |it| it.record_first(&clients)).map_err(|error| self.history_error(error))?;
         let timed = if self.test.pacing.is_some() { &[] } else { plan.as_slice() };
         let log = FaultLog::new(self.watchers, &history, self.run, clock.epoch(), timed);
         let mut progress = Progress { not_recovered, ..Progress::default() };
@@ -353,6 +368,8 @@ impl TestRun<'_> {
         let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
 
         self.watchers.phase(Phase::Check);
+        let assertions =
+            assertions::collect(self.cluster, has_waited, self.watchers).await.map_err(RunError::Refused)?;
         let leaders = self.leaders(clock);
         let test = self.as_observed(&clients, &leaders, &progress);
         self.revise(&test);
@@ -367,6 +384,7 @@ impl TestRun<'_> {
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: profile.names_leader.then_some(leaders),
             exits,
+            assertions,
             log_rules: self.system.log_rules(),
             clock,
             scans: self.watchers.scans(),
@@ -425,7 +443,12 @@ impl TestRun<'_> {
         let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
         // A cluster that drops writes still answers, and its final reads show what it has lost.
         let answers = served.as_ref().err().is_none_or(|error| error.ends_with(FORGOTTEN));
-        if answers && self.has_waited().await {
+        if let Some(commands) = self.commands {
+            if failures.is_empty() && !self.is_interrupted() {
+                let ended = commands.end(clients, worked.next_process, &worked.core.names, &self.interrupt).await;
+                failures.extend(ended.map_err(|error| self.commands_error(error))?);
+            }
+        } else if answers && self.has_waited().await {
             let shortfalls = self.read_finally(clients, &mut worked).await?;
             if !self.is_interrupted() {
                 failures.extend(shortfalls.failures);
@@ -500,7 +523,7 @@ impl TestRun<'_> {
             return test;
         }
         test.time_limit_ms = test.time_limit_ms.max(progress.workload_end.unwrap_or(0) / 1_000_000);
-        if self.cluster.profile().states_fail_over {
+        if self.cluster.profile().states_fail_over || test.commands.is_some() {
             return test;
         }
         let successes = clients.history.so_far().into_iter().filter(|operation| operation.outcome == Outcome::Ok);
@@ -544,11 +567,12 @@ impl TestRun<'_> {
     /// Waits until the cluster can serve, and returns the clients of the first processes, ready for their operations.
     async fn come_up(&self) -> Result<Vec<Box<dyn Client>>, NotUp> {
         let (data, concurrency) = (self.workload.data(), self.test.concurrency as u64);
+        assertions::await_setup(self.cluster, self.watchers).await.map_err(NotUp::System)?;
         match await_cluster(self.cluster, data).await {
             Err(NotUp::System(sentence)) if !self.test.demands_service() => self.watchers.warn(sentence),
             up => up?,
         }
-        let prepared = (0..concurrency).map(|process| async move {
+        let prepared = (0..concurrency).filter(|_| self.commands.is_none()).map(|process| async move {
             let (nodes, homes, reads) = (Arc::clone(&self.nodes), self.nodes.len(), self.reads());
             let spec = ClientSpec { nodes, homes, process, concurrency, data, reads };
             let mut client = self.system.client(spec, Arc::new(Arc::clone(&self.workload)));
@@ -634,6 +658,10 @@ impl TestRun<'_> {
 
     fn is_interrupted(&self) -> bool {
         *self.interrupt.borrow()
+    }
+
+    fn commands_error(&self, error: io::Error) -> RunError {
+        RunError::Io { path: self.run.commands(), error }
     }
 
     /// Converts an error of the client processes: either the history could not be written, or a process panicked.

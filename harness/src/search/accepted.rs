@@ -29,6 +29,7 @@ pub struct Accepted {
 struct Entry {
     /// The tag of an [`Identity`], whose fields follow. Or a kind in words, as earlier versions wrote it.
     kind: String,
+    command: Option<String>,
     class: Option<String>,
     message: Option<String>,
     frames: Option<Vec<String>>,
@@ -100,9 +101,11 @@ impl Entry {
             Some(Identity::Crash { message, frames, status }) => {
                 is_any(message) && is_any(status) && frames.iter().all(|frame| is_any(frame))
             }
-            Some(Identity::ForbiddenLine { line: text } | Identity::OwnCheck { message: text }) => {
-                text.contains('*') && is_any(text)
-            }
+            Some(
+                Identity::ForbiddenLine { line: text }
+                | Identity::OwnCheck { message: text }
+                | Identity::Command { message: text, .. },
+            ) => text.contains('*') && is_any(text),
             Some(_) => false,
             None => {
                 let (name, quoted) = self.kind.split_once(" (").unwrap_or((&self.kind, ""));

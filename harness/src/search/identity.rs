@@ -3,12 +3,13 @@
 mod answer;
 
 use crate::{
-    checker::{Violation, judge::is_gate, objects::WrongAnswer, raft_safety},
+    checker::{Violation, assertions, judge::is_gate, objects::WrongAnswer, raft_safety},
     crash::{self, Report},
     mask::{masked, plain},
     pattern::matches,
     shrink::RECOVERY,
     system::described::{MORE_MESSAGES, UNEXPLAINED_INVALID},
+    test::Commands,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
@@ -38,6 +39,12 @@ pub enum Identity {
         #[serde(default, skip_serializing_if = "String::is_empty")]
         message: String,
     },
+    /// A file of `--commands` has failed.
+    Command {
+        command: String,
+        /// Its report of a crash, or its last line, or its exit code.
+        message: String,
+    },
     WrongAnswer {
         class: WrongAnswer,
     },
@@ -60,6 +67,16 @@ impl Identity {
         let property = || Identity::Property { checker: checker.to_owned(), property: violation.property.clone() };
         match checker {
             "processes" => Identity::of_end(&violation.summary, &quoted),
+            Commands::NAME => {
+                let message = match Identity::of_end(&violation.summary, &quoted) {
+                    Identity::Crash { message, status, .. } if message.is_empty() => {
+                        quoted.last().map_or(status, |it| masked(it))
+                    }
+                    Identity::Crash { message, .. } => message,
+                    _ => String::new(),
+                };
+                Identity::Command { command: violation.property.trim_start_matches("Success of ").to_owned(), message }
+            }
             "logs" if quoted.is_empty() => property(),
             "logs" => Report::at(&quoted, 0)
                 .map_or_else(|| Identity::ForbiddenLine { line: masked(&quoted[0]) }, Identity::of_report),
@@ -70,6 +87,7 @@ impl Identity {
             }
             "own-check" if violation.summary.contains(MORE_MESSAGES) => property(),
             "own-check" => Identity::OwnCheck { message: masked(&violation.summary) },
+            assertions::NAME => property(),
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
             _ if checker == RECOVERY || violation.property == "Availability" => Identity::Outage,
@@ -106,6 +124,9 @@ impl Identity {
             }
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => matches(pattern, text),
+            (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
+                matches(command, failed) && matches(message, said)
+            }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
                 matches(checker, finder) && matches(property, violated)
             }
@@ -141,6 +162,7 @@ impl fmt::Display for Identity {
                 (None, Ok(code)) => write!(f, "crash (exit status: {code})"),
                 (None, Err(_)) => write!(f, "crash ({status})"),
             },
+            Identity::Command { command, message } => write!(f, "failed command ({command}: {message})"),
             Identity::ForbiddenLine { line } => write!(f, "forbidden line ({line})"),
             Identity::OwnCheck { message } if message.is_empty() => f.write_str("failed own check"),
             Identity::OwnCheck { message } => write!(f, "failed own check ({message})"),

@@ -92,7 +92,7 @@ impl Moments {
         // Only file operations can be hit exactly.
         let sort = |event: &Event| match event {
             Event::File(_) => 6,
-            Event::Line(_) => 3,
+            Event::Line(_) | Event::Assertion(_) => 3,
             Event::Role(_) | Event::Start => 1,
         };
         let sorts: Vec<u32> =

@@ -128,6 +128,7 @@ impl<'a> Search<'a> {
         (series.keep, series.jobs, series.is_verbose) = (Keep::All, self.jobs, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
         self.state.is_finished = false;
+        self.state.requires_assertions = self.variants.first().usual.requires_assertions;
         self.list_choices();
         let _absent = fs::remove_dir_all(self.trials_folder());
         let searched = self.go(series);

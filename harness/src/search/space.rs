@@ -224,7 +224,7 @@ impl Space {
             faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
-        test.awaits_files = can_serve_disks() && rng.random_bool(WATCHED);
+        test.awaits_files = can_serve_disks(&test) && rng.random_bool(WATCHED);
         test.fail_fast |= Duration::from_millis(test.time_limit_ms) > LONG;
         Ok((Proposal::new("trial", (test, faults)), is_bearable))
     }
@@ -277,8 +277,8 @@ fn are_close((least, most): (u64, u64)) -> bool {
     2 * most < 3 * least
 }
 
-fn can_serve_disks() -> bool {
-    OpenOptions::new().read(true).write(true).open(disk::DEVICE).is_ok()
+fn can_serve_disks(test: &Test) -> bool {
+    test.deterministic || OpenOptions::new().read(true).write(true).open(disk::DEVICE).is_ok()
 }
 
 /// Returns the kinds of faults that the system can have on this machine, within its promises.
@@ -289,7 +289,8 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     }
     let mut families =
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
-    let has_disk_faults = system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks();
+    let has_disk_faults =
+        system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks(usual);
     let has_peers = usual.nodes > 1;
     families.retain(|family| {
         let is_excluded = !has_disk_faults && family.uses(Equipment::Disks)

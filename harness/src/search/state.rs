@@ -6,10 +6,12 @@ use super::{
     controls::Control,
 };
 use crate::{
+    checker::assertions,
     exit::Exit,
     series::Slice,
     span::Span,
     store::{read_json, replace_json},
+    test::Commands,
     words::plural,
 };
 use serde::{Deserialize, Serialize};
@@ -52,6 +54,9 @@ pub struct State {
     pub needed: Option<Span>,
     pub profile: Option<Measurements>,
     pub coverage: Coverage,
+    /// Whether an assertion that no trial has reached fails the gate.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub requires_assertions: bool,
     /// The trials by their variant, and how many of them were judged.
     #[serde(default)]
     pub variants: BTreeMap<String, Tally>,
@@ -226,6 +231,7 @@ impl State {
         (self.trials_s, self.workloads_s) = (self.trials_s + other.trials_s, self.workloads_s + other.workloads_s);
         (self.spent_s, self.is_finished) = (self.spent_s.max(other.spent_s), self.is_finished && other.is_finished);
         self.profile = self.profile.take().or(other.profile);
+        self.requires_assertions |= other.requires_assertions;
         self.coverage.merge(other.coverage);
         self.account.merge(other.account);
         for (name, Tally { tried, worked }) in other.variants {
@@ -293,17 +299,20 @@ impl State {
 
     /// Returns what the search has left open although no exit code says so, each part after a semicolon.
     fn gaps(&self) -> String {
-        let [_, workloads, _] = self.coverage.unreached();
+        let [_, workloads, situations] = self.coverage.unreached();
+        let commands = situations.iter().filter_map(|name| name.strip_prefix(Commands::SITUATION)?.strip_suffix('`'));
         let untested = [
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
             ("workload", "workloads", workloads),
+            ("command", "commands", commands.collect()),
         ];
         let mut gaps = String::from_iter(untested.map(|(one, many, names)| match &names[..] {
             [] => String::new(),
             [name] => format!("; the {one} {name} was not tested"),
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
+        gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
@@ -357,6 +366,10 @@ impl State {
                 })
             }
         };
+        let situations =
+            Vec::from_iter(self.coverage.situations.iter().map(|(name, first)| (name.as_str(), first.is_some())));
+        let missed = assertions::missed_gate(&situations).filter(|_| self.requires_assertions);
+        reasons.extend(missed.map(|missed| (Exit::Gate, format!("{missed}; {found}"))));
         reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
         (exit, reason + &self.gaps())

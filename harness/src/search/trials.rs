@@ -196,6 +196,8 @@ impl Strategy for Search<'_> {
         self.state.trials += 1;
         trial.test.out = self.trials_folder().join(self.state.trials.to_string());
         trial.test.notes_events = true;
+        // This gate holds for the whole search.
+        trial.test.requires_assertions = false;
         trial.test.shares_machine = true;
         trial.test.confirms_outages = true;
         self.running.insert(trial.test.seed, (Instant::now(), task));

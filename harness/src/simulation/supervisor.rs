@@ -84,6 +84,7 @@ fn simulation_of(record: &Record) -> io::Result<Simulation> {
         mounts: named.chain([(program::path()?, PROGRAM.into())]).collect(),
         files: vec![(JOB.into(), job.into_bytes())],
         first_never_spins: true,
+        appended: Some(crate::assertions::SUFFIX),
         ..Simulation::default()
     })
 }

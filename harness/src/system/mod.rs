@@ -1,6 +1,7 @@
 //! The systems under test: how their nodes are started and queried. Each system has its own file.
 
 mod action;
+mod command_rules;
 mod data_files;
 pub mod described;
 pub mod etcd;
@@ -20,6 +21,7 @@ pub use crate::{
     test::{NodeSpec, PeerSpec},
 };
 pub use action::{Action, ActionTarget};
+pub use command_rules::{CommandRules, Endings};
 pub use data_files::DataFiles;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};
 pub use log_rules::{Crashes, LogMatch, LogRules, Pattern};
@@ -98,6 +100,15 @@ pub trait System: Send + Sync {
     fn act(&self, _action: &str, _node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
     }
+    fn command_rules(&self) -> CommandRules {
+        CommandRules::default()
+    }
+
+    /// Returns a program with the environment that the files of [`Test::commands`] get for this node.
+    fn test_command(&self, program: &str, _test: &Test, _node: &NodeSpec) -> Command {
+        Command::new(program)
+    }
+
     /// Returns the meaning of lines in the output of the nodes.
     fn log_rules(&self) -> LogRules {
         LogRules::default()

@@ -15,6 +15,14 @@ pub struct Profile {
     pub network: Option<NetworkKind>,
     /// Whether other programs than the harness can reach a node at its address.
     pub has_addresses: bool,
+    /// Whether a program of the system runs on a node all the time. If not, only the commands of a workload do.
+    pub has_server: bool,
+    /// Whether the harness can perform operations. If not, only commands can test the system.
+    pub has_client: bool,
+    /// Whether a program reports that the set-up is complete; `None` if that is not known.
+    pub awaits_setup: Option<bool>,
+    /// Whether the programs of the nodes may report assertions.
+    pub may_assert: bool,
     /// The words for the nodes in a refusal.
     pub nodes_noun: &'static str,
     /// The greatest number of nodes; `None` for the usual limit.
@@ -82,6 +90,10 @@ impl Profile {
         Profile {
             network: None,
             has_addresses: true,
+            has_server: true,
+            has_client: true,
+            may_assert: true,
+            awaits_setup: None,
             nodes_noun: "these nodes",
             nodes_max: None,
             has_links: true,

@@ -3,7 +3,7 @@
 use super::{Limits, Test};
 use crate::span::Span;
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// The names of a system's nodes, the shape of its load, and the demands on it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -12,6 +12,9 @@ pub struct Conventions {
     /// The names of the first nodes. Each further one is `n` and its number.
     pub node_names: Vec<String>,
     pub first_node_number: usize,
+    /// The second host names that some nodes have in a sandbox, by node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub host_names: BTreeMap<String, String>,
 
     /// A key is this text and a number.
     pub key_prefix: String,
@@ -59,6 +62,7 @@ impl Default for Conventions {
         Conventions {
             node_names: Vec::new(),
             first_node_number: 1,
+            host_names: BTreeMap::new(),
             key_prefix: "k".to_owned(),
             first_key_number: 1,
             key_count: None,

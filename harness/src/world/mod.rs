@@ -22,7 +22,7 @@ use std::{
     io,
     net::SocketAddr,
     path::PathBuf,
-    process::Command,
+    process::{Child, Command},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -90,6 +90,19 @@ pub trait World: Send + Sync {
     /// # Errors
     /// Returns an error if the node is running, or if a process cannot be started.
     fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError>;
+
+    /// Starts a program on a node, in a process group of its own. The caller waits for its end.
+    ///
+    /// # Errors
+    /// Returns an error if it cannot be started.
+    fn spawn_guest(&self, _node: &str, _command: Command) -> io::Result<Child> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// Returns how often the processes of a node were asked to terminate.
+    fn terminations(&self, _node: &str) -> u64 {
+        0
+    }
 
     /// Kills the processes that have outlived the main one of a node, and waits until they are gone.
     fn end_remains(&self, _node: &str) {}

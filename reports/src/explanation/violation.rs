@@ -11,9 +11,10 @@ use super::{
 };
 use crate::text::at;
 use harness::{
-    checker::{Violation, Witness, WitnessEvent, WitnessOperation},
+    checker::{Violation, Witness, WitnessEvent, WitnessOperation, assertions},
     history::{Fault, Operation, Outcome},
     runner::PROCESS_LIVENESS,
+    test::Commands,
 };
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -82,6 +83,11 @@ impl ExplainedViolation {
             }
             Witness::Nodes { events } => (None, of_protocol(records, events, violation.time)),
             Witness::None if outage.is_some() => (None, None),
+            // A program may notice harm long after the fault that did it, so each earlier one is a suspect.
+            Witness::None if [assertions::NAME, Commands::NAME].contains(&checker) => {
+                between = violation.time.map(|time| (0, time));
+                (None, of_summary(records, violation).map(|blame| Blame { sign: None, ..blame }))
+            }
             Witness::None => (None, of_summary(records, violation)),
         };
         let (answer, sign) = blame.map_or((None, None), |Blame { answer, sign }| (Some(answer), sign));

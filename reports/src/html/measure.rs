@@ -23,7 +23,7 @@ pub fn availability(run: &Run) -> Markup {
     let Some(results) = &run.results else { return html! {} };
     let availability = &results.availability;
     if availability.windows.is_empty() {
-        return html! { section #availability { h2 { "Availability" } p { "The results hold no windows of time to speak of." } } };
+        return html! { section #availability { h2 { "Availability" } p { "This run has not measured it." } } };
     }
     let longest = availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start)).max();
     let over = duration(availability.window);

@@ -198,6 +198,10 @@ impl Kernel {
     }
 
     pub(super) fn set_length(&mut self, place: Place, length: u64) -> Reply {
+        let path = std::fs::read_link(format!("/proc/{}/fd/{}", self.current, place.0)).unwrap_or_default();
+        if self.is_appended(path.as_os_str().as_encoded_bytes()) {
+            return Ok(0);
+        }
         let (device, file) = self.look_up(place, 0)?.inode;
         self.change(device, Change::SetLength { file, length }, &mut |kernel, _| kernel.perform())
     }

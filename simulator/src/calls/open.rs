@@ -23,6 +23,7 @@ impl Kernel {
         }
         let path = self.memory.path(place.1)?;
         self.log_path(&path);
+        let flags = if self.is_appended(&path) { flags & !O_TRUNC | O_APPEND } else { flags };
         if flags & (O_ACCMODE | O_DIRECTORY | O_PATH) == O_RDONLY
             && let Some(text) = self.made_up_file(place.0, &path)?
         {
@@ -41,6 +42,10 @@ impl Kernel {
             }
             Ok(descriptor)
         })
+    }
+
+    pub(super) fn is_appended(&self, path: &[u8]) -> bool {
+        self.appended.is_some_and(|end| path.ends_with(end.as_bytes()))
     }
 
     fn effect_of_open(&mut self, place: Place, flags: i32) -> Reply<Option<(u64, Change)>> {

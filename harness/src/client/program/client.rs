@@ -3,7 +3,7 @@
 use super::{
     ClientLog,
     message::Reply,
-    operation::{completion, fields, request_type},
+    operation::{completion, fields_with_kind, request_type},
     running::Program,
 };
 use crate::{
@@ -77,7 +77,7 @@ impl ProgramClient {
         self.answered_by = None;
         let data = self.spec.data;
         let kind = request_type(data, &operation.f).unwrap_or(&operation.f);
-        let reply = self.ask(kind, fields(data, operation), limit).await?;
+        let reply = self.ask(kind, fields_with_kind(data, operation), limit).await?;
         let named = |node| Endpoint::named(&self.spec.nodes, node).or_else(|| Endpoint::named(&self.others, node));
         self.answered_by = reply.node().and_then(named).map(|node| node.name.clone());
         completion(data, operation, reply)

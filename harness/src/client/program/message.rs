@@ -5,19 +5,19 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 /// The error codes that have a meaning of their own for some operations.
-pub(super) const KEY_DOES_NOT_EXIST: i64 = 20;
-pub(super) const PRECONDITION_FAILED: i64 = 22;
+pub(crate) const KEY_DOES_NOT_EXIST: i64 = 20;
+pub(crate) const PRECONDITION_FAILED: i64 = 22;
 
 /// The answer to a request.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Reply {
+pub(crate) enum Reply {
     /// The request was executed. The fields depend on its type.
     Done(Map<String, Value>),
     Error(ErrorReply),
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct ErrorReply {
+pub(crate) struct ErrorReply {
     pub code: Option<i64>,
     pub text: String,
     /// The node that answered, as the program names it.

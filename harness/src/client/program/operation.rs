@@ -42,6 +42,43 @@ pub fn request_type(data: DataType, function: &str) -> Option<&str> {
     }
 }
 
+/// The kinds of data that a `read` of a key can ask for.
+pub(crate) const KINDS: [(DataType, &str); 3] =
+    [(DataType::Register, "register"), (DataType::Set, "set"), (DataType::Counter, "counter")];
+
+/// Returns the fields of a request, and for a `read` of a key also its `kind`, which Maelstrom's protocol lacks.
+pub(crate) fn fields_with_kind(data: DataType, operation: &Invocation) -> Value {
+    let mut fields = fields(data, operation);
+    if let Some((_, kind)) = KINDS.iter().find(|(known, _)| *known == data && operation.f == "read") {
+        fields["kind"] = json!(kind);
+    }
+    fields
+}
+
+/// Returns the names of the fields of a request, and that of the field with its result, if it has one.
+pub(crate) fn field_names(request: &str) -> (&'static [&'static str], Option<&'static str>) {
+    match request {
+        "read" => (&["key", "kind"], Some("value")),
+        "write" | "enqueue" => (&["key", "value"], None),
+        "cas" => (&["key", "from", "to"], None),
+        "txn" => (&["txn"], Some("txn")),
+        "add" => (&["key", "element"], None),
+        "add-and-get" => (&["key", "delta"], Some("value")),
+        "dequeue" => (&["key"], Some("value")),
+        "generate" => (&[], Some("id")),
+        "open" => (&["account", "balance"], None),
+        "transfer" => (&["from", "to", "amount"], None),
+        "balances" => (&["accounts"], Some("value")),
+        "echo" => (&["echo"], Some("echo")),
+        "broadcast" => (&["message"], None),
+        "send" => (&["key", "msg"], Some("offset")),
+        "poll" => (&["offsets"], Some("msgs")),
+        "commit_offsets" => (&["offsets"], None),
+        "list_committed_offsets" => (&["keys"], Some("offsets")),
+        _ => (&[], None),
+    }
+}
+
 /// Returns the fields of a request besides its type.
 pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
     let (key, argument) = (&operation.value[0], &operation.value[1]);
@@ -70,7 +107,7 @@ pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
 }
 
 /// Interprets the answer to an operation.
-pub(super) fn completion(data: DataType, operation: &Invocation, reply: Reply) -> Result<Completion, CallError> {
+pub(crate) fn completion(data: DataType, operation: &Invocation, reply: Reply) -> Result<Completion, CallError> {
     let value = &operation.value;
     let fields = match (request_type(data, &operation.f), reply) {
         (_, Reply::Done(fields)) => fields,

@@ -91,7 +91,7 @@ impl Pacer<'_> {
                 let shortest = if is_first { 0 } else { step.length_ns.min(self.gap_ns()) };
                 step.is_required || context.now() + wait_ns + shortest < end_max
             };
-            if !fits(step.gap_ns) || !context.wait_until(context.now() + step.gap_ns).await {
+            if !fits(step.gap_ns) || !context.sleep_until(context.now() + step.gap_ns).await {
                 break;
             }
             // Each family gets a fault, however long the elections of the others take.
@@ -105,8 +105,13 @@ impl Pacer<'_> {
             let election = tokio::select! {
                 biased;
                 election = self.election.lock() => Some(election),
-                _ = context.wait_until(patience) => None,
+                _ = context.sleep_until(patience) => None,
             };
+            tokio::select! {
+                biased;
+                () = context.cluster.activity.await_quiet(false) => {}
+                _ = context.sleep_until(end_max) => {}
+            }
             if context.is_over() || !fits(0) {
                 break;
             }
@@ -115,7 +120,7 @@ impl Pacer<'_> {
         }
 
         let finish = async {
-            context.wait_until(context.now() + self.gap_ns()).await;
+            context.sleep_until(context.now() + self.gap_ns()).await;
             if self.unfinished.fetch_sub(1, Relaxed) == 1 {
                 self.run.finish();
             }
@@ -149,7 +154,7 @@ impl Pacer<'_> {
                     self.await_service(end_ns).await;
                 }
                 drop(election);
-                context.wait_until(context.now() + step.length_ns).await;
+                context.sleep_until(context.now() + step.length_ns).await;
                 ended.get_or_init(|| context.now());
                 context.end_now(id);
             }
@@ -176,7 +181,7 @@ impl Pacer<'_> {
     /// Waits until a condition is met, the time has come, or the run is stopped. Returns whether it is met.
     async fn until(&self, time_ns: u64, is_met: impl Fn() -> bool) -> bool {
         let context = &self.context;
-        while !is_met() && context.now() < time_ns && context.wait_until(context.now() + POLL_NS).await {}
+        while !is_met() && context.now() < time_ns && context.sleep_until(context.now() + POLL_NS).await {}
         is_met()
     }
 

@@ -142,8 +142,13 @@ impl<'a> NemesisContext<'a> {
             planned: (planned.start_ns, planned.end_ns),
             ..Fault::default()
         };
+        let activity = &self.cluster.activity;
         match self.await_turn(planned).await {
+            Ok(_) if *activity.is_quiet.borrow() => {
+                "a command had asked for a time without faults".clone_into(&mut fault.evidence.note);
+            }
             Ok((mut planned, hold)) => {
+                activity.faults.send_modify(|faults| *faults += 1);
                 self.resolve_names(&mut planned).await;
                 fault.planned = (planned.start_ns, planned.end_ns);
                 let release = async {
@@ -156,6 +161,7 @@ impl<'a> NemesisContext<'a> {
                     drop(hold);
                 };
                 tokio::join!(biased; (planned.kind.inject)(self, &planned, &mut fault), release);
+                activity.faults.send_modify(|faults| *faults -= 1);
             }
             Err(why) => fault.evidence.note = why,
         }
@@ -343,8 +349,18 @@ impl<'a> NemesisContext<'a> {
         (self.cluster.now() - self.epoch).as_nanos() as u64
     }
 
-    /// Waits until `time_ns`, in ns since the start of the run. Returns false if the run was stopped before.
+    /// Lets a fault wait as [`NemesisContext::sleep_until`] does. Also returns false if a command asks for a time without
+    /// faults.
     pub async fn wait_until(&self, time_ns: u64) -> bool {
+        tokio::select! {
+            biased;
+            () = self.cluster.activity.await_quiet(true) => false,
+            has_come = self.sleep_until(time_ns) => has_come,
+        }
+    }
+
+    /// Waits until `time_ns`, in ns since the start of the run. Returns false if the run was stopped before.
+    pub(super) async fn sleep_until(&self, time_ns: u64) -> bool {
         tokio::select! {
             biased;
             () = self.stopped() => false,

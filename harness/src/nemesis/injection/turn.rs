@@ -40,7 +40,11 @@ impl NemesisContext<'_> {
             planned.start_ns += now;
             planned.end_ns += now;
         }
-        let has_come = self.wait_until(planned.start_ns).await;
+        let has_come = self.sleep_until(planned.start_ns).await;
+        if has_come && !self.cluster.profile().has_server && planned.when.iter().all(|wait| wait.event().is_none()) {
+            self.cluster.activity.await_driver(planned.random).await;
+            planned.end_ns += self.now().saturating_sub(planned.start_ns);
+        }
         has_come.then_some((planned, hold)).ok_or_else(|| "the workload ended before the fault began".to_owned())
     }
 
@@ -97,6 +101,14 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
             while seen < times {
                 cluster.sleep(EVENT_POLL).await;
                 seen += output.lines().lines().filter(|line| occurs(pattern, line)).count() as u64;
+            }
+        }
+        Event::Assertion(pattern) => {
+            let Some(all) = cluster.assertions() else { return pending().await };
+            let count = || all.so_far().reached(node).filter(|(it, _)| occurs(pattern, it)).map(|it| it.1).sum::<u64>();
+            let before = count();
+            while count() - before < times {
+                cluster.sleep(EVENT_POLL).await;
             }
         }
         Event::Role(wanted) => {

@@ -14,6 +14,8 @@ pub enum Event {
     Role(&'static str),
     /// The node gets a new process.
     Start,
+    /// A program on the node or beside the nodes reaches an assertion whose message contains this pattern.
+    Assertion(String),
 }
 
 const VERBS: [(DiskAction, &str, &str); 5] = [
@@ -36,6 +38,9 @@ impl Event {
         };
         if let Some(line) = after(text, "has logged") {
             return pattern(line).map(Event::Line);
+        }
+        if let Some(message) = after(text, "has reached") {
+            return pattern(message).map(Event::Assertion);
         }
         if let Some(role) = after(text, "has become") {
             return Event::ROLES.into_iter().find(|known| *known == role.trim_end()).map(Event::Role);
@@ -67,6 +72,7 @@ impl fmt::Display for Event {
             }
             Event::Line(pattern) => write!(f, "has logged `{pattern}`"),
             Event::Role(role) => write!(f, "has become {role}"),
+            Event::Assertion(pattern) => write!(f, "has reached `{pattern}`"),
             Event::Start => f.write_str("has started"),
         }
     }

@@ -35,7 +35,7 @@ pub(crate) enum Stage {
     Over,
 }
 
-const FORMS: [&str; 11] = [
+const FORMS: [&str; 12] = [
     "there is a leader",
     "n2 has installed a snapshot",
     "fault 1 has begun",
@@ -47,6 +47,7 @@ const FORMS: [&str; 11] = [
     "n2 has become leader",
     "a node has become follower",
     "n2 has started",
+    "n2 has reached `a snapshot is sent`",
 ];
 /// The longest time that a condition can name.
 const TIME_MAX: Duration = Duration::from_secs(24 * 3600);

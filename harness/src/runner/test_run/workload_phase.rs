@@ -3,10 +3,10 @@
 use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked, save};
 use crate::{
     client::Client,
-    generator::{Idle, Stagger, TimeLimit},
+    generator::{Generator, Idle, Stagger, TimeLimit},
     nemesis::{self, PacedRun, PlannedFault},
     runner::{
-        Clients, Counts, Phase,
+        Clients, Counts, Phase, assertions,
         clients::told,
         early::Early,
         exit::PROCESSES,
@@ -73,18 +73,35 @@ impl TestRun<'_> {
         let mut generator = self.workload.generator(self.test);
         if self.test.is_idle() {
             generator = Box::new(Idle(generator));
-        } else if let Some(rate) = self.test.rate {
+        } else if let Some(rate) = self.test.rate.filter(|_| self.commands.is_none()) {
             generator = Box::new(Stagger::new(generator, rate, self.test.seed));
         }
-        let generator = Box::new(TimeLimit::new(generator, limit));
+        let mut generator: Box<dyn Generator> = Box::new(TimeLimit::new(generator, limit));
 
         let (stop, stopped) = flag::channel(false);
         let (end_early, ended_early) = flag::channel(false);
-        let work = async {
-            let worked = clients.run_with(first_clients, generator, 0, &ended_early).await;
-            // Stop the clients before the faults, so that all their operations take place under faults.
+        let ((are_healed, healed), (abort, aborted)) = (flag::channel(false), flag::channel(false));
+        let heal = || {
             self.watchers.phase(Phase::Heal);
             stop.send_replace(true);
+        };
+        let work = async {
+            let worked = match self.commands {
+                Some(commands) => {
+                    let worked = Box::pin(commands.work(
+                        (clients, &mut *generator, limit),
+                        [&ended_early, &healed, &aborted],
+                        heal,
+                    ))
+                    .await;
+                    worked.map(|next_process| (generator, next_process))
+                }
+                None => clients.run_with(first_clients, generator, 0, &ended_early).await,
+            };
+            // Stop the clients before the faults, so that all their operations take place under faults.
+            if !*stop.borrow() {
+                heal();
+            }
             (worked, Instant::now())
         };
         let over = stopped.clone();
@@ -97,7 +114,6 @@ impl TestRun<'_> {
         };
         let (is_finished, finished) = flag::channel(false);
         let pace = Pace { life: self, log, counts: &clients.counts, is_finished };
-        let (are_healed, healed) = flag::channel(false);
         let after_faults = async {
             let Some(ms) = self.test.end_after_faults_ms else { return pending().await };
             told(&healed).await;
@@ -113,9 +129,12 @@ impl TestRun<'_> {
                 found = self.find_violation(clients) => {
                     let now = clock.now() as f64 / 1e9;
                     self.watchers.warn(format!("the workload was stopped after {now:.1} s because of a violation: {found}"));
+                    abort.send_replace(true);
                 }
             }
             end_early.send_replace(true);
+            told(&self.interrupt).await;
+            abort.send_replace(true);
             pending::<Infallible>().await
         };
         let (cluster, epoch) = (self.cluster, clock.instant(0));
@@ -175,6 +194,9 @@ impl TestRun<'_> {
                 // The search panicked, so its state cannot be used any more.
                 Err(_) => new_search(),
             };
+            if let Some(found) = assertions::failure(self.cluster, clients.clock) {
+                return found;
+            }
             // A violation that the history or the traces show explains more than the end of a node, so they come first.
             if let Some(exit) = self.cluster.unexpected_exits().iter().find(|exit| !exit.is_from_outside()) {
                 return format!("{PROCESSES}: {}", exit.summary());

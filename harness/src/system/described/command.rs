@@ -17,8 +17,10 @@ use tokio::time::timeout;
 const LINES_QUOTED: usize = 10;
 const CHARACTERS_QUOTED: usize = 300;
 
+const INHERITED: &str = "{command}";
+
 /// A program and its arguments.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "Vec<Template>")]
 pub struct CommandLine(Vec<Template>);
 
@@ -30,7 +32,24 @@ impl TryFrom<Vec<Template>> for CommandLine {
     }
 }
 
+/// A missing command is that of the first role.
+impl Default for CommandLine {
+    fn default() -> CommandLine {
+        CommandLine::of(&[INHERITED])
+    }
+}
+
 impl CommandLine {
+    pub(super) fn of(words: &[&str]) -> CommandLine {
+        CommandLine(words.iter().map(|word| Template::try_from((*word).to_owned()).expect("a template")).collect())
+    }
+
+    /// Puts the words of another command in the place of `{command}`. Returns whether there was one.
+    pub(super) fn inherit(&mut self, base: &CommandLine) -> bool {
+        let position = self.0.iter().position(|word| word.text() == INHERITED);
+        position.map(|at| drop(self.0.splice(at..=at, base.0.clone()))).is_some()
+    }
+
     pub fn templates(&self) -> &[Template] {
         &self.0
     }
@@ -51,7 +70,7 @@ impl CommandLine {
 
     /// Returns the program and its arguments for a node. A program that is named with a `/` is looked up from `folder`.
     pub fn words(&self, values: &Values, folder: &Path) -> (String, Vec<String>) {
-        let mut words = self.0.iter().map(|word| word.fill(values));
+        let mut words = self.0.iter().flat_map(|word| word.words(values));
         let program = words.next().expect("a command is not empty");
         let program = if program.contains('/') { folder.join(program).display().to_string() } else { program };
         (program, words.collect())

@@ -1,32 +1,40 @@
 //! The file that describes a system, as data.
 
-use super::{command::CommandLine, ready::Ready, template::Template};
+use super::{command::CommandLine, http::Api, ready::Ready, template::Template};
 use crate::{
     client::program::REQUESTS,
     nearest::find_named,
     span::Span,
-    system::{ActionTarget, LogRules},
+    system::{ActionTarget, Endings, LogRules},
     test::{Needs, Role},
 };
 use serde::{
     Deserialize, Deserializer,
     de::{
         Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
-        value::{MapAccessDeserializer, SeqAccessDeserializer, StrDeserializer},
+        value::{I64Deserializer, MapAccessDeserializer, SeqAccessDeserializer, StrDeserializer},
     },
 };
 use serde_json::Value;
-use std::{collections::BTreeMap, fmt, marker::PhantomData};
+use std::{collections::BTreeMap, fmt, marker::PhantomData, sync::Arc};
 
 /// The name of the first role if the file gives none.
 const FIRST_ROLE: &str = "node";
 
 #[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, remote = "Self")]
 pub struct Description {
     /// The first role.
+    #[serde(default)]
     pub node: NodeDescription,
+    #[serde(default)]
     pub client: ClientDescription,
+    /// It becomes the client, unless the file has both.
+    pub(super) http: Option<Api>,
+    #[serde(default)]
+    pub(super) commands: CommandsDescription,
+    #[serde(skip)]
+    pub(super) has_server: bool,
     #[serde(default)]
     pub(super) roles: BTreeMap<String, NodeDescription>,
     #[serde(default)]
@@ -41,6 +49,12 @@ pub struct Description {
     /// The defaults for the settings of a test, which the command line reads.
     #[serde(default, rename = "test")]
     _test: IgnoredAny,
+}
+
+impl<'de> Deserialize<'de> for Description {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Description, D::Error> {
+        Description::deserialize(deserializer).map(Description::completed)
+    }
 }
 
 impl Description {
@@ -81,6 +95,19 @@ pub struct ClusterDescription {
     pub setup: Option<CommandLine>,
     /// Gives a verdict after the final reads.
     pub check: Option<CommandLine>,
+    /// Whether the workload waits until a program has reported that the set-up is complete.
+    pub setup_complete: Option<bool>,
+}
+
+/// How the files of `--commands` run.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct CommandsDescription {
+    /// The role on whose nodes they run; `None` for beside the nodes, if these have a server.
+    pub on: Option<String>,
+    pub environment: BTreeMap<String, Template>,
+    pub timeout: Option<Span>,
+    pub endings: Endings,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -131,10 +158,11 @@ impl TryFrom<BTreeMap<String, Value>> for Variant {
 }
 
 /// How a node is started and observed.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeDescription {
     /// Starts the node.
+    #[serde(default)]
     pub command: CommandLine,
     /// Starts the first node of the cluster for the first time, in place of `command`.
     pub first_command: Option<CommandLine>,
@@ -152,11 +180,17 @@ pub struct NodeDescription {
     #[serde(default)]
     pub environment: BTreeMap<String, Template>,
     /// The form of each node in `{peers}`.
-    #[serde(default = "Template::host", deserialize_with = "Template::of_peer")]
-    pub peers: Template,
+    #[serde(default, deserialize_with = "Template::of_peer")]
+    pub peers: Option<Template>,
+    /// The text between two nodes in `{peers}`.
+    pub(super) separator: Option<String>,
+    /// Second host names of the nodes of this role, in their order.
+    #[serde(default)]
+    pub(super) host_names: Vec<String>,
     /// Whether clock faults leave the monotonic clock right, so that the node need not be traced.
     #[serde(default)]
     pub(super) wall_clock_only: bool,
+    #[serde(default)]
     pub ready: Ready,
     /// Prints the name of the node that leads, as the node that is asked knows it.
     pub leader: Option<CommandLine>,
@@ -164,8 +198,7 @@ pub struct NodeDescription {
     pub fail_over: Option<Span>,
     pub(super) start_limit: Option<Span>,
     /// Whether the commands must not see themselves as root.
-    #[serde(default)]
-    pub(super) ordinary_user: bool,
+    pub(super) ordinary_user: Option<bool>,
     /// The name of the first role.
     pub(super) role: Option<String>,
     /// The number of nodes of another role.
@@ -192,7 +225,7 @@ impl NodeDescription {
 }
 
 /// How clients reach the system.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize)]
 #[serde(try_from = "ClientTable")]
 pub struct ClientDescription {
     pub access: Access,
@@ -207,8 +240,12 @@ impl ClientDescription {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub enum Access {
+    /// Only commands can test the system.
+    #[default]
+    None,
+    Http(Arc<Api>),
     /// A program of the user (see [`crate::client::program`]).
     Program(CommandLine),
     /// A protocol that Whitewater speaks, at this port.
@@ -265,6 +302,7 @@ impl TryFrom<String> for OperationName {
 }
 
 /// A field that is a list, or something else. Unlike an untagged enum, it keeps the error of the form that was written.
+#[derive(Clone, Debug)]
 pub enum Either<L, O> {
     List(L),
     Other(O),
@@ -286,6 +324,10 @@ impl<'de, L: Deserialize<'de>, O: Deserialize<'de>> Deserialize<'de> for Either<
 
             fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Self::Value, A::Error> {
                 O::deserialize(MapAccessDeserializer::new(table)).map(Either::Other)
+            }
+
+            fn visit_i64<E: Error>(self, number: i64) -> Result<Self::Value, E> {
+                O::deserialize(I64Deserializer::new(number)).map(Either::Other)
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {

@@ -3,9 +3,10 @@
 use super::{
     command::CommandLine,
     description::{Access, Description, NodeDescription},
+    ready::Ready,
     template::Template,
 };
-use crate::{nearest, nearest::find_named, system::ActionTarget, test::Needs};
+use crate::{nearest, nearest::find_named, span::TIME_LIMIT_MAX, system::ActionTarget, test::Needs};
 use std::time::Duration;
 
 /// A mistake, with its place in the file.
@@ -26,6 +27,7 @@ impl Description {
     /// # Errors
     /// The first mistake.
     pub fn check(&self) -> Result<(), Mistake> {
+        self.check_parts()?;
         self.check_roles()?;
         self.check_variants()?;
         // The time to recover is twice that of a fail-over, and may be a day.
@@ -38,7 +40,7 @@ impl Description {
         if self.node.leader.is_some() && self.client.offers("leader") {
             return mistake(&["node", "leader"], "the client has the operation `leader`, too; keep one of the two");
         }
-        if self.client.offers("leader") && !matches!(self.client.access, Access::Program(_)) {
+        if self.client.offers("leader") && matches!(self.client.access, Access::Protocol(..)) {
             return mistake(&["client", "operations"], "only a client program can have the operation `leader`");
         }
         for (name, action) in &self.actions {
@@ -61,6 +63,25 @@ impl Description {
             commands.push((["client", "command"], command));
         }
         commands.into_iter().try_for_each(|(path, command)| self.check_command(&path, command))
+    }
+
+    fn check_parts(&self) -> Result<(), Mistake> {
+        if self.http.is_some() {
+            return mistake(&["http"], "the file has [client], too; keep one of the two");
+        }
+        if self.node.command == CommandLine::default() {
+            return mistake(&["node"], "missing field `command`");
+        }
+        if let Access::Http(api) = &self.client.access {
+            api.mistake().map_or(Ok(()), |(name, sentence)| mistake(&["http", name], sentence))?;
+            api.templates().try_for_each(|(name, text)| self.check_text(&["http", name], text))?;
+        }
+        if let Some(time) = self.commands.timeout.filter(|time| time.0.is_zero() || time.0 > TIME_LIMIT_MAX) {
+            return mistake(&["commands", "timeout"], format!("`timeout` {time} is not between 1ns and 24h"));
+        }
+        self.commands.on.iter().try_for_each(|role| self.check_role(&["commands", "on"], role))?;
+        let mut variables = self.commands.environment.iter();
+        variables.try_for_each(|(name, text)| self.check_text(&["commands", "environment", name], text))
     }
 
     fn check_roles(&self) -> Result<(), Mistake> {
@@ -95,6 +116,14 @@ impl Description {
     }
 
     fn check_node(&self, path: &[&str], node: &NodeDescription) -> Result<(), Mistake> {
+        if node.ready == Ready::Missing {
+            return mistake(path, "missing field `ready`");
+        }
+        let is_name =
+            |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "-._".contains(it));
+        if let Some(name) = node.host_names.iter().find(|name| !is_name(name)) {
+            return mistake(&[path, &["host_names"]].concat(), format!("{name:?} is no host name"));
+        }
         for (keys, command) in node.commands() {
             self.check_command(&[path, &keys].concat(), command)?;
         }
@@ -142,6 +171,9 @@ impl Description {
                 None if placeholder == "history" && path != ["cluster", "check"] => {
                     Some("only `check` can have it".to_owned())
                 }
+                None if placeholder == "command" => Some(
+                    "it is a word of its own in `first_command`, `join_command`, or the `command` of a role".to_owned(),
+                ),
                 _ => None,
             };
             if let Some(wrong) = wrong {

@@ -2,6 +2,8 @@
 
 mod command;
 mod description;
+mod http;
+mod inherit;
 mod log;
 mod mistake;
 mod node;
@@ -16,8 +18,11 @@ pub use description::Description;
 pub use mistake::Mistake;
 pub(crate) use verdict::{MORE_MESSAGES, UNEXPLAINED_INVALID};
 
-use super::{Action, BoxFuture, Change, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile, System};
+use super::{
+    Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile, System,
+};
 use crate::{
+    assertions::Outlet,
     checker::CheckResult,
     client::{
         Client, ClientSpec, DataType, Endpoint,
@@ -31,9 +36,10 @@ use crate::{
 };
 use command::CommandLine;
 use description::{Access, Protocol};
+use http::HttpClient;
 use log::Log;
 use node::{LeaderSource, Node};
-use start::Start;
+use start::{Start, command_of};
 use std::{
     collections::BTreeSet,
     io,
@@ -50,6 +56,9 @@ use template::Values;
 
 /// How long a change of leader may take if the description does not say it. Most systems need less.
 const FAIL_OVER: Duration = Duration::from_secs(10);
+
+/// Only the lengths of faults follow from this time.
+const WITHOUT_SERVER: Duration = Duration::from_secs(2);
 
 /// A system with a description.
 pub struct DescribedSystem {
@@ -93,7 +102,8 @@ impl DescribedSystem {
             _ if !is_asked || !self.description.has_leader_source() => None,
             (Some(command), _) => Some(LeaderSource::Command(command.clone())),
             (None, Access::Program(command)) => Some(LeaderSource::Client(command.clone())),
-            (None, Access::Protocol(..)) => None,
+            (None, Access::Http(api)) => Some(LeaderSource::Http(Arc::clone(api))),
+            (None, Access::Protocol(..) | Access::None) => None,
         }
     }
 }
@@ -123,8 +133,22 @@ impl System for DescribedSystem {
 
     fn profile(&self, test: &Test) -> Option<Profile> {
         let node = &self.description.node;
-        let fail_over = node.fail_over.map_or(FAIL_OVER, |Span(limit)| limit);
+        let usual = if self.description.has_server { FAIL_OVER } else { WITHOUT_SERVER };
+        let fail_over = node.fail_over.map_or(usual, |Span(limit)| limit);
+        let has_server = self.description.has_server;
+        let mut conventions = test.implied_conventions();
+        conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
+        for (role, described) in self.description.nodes() {
+            let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
+            conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));
+        }
         Some(Profile {
+            conventions,
+            has_server,
+            has_client: !matches!(self.description.client.access, Access::None),
+            has_links: has_server,
+            nodes_max: (!has_server).then_some(1),
+            awaits_setup: self.description.cluster.setup_complete,
             names_leader: self.description.has_leader_source(),
             allows_tracing: !node.wall_clock_only,
             has_user_probes: true,
@@ -151,6 +175,7 @@ impl System for DescribedSystem {
             is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
             folder: self.folder.clone(),
             values: start.values.clone(),
+            assertions: Outlet::of_errands(&RunDir::of_node_data(&spec.data), &spec.name),
             log: Log::of(&spec.data),
             client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
@@ -209,6 +234,18 @@ impl System for DescribedSystem {
                 let node = home.expect("clients use nodes that were started");
                 Box::new(node.client(command, &node.values, spec))
             }
+            Access::Http(api) => {
+                let node = home.expect("clients use nodes that were started");
+                let nodes = [&spec.nodes[..], &node.others(&spec)].concat();
+                Box::new(HttpClient::new(
+                    Arc::clone(api),
+                    nodes,
+                    node.values.clone(),
+                    spec.data,
+                    (spec.home(), spec.homes),
+                ))
+            }
+            Access::None => unreachable!("a system without a client offers no operation"),
             Access::Protocol(Protocol::Redis, port) => {
                 let others = home.map(|node| node.others(&spec)).unwrap_or_default();
                 redis::client(*port, spec, &others, mapping)
@@ -219,9 +256,10 @@ impl System for DescribedSystem {
     fn offers(&self, data: DataType, function: &str) -> bool {
         let client = &self.description.client;
         match &client.operations {
-            None => data.is_standard(),
+            None => data.is_standard() && !matches!(client.access, Access::None),
             // Their requests have the names of those of sets, with other fields.
             Some(_) if matches!(data, DataType::GrowingSet | DataType::Sum { .. }) => false,
+            Some(_) if let Access::Http(api) = &client.access => api.request(data, function).is_some(),
             Some(_) if !data.is_standard() && !matches!(client.access, Access::Program(_)) => false,
             Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
         }
@@ -247,6 +285,21 @@ impl System for DescribedSystem {
 
     fn membership(&self) -> Option<&dyn Membership> {
         self.description.members.is_some().then_some(self)
+    }
+
+    fn command_rules(&self) -> CommandRules {
+        let Description { commands, has_server, .. } = &self.description;
+        let on = commands.on.clone().or_else(|| (!has_server).then(|| self.description.first_role().to_owned()));
+        let timeout = commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time);
+        CommandRules { on, timeout, endings: commands.endings }
+    }
+
+    fn test_command(&self, program: &str, test: &Test, node: &NodeSpec) -> Command {
+        let Start { description, values, folder, .. } = self.start(test, node);
+        let mut command = command_of((program.to_owned(), Vec::new()), description, &values, folder);
+        command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(&values))));
+        command.env("WHITEWATER_SYSTEM", folder);
+        command
     }
 
     fn log_rules(&self) -> LogRules {

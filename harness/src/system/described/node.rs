@@ -3,6 +3,7 @@
 use super::{
     command::{CommandLine, Errand},
     description::NodeDescription,
+    http::{Api, HttpClient},
     log::Log,
     probe::Probe,
     ready::Ready,
@@ -10,6 +11,7 @@ use super::{
     template::Values,
 };
 use crate::{
+    assertions::Outlet,
     client::{
         ClientSpec, DataType, Endpoint, ReadConsistency, http,
         program::{ClientLog, ProgramClient, ProgramCommand},
@@ -49,6 +51,7 @@ pub struct Node {
     pub folder: PathBuf,
     pub values: Values,
     pub log: Log,
+    pub assertions: Outlet,
     pub client_log: ClientLog,
     /// How long a client of the node may take to start.
     pub client_start_limit: Duration,
@@ -63,6 +66,7 @@ pub struct Questions {
     is_ready: AtomicBool,
     ready: Probe,
     leader: Probe,
+    api: Mutex<Option<HttpClient>>,
     client: Arc<Mutex<Option<ProgramClient>>>,
 }
 
@@ -70,12 +74,14 @@ pub struct Questions {
 pub enum LeaderSource {
     Command(CommandLine),
     Client(CommandLine),
+    Http(Arc<Api>),
 }
 
 impl Node {
     /// Returns a command with the environment and the user of the node.
     pub fn errand(&self, name: &str, command: &CommandLine, values: &Values) -> Errand {
-        let command = command_of(command.words(values, &self.folder), &self.description, values, &self.folder);
+        let mut command = command_of(command.words(values, &self.folder), &self.description, values, &self.folder);
+        self.assertions.direct(&mut command);
         Errand { name: name.to_owned(), command, view: self.address.ip() }
     }
 
@@ -99,6 +105,7 @@ impl Node {
         let (asked, what) = match &leader {
             None => return Ok(NodeStatus::default()),
             Some(LeaderSource::Command(command)) => (timeout_at(deadline, self.run_leader(command)).await, "command"),
+            Some(LeaderSource::Http(api)) => (timeout_at(deadline, self.ask_api(api, deadline)).await, "request"),
             Some(LeaderSource::Client(command)) => (timeout_at(deadline, self.ask_client(command)).await, "request"),
         };
         let late = |_| format!("the {what} `leader` took over {}, a fifth of `fail_over`", Span(limit));
@@ -111,6 +118,7 @@ impl Node {
     async fn check_ready(&self) -> io::Result<()> {
         let host = self.control.ip();
         match &self.description.ready {
+            Ready::Missing => Ok(()),
             Ready::Tcp(port) => TcpStream::connect((host, *port)).await.map(drop),
             Ready::Http(port, path) => http::get((host, *port).into(), path, false).await.map(drop),
             Ready::Log(text) if self.log.contains(text)? => Ok(()),
@@ -136,6 +144,12 @@ impl Node {
         let mut command = Command::new(program);
         command.args(arguments).current_dir(&self.folder);
         Errand { name: "leader".to_owned(), command, view: self.control.ip() }.run(self.command_limit).await
+    }
+
+    async fn ask_api(&self, api: &Arc<Api>, deadline: Instant) -> io::Result<String> {
+        let node = Endpoint { name: self.name.clone(), address: self.control };
+        let new = || HttpClient::new(Arc::clone(api), vec![node], self.control_values(), DataType::default(), (0, 1));
+        self.questions.api.lock().await.get_or_insert_with(new).leader(deadline).await
     }
 
     async fn ask_client(&self, command: &CommandLine) -> io::Result<String> {

@@ -4,9 +4,12 @@ use super::{command::CommandLine, description::Either, template::Template};
 use serde::Deserialize;
 use std::fmt;
 
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(try_from = "Either<CommandLine, String>")]
 pub enum Ready {
+    /// The file does not say it. That is a mistake, unless the node inherits it or has no server.
+    #[default]
+    Missing,
     /// `tcp:8000`: the node accepts connections on this port.
     Tcp(u16),
     /// `http:8000/health`: a request for this path succeeds.
@@ -46,6 +49,7 @@ impl TryFrom<Either<CommandLine, String>> for Ready {
 impl fmt::Display for Ready {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Ready::Missing => f.write_str("missing"),
             Ready::Tcp(port) => write!(f, "tcp:{port}"),
             Ready::Http(port, path) => write!(f, "http:{port}{path}"),
             Ready::Log(text) => write!(f, "log:{text}"),

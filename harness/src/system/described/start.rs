@@ -103,7 +103,7 @@ pub fn command_of(
         command.env("RUST_LIB_BACKTRACE", std::env::var_os("RUST_LIB_BACKTRACE").unwrap_or_else(|| "0".into()));
     }
     command.envs(node.environment.iter().map(|(name, value)| (name, value.fill(values))));
-    if node.ordinary_user {
+    if node.ordinary_user == Some(true) {
         view::leave_root(&mut command);
     }
     command

@@ -10,9 +10,11 @@ use crate::{
 use serde::{Deserialize, Deserializer, de::Error};
 use std::{collections::BTreeMap, net::IpAddr, ops::Range, path::Path};
 
-const PLACEHOLDERS: [&str; 7] = ["name", "number", "host", "hosts", "peers", "data", "history"];
+const PLACEHOLDERS: [&str; 8] = ["name", "number", "host", "hosts", "peers", "data", "history", "command"];
 /// The placeholders that go on with a colon and a name, such as `{hosts:proxy}`.
 const WITH_NAME: [&str; 4] = ["hosts", "peers", "variant", "member"];
+/// Earlier versions left `{first:…}` as it is, so only these forms are placeholders.
+const OF_FIRST: [&str; 3] = ["first:name", "first:number", "first:host"];
 
 /// A text in which `{host}`, for example, stands for the address of a node. `${x}` stays as it is, `{{x}}` gives `{x}`,
 /// and `{{{host}}}` the address in braces.
@@ -28,7 +30,7 @@ impl TryFrom<String> for Template {
     type Error = String;
 
     fn try_from(text: String) -> Result<Template, String> {
-        Template::with(text, &PLACEHOLDERS)
+        Template::with(text, &[&PLACEHOLDERS[..], &OF_FIRST].concat())
     }
 }
 
@@ -47,17 +49,20 @@ impl Template {
     }
 
     /// Deserializes the template of a peer.
-    pub fn of_peer<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Template, D::Error> {
-        Template::with(String::deserialize(deserializer)?, &Template::OF_PEER).map_err(D::Error::custom)
+    pub fn of_peer<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Template>, D::Error> {
+        Template::with(String::deserialize(deserializer)?, &Template::OF_PEER).map(Some).map_err(D::Error::custom)
     }
 
-    fn with(text: String, known: &[&'static str]) -> Result<Template, String> {
+    /// Creates a template with these placeholders.
+    pub fn with(text: String, known: &[&str]) -> Result<Template, String> {
         let mut gaps = Vec::new();
         for (start, _) in text.match_indices('{') {
             // Words in capitals and longer texts in braces belong to shells, JSON and other languages.
             let inside = &text[start + 1..];
             let mut length = inside.bytes().take_while(u8::is_ascii_lowercase).count();
-            let name = inside[length..].strip_prefix(':').filter(|_| WITH_NAME.contains(&&inside[..length]));
+            let is_whole = |name: &&str| inside.strip_prefix(*name).is_some_and(|rest| rest.starts_with('}'));
+            let has_name = WITH_NAME.contains(&&inside[..length]) || known.iter().any(is_whole);
+            let name = inside[length..].strip_prefix(':').filter(|_| has_name);
             let name = name.map_or(0, |name| name.bytes().take_while(|it| is_in_name(*it)).count());
             length += if name > 0 { 1 + name } else { 0 };
             let (before, (word, rest)) = (&text[..start], text[start + 1..].split_at(length));
@@ -89,12 +94,27 @@ impl Template {
     }
 
     pub fn fill(&self, values: &Values) -> String {
-        let mut text = self.text.clone();
-        for (range, placeholder) in self.gaps.iter().rev() {
-            let value = placeholder.as_ref().and_then(|name| values.0.get(name));
-            text.replace_range(range.clone(), value.map_or("", String::as_str));
+        self.fill_with(|name, _| values.get(name).to_owned())
+    }
+
+    /// Replaces each placeholder by the result of a function, which gets its name and the text before it.
+    pub fn fill_with(&self, value: impl Fn(&str, &str) -> String) -> String {
+        let (mut text, mut end) = (String::new(), 0);
+        for (range, placeholder) in &self.gaps {
+            text += &self.text[end..range.start];
+            text += &placeholder.as_ref().map(|name| value(name, &text)).unwrap_or_default();
+            end = range.end;
         }
-        text
+        text + &self.text[end..]
+    }
+
+    /// Returns the words of a command. A list of peers with spaces between them gives several, if it stands alone.
+    pub fn words(&self, values: &Values) -> Vec<String> {
+        let name = self.placeholders().find(|name| name.len() + 2 == self.text.len());
+        match name.is_some_and(|name| values.get(&format!("{name} separator")) == " ") {
+            true => self.fill(values).split(' ').map(str::to_owned).collect(),
+            false => vec![self.fill(values)],
+        }
     }
 }
 
@@ -118,16 +138,16 @@ impl Values {
         for (role, described) in description.nodes() {
             let nodes = || all.iter().filter(|(name, _)| role_of(name) == role);
             let hosts: Vec<String> = nodes().map(|(_, host)| host.to_string()).collect();
-            let peer = &described.peers;
+            let peer = described.peers.clone().unwrap_or_else(Template::host);
             let peers: Vec<String> = nodes().map(|(name, host)| peer.fill(&Values::of_peer(name, *host))).collect();
-            let peers = peers.join(if peer.text.ends_with('\n') { "" } else { "," });
-            for (name, value) in [("hosts", hosts.join(",")), ("peers", peers)] {
-                if role == role_of(&node.name) {
-                    values.insert(name.to_owned(), value.clone());
-                }
-                values.insert(format!("{name}:{role}"), value);
+            let separator = described.separator.as_deref().unwrap_or(if peer.text.ends_with('\n') { "" } else { "," });
+            for suffix in [format!(":{role}")].into_iter().chain((role == role_of(&node.name)).then(String::new)) {
+                values.insert(format!("hosts{suffix}"), hosts.join(","));
+                values.insert(format!("peers{suffix}"), peers.join(separator));
+                values.insert(format!("peers{suffix} separator"), separator.to_owned());
             }
         }
+        values.extend(OF_FIRST.map(str::to_owned).into_iter().zip(identity(all[0].0, all[0].1)));
         let variant = test.variant.as_ref().and_then(|name| description.variants.get(name));
         for (name, value) in variant.iter().flat_map(|variant| &variant.values) {
             values.insert(format!("variant:{name}"), value.clone());
@@ -136,11 +156,20 @@ impl Values {
         Values(values).with([("data", data)])
     }
 
+    pub fn get(&self, placeholder: &str) -> &str {
+        self.0.get(placeholder).map_or("", String::as_str)
+    }
+
     /// Returns these values with some more, or in place of some.
     pub fn with<'a>(&self, more: impl IntoIterator<Item = (&'a str, String)>) -> Values {
         let mut values = self.clone();
         values.0.extend(more.into_iter().map(|(name, value)| (name.to_owned(), value)));
         values
+    }
+
+    /// Returns these values with the name, the number and the address of another node.
+    pub fn at(&self, Endpoint { name, address }: &Endpoint) -> Values {
+        self.with(Template::OF_PEER.into_iter().zip(identity(name, address.ip())))
     }
 
     pub fn of_member(Endpoint { name, address }: &Endpoint) -> Vec<(&'static str, String)> {

@@ -36,7 +36,14 @@ pub struct RaftSystem;
 
 /// Adds the facts that hold for this server however it is tested.
 fn of_server(usual: Profile) -> Profile {
-    Profile { has_seeded_bugs: true, takes_tuning: true, redirects_clients: true, offers_any_reads: true, ..usual }
+    Profile {
+        has_seeded_bugs: true,
+        may_assert: false,
+        takes_tuning: true,
+        redirects_clients: true,
+        offers_any_reads: true,
+        ..usual
+    }
 }
 
 impl System for RaftSystem {

@@ -21,21 +21,6 @@ use tokio::time::sleep;
 /// How often to check whether a signal has had its effect.
 const STEP: Duration = Duration::from_millis(1);
 
-/// Returns those of these processes that are `first`, in its process group, or its descendants.
-pub(super) fn family(first: u32, pids: Vec<u32>) -> Vec<u32> {
-    // The name of the program is in parentheses, and may contain any character.
-    let parent_and_group = |pid: u32| {
-        let status = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        let mut numbers = status.rsplit_once(") ")?.1.split(' ').skip(1).map(|number| number.parse::<u32>().ok());
-        Some((numbers.next()??, numbers.next()??))
-    };
-    let belongs = |pid: &u32| {
-        let mut line = std::iter::successors(parent_and_group(*pid), |(parent, _)| parent_and_group(*parent));
-        *pid == first || line.any(|(parent, group)| parent == first || group == first)
-    };
-    pids.into_iter().filter(belongs).collect()
-}
-
 /// Sends a signal to all of these processes that still exist.
 pub(super) fn signal(pids: &[u32], signal: Signal) {
     for pid in pids {

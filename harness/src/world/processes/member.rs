@@ -12,7 +12,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, atomic::AtomicU64},
 };
 
 /// A node and its processes.
@@ -24,7 +24,9 @@ pub(super) struct Member {
     killed: Mutex<BTreeSet<String>>,
     /// The files for the output of the main process. Those of the others have its name added.
     output: [PathBuf; 2],
-    launcher: Launcher,
+    pub launcher: Launcher,
+    /// See [`crate::world::World::terminations`].
+    pub terminations: AtomicU64,
 }
 
 impl Member {
@@ -32,7 +34,15 @@ impl Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
         let main = NodeProcess::new(spec.name.clone(), output.clone(), pipes);
         let main = Arc::new(main.with_record(run.node_states(&spec.name)));
-        Member { spec, main, others: Mutex::default(), killed: Mutex::default(), output, launcher }
+        Member {
+            spec,
+            main,
+            others: Mutex::default(),
+            killed: Mutex::default(),
+            output,
+            launcher,
+            terminations: AtomicU64::new(0),
+        }
     }
 
     /// Starts the processes. `may_end` is a way in which the main one may end by itself.

@@ -20,7 +20,7 @@ use crate::{
     seed,
     store::RunDir,
     test::{NodeSpec, PeerSpec, Test},
-    threads::kill_together,
+    threads::{family, kill_together},
     world::LeakScan,
 };
 use launcher::Launcher;
@@ -31,8 +31,8 @@ use std::{
     fs, io,
     net::SocketAddr,
     path::PathBuf,
-    process::{ChildStdin, ChildStdout, Command},
-    sync::Arc,
+    process::{Child, ChildStdin, ChildStdout, Command},
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
 use tokio::time::sleep;
@@ -181,6 +181,7 @@ impl ProcessWorld {
     /// Returns whether the main process was alive.
     fn ask_to_end(&self, member: &Member) -> bool {
         let (forked, is_alive) = (self.forked(member), member.main.is_alive());
+        member.terminations.fetch_add(1, Relaxed);
         member.processes().for_each(|process| process.ask_to_end());
         [Signal::SIGTERM, Signal::SIGCONT].into_iter().for_each(|signal| forked::signal(&forked, signal));
         is_alive
@@ -268,6 +269,15 @@ impl World for ProcessWorld {
         self.member(node).start(self.placed(node, commands), may_end)
     }
 
+    fn spawn_guest(&self, node: &str, mut command: Command) -> io::Result<Child> {
+        self.network.place(node, &mut command);
+        self.member(node).launcher.spawn(command)
+    }
+
+    fn terminations(&self, node: &str) -> u64 {
+        self.member(node).terminations.load(Relaxed)
+    }
+
     fn end_remains(&self, node: &str) {
         let member = self.member(node);
         if member.main.state() == ProcessState::Dead {
@@ -314,7 +324,7 @@ impl World for ProcessWorld {
             let pid = process.pid().ok_or_else(|| process.wrong_state("kill"))?;
             process.doom();
             member.note_killed(name);
-            let killed = kill_together(|| forked::family(pid, self.pids(node)));
+            let killed = kill_together(|| family(pid, self.pids(node)));
             process.await_killed().await?;
             forked::signal_until_done(
                 node,
@@ -329,7 +339,7 @@ impl World for ProcessWorld {
     fn pause_process<'a>(&'a self, node: &'a str, name: &'a str) -> BoxFuture<'a, Result<u32, WorldError>> {
         Box::pin(async {
             let pid = self.member(node).process(name)?.pause().await?;
-            forked::signal_until_done(node, || forked::family(pid, self.pids(node)), Signal::SIGSTOP).await?;
+            forked::signal_until_done(node, || family(pid, self.pids(node)), Signal::SIGSTOP).await?;
             Ok(pid)
         })
     }

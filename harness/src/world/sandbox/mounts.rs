@@ -43,7 +43,9 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
     let needed = needed_paths(test, run);
     let is_needed = |entry: &Path| needed.iter().any(|path| path.starts_with(entry) || entry.starts_with(path));
     let name_all = |address: fn(&Host) -> IpAddr| {
-        let names: Vec<_> = nodes.iter().map(|node| (address(node), node.name.as_str())).collect();
+        let second = test.conventions().host_names;
+        let mut names: Vec<_> = nodes.iter().map(|node| (address(node), node.name.as_str())).collect();
+        names.extend(nodes.iter().filter_map(|node| Some((address(node), second.get(&node.name)?.as_str()))));
         replace("/etc/hosts", |old| hosts::with_nodes(old, &names))
     };
     let create_views = |node: &Host| {
@@ -61,6 +63,10 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
         // Disks that the harness mounts and unmounts still arrive here, but nothing goes back.
         set_propagation(MsFlags::MS_SLAVE)?;
         cover("/run", "mode=755", |entry| entry != Path::new(NAME_CACHE))?;
+        if test.commands.is_some() && !simulator::guest::is_inside() {
+            // Scripts often keep their state at fixed paths there, and a search has several runs at a time.
+            cover("/tmp", "mode=1777", |_| true)?;
+        }
         fs::create_dir_all(NODES)?;
         bind(&folder, Path::new(NODES))?;
         replace("/etc/nsswitch.conf", hosts::with_files_first)?;
@@ -100,7 +106,11 @@ pub(super) fn try_disk() -> io::Result<()> {
 fn needed_paths(test: &Test, run: &RunDir) -> Vec<PathBuf> {
     let programs = test.binaries.values().chain(test.upgrade_to.values()).chain([&test.program]).cloned();
     let system = test.system_file.as_ref().and_then(|file| file.path.parent()).map(Path::to_owned);
-    let paths = programs.chain(system).chain(env::current_dir()).chain([run.path().to_owned()]);
+    let paths = programs
+        .chain(system)
+        .chain(test.commands.iter().map(|it| it.folder.clone()))
+        .chain(env::current_dir())
+        .chain([run.path().to_owned()]);
     paths.filter_map(|path| path.canonicalize().ok()).filter(|path| path.starts_with(SHARED_MEMORY)).collect()
 }
 

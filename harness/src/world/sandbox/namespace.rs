@@ -96,9 +96,7 @@ impl Namespace {
                 // A process that has ended has no network.
                 fs::metadata(format!("/proc/{pid}/ns/net")).is_ok_and(|network| network.ino() == number)
             };
-            let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-            let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-            pids.filter(is_inside).collect()
+            crate::threads::all().filter(is_inside).collect()
         }
     }
 

@@ -1,0 +1,94 @@
+//! One line in the format of Antithesis's SDKs, version 1.1.
+
+use serde::Deserialize;
+use serde_json::{Value, value::RawValue};
+
+/// The greatest length of a message, a place or details, in characters.
+const CHARACTERS_MAX: usize = 1000;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+pub enum Kind {
+    Always,
+    AlwaysOrUnreachable,
+    Sometimes,
+    Reachable,
+    Unreachable,
+}
+
+#[derive(Deserialize)]
+pub struct Line<'a> {
+    #[serde(borrow)]
+    pub antithesis_assert: Option<Assertion<'a>>,
+    pub antithesis_setup: Option<Value>,
+}
+
+#[derive(Deserialize)]
+pub struct Assertion<'a> {
+    message: Option<String>,
+    id: Option<String>,
+    assert_type: Option<String>,
+    display_type: Option<Value>,
+    hit: Option<bool>,
+    must_hit: Option<bool>,
+    condition: Option<bool>,
+    #[serde(borrow)]
+    details: Option<&'a RawValue>,
+    #[serde(borrow)]
+    location: Option<&'a RawValue>,
+}
+
+pub fn clipped(text: &str) -> String {
+    let mut letters = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
+    String::from_iter(letters.by_ref().take(CHARACTERS_MAX)) + letters.next().map_or("", |_| "…")
+}
+
+impl Assertion<'_> {
+    pub fn name(&self) -> Result<(String, Kind), String> {
+        let kind = match (self.assert_type.as_deref(), self.must_hit.unwrap_or(true)) {
+            (None, _) if let Some(shown) = &self.display_type => {
+                Kind::deserialize(shown).map_err(|it| it.to_string())?
+            }
+            (None | Some("always"), true) => Kind::Always,
+            (None | Some("always"), false) => Kind::AlwaysOrUnreachable,
+            (Some("sometimes"), _) => Kind::Sometimes,
+            (Some("reachability"), _) if self.must_hit.is_none() => return Err("`must_hit` is missing".to_owned()),
+            (Some("reachability"), true) => Kind::Reachable,
+            (Some("reachability"), false) => Kind::Unreachable,
+            (Some(other), _) => {
+                return Err(format!("`assert_type` is {other:?}, and not always, sometimes or reachability"));
+            }
+        };
+        Ok((clipped(self.message.as_ref().or(self.id.as_ref()).ok_or("`message` is missing")?), kind))
+    }
+
+    /// Returns whether the assertion has held, or `None` if the line only declares it.
+    pub fn result(&self, kind: Kind) -> Result<Option<bool>, String> {
+        match kind {
+            _ if self.hit == Some(false) => Ok(None),
+            Kind::Reachable | Kind::Unreachable => Ok(Some(kind == Kind::Reachable)),
+            _ => Ok(Some(self.condition.ok_or("`condition` is missing")?)),
+        }
+    }
+
+    /// Returns a sentence each for the place in the source and for the details, as far as the line has them.
+    pub fn facts(&self) -> Vec<String> {
+        let place: Value = self.location.and_then(|place| place.get().parse().ok()).unwrap_or_default();
+        let text = |field: &str| place[field].as_str().filter(|text| !text.is_empty());
+        let line = place["begin_line"].as_u64().map(|line| format!(":{line}")).unwrap_or_default();
+        let function = text("function").map(|name| format!(", in {name}")).unwrap_or_default();
+        let place = text("file").map(|file| format!("It stands at {file}{line}{function}."));
+        let details = self.details.filter(|it| it.get() != "{}").map(|details| format!("Its details: {details}"));
+        place.iter().chain(&details).map(|sentence| clipped(sentence)).collect()
+    }
+}
+
+/// Puts `NaN` and `Infinity` in quotes. Python writes them, although JSON lacks them.
+pub fn with_finite_numbers(line: &str) -> String {
+    let (mut is_in_text, mut result) = (false, String::new());
+    for piece in line.split_inclusive('"') {
+        let quoted = || piece.replace("NaN", "\"NaN\"").replace("Infinity", "\"Infinity\"").replace("-\"I", "\"-I");
+        result += &if is_in_text { piece.to_owned() } else { quoted() };
+        is_in_text ^= piece.bytes().rev().skip(1).take_while(|byte| *byte == b'\\').count() % 2 == 0;
+    }
+    result
+}

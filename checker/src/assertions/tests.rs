@@ -1,0 +1,60 @@
+use super::*;
+use crate::Verdict::{self, Invalid, Unknown, Valid};
+use proptest::prelude::*;
+
+fn read(text: &[u8]) -> Assertions {
+    let mut all = Assertions::default();
+    text.split_inclusive(|byte| *byte == b'\n').for_each(|line| all.add(line, &Source::default(), 0));
+    all
+}
+
+fn line(fields: &str) -> String {
+    format!("{{\"antithesis_assert\": {{\"message\": \"m\", {fields}}}}}\n")
+}
+
+fn verdict(all: &Assertions) -> Option<Verdict> {
+    all.judge(&[], 0).map(|result| result.verdict)
+}
+
+#[test]
+fn each_kind_has_its_verdict_and_its_gap() {
+    for (fields, expected, reached) in [
+        (r#""condition": true"#, Valid, Some(1)),
+        (r#""condition": false"#, Invalid, Some(1)),
+        (r#""condition": false, "hit": false"#, Valid, Some(0)),
+        (r#""condition": false, "hit": false, "must_hit": false"#, Valid, None),
+        (r#""condition": false, "must_hit": false"#, Invalid, None),
+        (r#""condition": false, "assert_type": "sometimes""#, Valid, Some(0)),
+        (r#""condition": true, "display_type": "Sometimes""#, Valid, Some(1)),
+        (r#""condition": false, "assert_type": "reachability", "must_hit": true"#, Valid, Some(1)),
+        (r#""condition": true, "assert_type": "reachability", "must_hit": false"#, Invalid, None),
+        (r#""condition": false, "details": ["\"NaN\\", NaN, -Infinity, "\udc80"]"#, Invalid, Some(1)),
+        (r#""condition": "false""#, Unknown, None),
+        (r#""conditon": false"#, Unknown, None),
+        (r#""condition": false, "details": {"#, Unknown, None),
+    ] {
+        let all = read(line(fields).as_bytes());
+        assert_eq!((verdict(&all), all.situations().next().map(|it| it.count)), (Some(expected), reached), "{fields}");
+    }
+    assert_eq!(verdict(&read(b"{\"an event\": 1}\r\n\n")), None);
+}
+
+#[test]
+fn a_failure_counts_beyond_the_limit_of_messages() {
+    let holding =
+        (0..=ASSERTIONS_MAX).map(|number| line("\"condition\": true").replace("\"m\"", &format!("\"{number}\"")));
+    let mut all = read(String::from_iter(holding).as_bytes());
+    assert_eq!((all.rows.len(), verdict(&all)), (ASSERTIONS_MAX, Some(Unknown)));
+    all.add(line("\"condition\": false").as_bytes(), &Source::default(), 0);
+    assert_eq!(verdict(&all), Some(Invalid));
+}
+
+proptest! {
+    #[test]
+    fn nothing_before_a_failure_hides_it(noise: Vec<u8>, length in 0..58_usize) {
+        let (cut, failure) = (line("\"condition\": true"), line("\"condition\": false"));
+        let text = [&noise, &cut.as_bytes()[..length], failure.as_bytes()].concat();
+        prop_assert_eq!(verdict(&read(&text)), Some(Invalid));
+        prop_assert_eq!(verdict(&read((cut[..length].to_owned() + &cut).as_bytes())), Some(Valid));
+    }
+}

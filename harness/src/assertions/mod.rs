@@ -1,0 +1,117 @@
+//! Collects the assertions of nodes and commands. Their files are in the run's folder, which no fault touches.
+//!
+//! Some SDKs empty their file when they start, and then write at an offset of their own. So each start of a program gets
+//! a new file. Its child processes share that one, so a file system or the simulator lets them only append.
+
+mod appending;
+mod reader;
+
+pub use crate::checker::assertions::{Assertions, Source};
+pub use reader::Followed;
+
+use crate::{lock, store::RunDir};
+use reader::Reader;
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    process::Command,
+    sync::{
+        Arc, MutexGuard,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
+
+/// The end of the name of each file of an SDK.
+pub const SUFFIX: &str = ".sdk.jsonl";
+/// The file of programs without an SDK.
+const BY_HAND: &str = "sdk.jsonl";
+/// The folder through which files can only be appended to. It exists only while it is mounted.
+const MOUNT: &str = "appended";
+/// The name that stands for a node if a program runs beside the nodes.
+const BESIDE: &str = "beside";
+
+/// The two places to which a program may write.
+#[derive(Clone)]
+pub struct Outlet {
+    folder: PathBuf,
+    node: String,
+    file: String,
+}
+
+impl Outlet {
+    /// Returns the outlet of the commands in a system file that concern a node, but are not its processes.
+    pub fn of_errands(run: &RunDir, node: &str) -> Outlet {
+        Outlet { folder: run.assertions(), node: node.to_owned(), file: format!("{node}{SUFFIX}") }
+    }
+
+    pub fn direct(&self, command: &mut Command) {
+        let mount = Some(self.folder.join(MOUNT)).filter(|mount| mount.exists());
+        command.env("ANTITHESIS_SDK_LOCAL_OUTPUT", mount.as_ref().unwrap_or(&self.folder).join(&self.file));
+        command.env("ANTITHESIS_OUTPUT_DIR", self.folder.join(&self.node));
+    }
+}
+
+/// The assertions of a cluster. Dropping it removes the folders to which nothing was written.
+pub struct Collector {
+    folder: PathBuf,
+    reader: Arc<Reader>,
+    starts: AtomicU64,
+    mount: Option<fuser::BackgroundSession>,
+}
+
+impl Collector {
+    /// `may_mount` says that this process has a mount namespace of its own, on the real kernel.
+    pub fn open(run: &RunDir, nodes: &[String], may_mount: bool) -> io::Result<Collector> {
+        let (folder, reader) = (run.assertions(), Reader::start()?);
+        for node in nodes.iter().map(Some).chain([None]) {
+            let own = folder.join(node.map_or(BESIDE, String::as_str));
+            fs::create_dir_all(&own)?;
+            let source = |name| Source { node: node.cloned(), name };
+            reader.follow(own.join(BY_HAND), source(node.cloned().unwrap_or_else(|| "a command".to_owned())));
+            if let Some(node) = node {
+                reader.follow(folder.join(Outlet::of_errands(run, node).file), source(format!("a command for {node}")));
+            }
+        }
+        let mount = may_mount.then(|| appending::mount(&folder, &folder.join(MOUNT)).ok()).flatten();
+        Ok(Collector { folder, reader, starts: AtomicU64::new(1), mount })
+    }
+
+    /// Gives a program a new file.
+    pub fn direct(&self, command: &mut Command, source: Source) -> Arc<Followed> {
+        let node = source.node.as_deref().unwrap_or(BESIDE).to_owned();
+        let file = format!("{node}-{}{SUFFIX}", self.starts.fetch_add(1, Relaxed));
+        let followed = self.reader.follow(self.folder.join(&file), source);
+        Outlet { folder: self.folder.clone(), node, file }.direct(command);
+        followed
+    }
+
+    /// Returns whether a process can overwrite the lines of another one.
+    pub fn may_lose_lines(&self) -> bool {
+        let has_sdk = || entries(&self.folder).any(|path| path.is_file());
+        self.mount.is_none() && !simulator::guest::is_inside() && has_sdk()
+    }
+
+    /// Returns what was read until a moment ago.
+    pub fn so_far(&self) -> MutexGuard<'_, Assertions> {
+        lock(&self.reader.assertions)
+    }
+
+    /// Reads all that is written by now. If `is_last`, a line without a line break counts, too.
+    pub async fn catch_up(&self, is_last: bool) {
+        let reader = Arc::clone(&self.reader);
+        if let Err(error) = tokio::task::spawn_blocking(move || reader.read(is_last)).await {
+            self.so_far().doubt(format!("they were not read: {error}"));
+        }
+    }
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+impl Drop for Collector {
+    fn drop(&mut self) {
+        self.mount = None;
+        entries(&self.folder).chain([self.folder.clone()]).for_each(|folder| _ = fs::remove_dir(folder));
+    }
+}

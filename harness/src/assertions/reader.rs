@@ -1,0 +1,116 @@
+//! The thread that follows the files. Their lines have no time, so each gets that at which it is seen.
+
+use super::{Assertions, Source};
+use crate::lock;
+use nix::time::{ClockId, clock_gettime};
+use std::{
+    fs::{self, File},
+    io::{self, BufRead, BufReader, Read, Seek, SeekFrom},
+    path::PathBuf,
+    sync::{Arc, Mutex, OnceLock},
+    thread,
+    time::Duration,
+};
+
+/// The time between two looks at the files, and the same before the first line. Most systems have none.
+const PAUSE: Duration = Duration::from_millis(5);
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+/// A longer line is read in parts, which are no JSON.
+const LINE_BYTES_MAX: u64 = 16 << 20;
+
+#[derive(Default)]
+pub(super) struct Reader {
+    pub assertions: Mutex<Assertions>,
+    files: Mutex<Vec<Arc<Followed>>>,
+    /// The files of programs that have ended. They are read once more in the end, for processes that were left behind.
+    retired: Mutex<Vec<Arc<Followed>>>,
+}
+
+pub struct Followed {
+    path: PathBuf,
+    source: Source,
+    /// The number of bytes in the lines that were read, and the length of the file at that time.
+    progress: Mutex<(u64, u64)>,
+    ended: OnceLock<u64>,
+}
+
+fn now() -> u64 {
+    clock_gettime(ClockId::CLOCK_MONOTONIC).map_or(0, |time| Duration::from(time).as_nanos() as u64)
+}
+
+impl Reader {
+    /// The thread ends when the reader is dropped.
+    pub fn start() -> io::Result<Arc<Reader>> {
+        let reader = Arc::new(Reader::default());
+        let weak = Arc::downgrade(&reader);
+        thread::Builder::new().name("assertions".to_owned()).spawn(move || {
+            while let Some(has_lines) = weak.upgrade().map(|reader| reader.read(false)) {
+                thread::sleep(if has_lines { PAUSE } else { FIRST_PAUSE });
+            }
+        })?;
+        Ok(reader)
+    }
+
+    pub fn follow(&self, path: PathBuf, source: Source) -> Arc<Followed> {
+        let file = Arc::new(Followed { path, source, progress: Mutex::default(), ended: OnceLock::new() });
+        lock(&self.files).push(Arc::clone(&file));
+        file
+    }
+
+    /// Reads the new lines. Returns whether there has ever been one.
+    pub fn read(&self, is_last: bool) -> bool {
+        let (mut retired, mut files) = (lock(&self.retired), lock(&self.files));
+        let (mut due, count) = (files.clone(), files.len());
+        due.extend(retired.iter().take_while(|_| is_last).cloned());
+        retired.extend(files.extract_if(.., |file| file.ended.get().is_some()));
+        drop(files);
+        for (position, file) in due.iter().enumerate() {
+            let ended = file.ended.get().copied().filter(|_| position < count);
+            if let Err(error) = file.read(&self.assertions, ended, is_last) {
+                lock(&self.assertions).doubt(format!("lines of {} may be lost: {error}", file.source.name));
+            }
+        }
+        lock(&self.assertions).lines > 0
+    }
+}
+
+impl Followed {
+    /// Notes that the program has ended.
+    pub fn retire(&self) {
+        self.ended.get_or_init(now);
+    }
+
+    fn read(&self, assertions: &Mutex<Assertions>, ended: Option<u64>, is_last: bool) -> io::Result<()> {
+        let (read, seen) = &mut *lock(&self.progress);
+        let length = match fs::metadata(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
+            file => file?.len(),
+        };
+        if length < *seen {
+            (*read, *seen) = (0, 0);
+            return Err(io::Error::other("a program has emptied their file, and has to append to it"));
+        }
+        if length == *read || std::mem::replace(seen, length) == length && !is_last {
+            return Ok(());
+        }
+        let (mut file, mut line, time) = (File::open(&self.path)?, Vec::new(), ended.unwrap_or_else(now));
+        file.seek(SeekFrom::Start(*read))?;
+        let mut file = BufReader::new(file.take(length - *read));
+        while (&mut file).take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
+            if line.len() as u64 == LINE_BYTES_MAX {
+                lock(assertions).doubt(format!(
+                    "{} wrote a line of more than {} MiB",
+                    self.source.name,
+                    LINE_BYTES_MAX >> 20
+                ));
+            } else if is_last || line.ends_with(b"\n") {
+                lock(assertions).add(&line, &self.source, time);
+            } else {
+                break;
+            }
+            *read += line.len() as u64;
+            line.clear();
+        }
+        Ok(())
+    }
+}

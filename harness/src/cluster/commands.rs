@@ -1,0 +1,51 @@
+//! What the commands of a workload and the faults have to know of each other.
+
+use super::Cluster;
+use std::{
+    io,
+    process::{Child, Command},
+    time::Duration,
+};
+use tokio::{sync::watch, time::timeout};
+
+/// How long a fault waits for a command that it can hit.
+const WORK_WAIT: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(crate) struct Activity {
+    /// Whether a command has asked for a time without faults.
+    pub is_quiet: watch::Sender<bool>,
+    /// The number of faults that have begun, and are not undone yet.
+    pub faults: watch::Sender<usize>,
+    /// The number of drivers that run, and the time that the last one has needed.
+    pub drivers: watch::Sender<(usize, Duration)>,
+}
+
+impl Activity {
+    pub async fn await_quiet(&self, is_wanted: bool) {
+        drop(self.is_quiet.subscribe().wait_for(|is_quiet| *is_quiet == is_wanted).await);
+    }
+
+    /// Waits until some moment in the life of a driver. A machine without a server is idle at all other times.
+    pub async fn await_driver(&self, random: u64) {
+        let mut drivers = self.drivers.subscribe();
+        let moment = async {
+            // The first steps of a program only load it.
+            let mut share = 0.5 + (random % 500) as f64 / 1000.0;
+            while drivers.borrow().0 == 0 {
+                let length = drivers.wait_for(|(running, _)| *running > 0).await.map(|it| it.1).unwrap_or_default();
+                tokio::time::sleep(length.mul_f64(share)).await;
+                share *= 0.7;
+            }
+        };
+        let _stays_idle = timeout(WORK_WAIT, moment).await;
+    }
+}
+
+impl Cluster {
+    /// Starts a program that shares the network, the disk, the clock and the faults of a node.
+    pub(crate) fn spawn_on(&self, node: &str, mut command: Command) -> io::Result<Child> {
+        self.clock(node).filter(|_| self.profile.allows_tracing).inspect(|clock| clock.follow(&mut command));
+        self.world.spawn_guest(node, command)
+    }
+}

@@ -1,0 +1,33 @@
+//! Tries the commands of a test in a short run without faults.
+
+use crate::{
+    exit::Exit,
+    runner,
+    store::RunDir,
+    system::System,
+    test::{Commands, Test},
+    workload::Workload,
+};
+use std::sync::Arc;
+use tokio::sync::watch;
+
+const LENGTH_MS: u64 = 3000;
+
+/// Returns the commands that have succeeded, or what went wrong.
+pub async fn try_all(
+    test: &Test,
+    system: Arc<dyn System>,
+    workload: Box<dyn Workload>,
+    run: &RunDir,
+) -> Result<String, String> {
+    let out = run.path().to_owned();
+    let test = Test { time_limit_ms: LENGTH_MS, deterministic: false, requires_assertions: false, out, ..test.clone() };
+    let (_never, interrupt) = watch::channel(false);
+    let (results, _) =
+        Box::pin(runner::run(test, system, workload, Vec::new(), &[], interrupt)).await.map_err(|it| it.to_string())?;
+    let tried = results.coverage.iter().filter_map(|situation| {
+        let name = situation.name.strip_prefix(Commands::SITUATION)?.trim_end_matches('`');
+        Some(if situation.count > 0 { format!("{name} {}×", situation.count) } else { format!("{name} not tried") })
+    });
+    if Exit::of(&results) == Exit::Valid { Ok(Vec::from_iter(tried).join(", ")) } else { Err(results.reason) }
+}

@@ -1,0 +1,93 @@
+//! The part of a run that depends on what programs report: the end of their set-up, and their assertions.
+
+use super::{Clock, watch::Watchers};
+use crate::{
+    assertions::Assertions,
+    checker::{CheckResult, Record, Situation, Violation, Witness, assertions},
+    cluster::Cluster,
+    span::Span,
+};
+use std::{collections::BTreeMap, mem, time::Duration};
+use tokio::time::{sleep, timeout};
+
+const POLL: Duration = Duration::from_millis(20);
+
+/// Waits for the report that the set-up is complete, if the system's file announces one. Commands also wait for it if a node
+/// uses an SDK.
+pub(super) async fn await_setup(cluster: &Cluster, watchers: &Watchers<'_>) -> Result<(), String> {
+    let (Some(all), stated) = (cluster.assertions(), cluster.profile().awaits_setup) else { return Ok(()) };
+    all.catch_up(false).await;
+    let is_expected = stated.unwrap_or(cluster.test().commands.is_some() && all.so_far().lines > 0);
+    let reported = async {
+        while is_expected && all.so_far().setup.is_none() {
+            sleep(POLL).await;
+        }
+    };
+    if timeout(cluster.start_limit(), reported).await.is_ok() {
+        return Ok(());
+    }
+    let missing = format!("no program reported `setup_complete` within {}", Span(cluster.start_limit()));
+    if stated.is_some() {
+        return Err(format!("{missing}; `start_limit` can allow more time"));
+    }
+    watchers.warn(format!("{missing}; if none does, `setup_complete = false` in [cluster] saves this wait"));
+    Ok(())
+}
+
+/// Returns all that the programs have reported. `has_waited` says whether the set-up was complete before the first command.
+///
+/// # Errors
+/// If commands have begun too early, so that their failures would accuse the system falsely.
+pub(super) async fn collect(
+    cluster: &Cluster,
+    has_waited: bool,
+    watchers: &Watchers<'_>,
+) -> Result<Assertions, String> {
+    let Some(collector) = cluster.assertions() else { return Ok(Assertions::default()) };
+    collector.catch_up(true).await;
+    if collector.may_lose_lines() {
+        watchers.warn("without /dev/fuse and a sandbox, an older SDK may overwrite the assertions of another process of the same program".to_owned());
+    }
+    let all = mem::take(&mut *collector.so_far());
+    let is_unannounced =
+        cluster.test().commands.is_some() && cluster.profile().awaits_setup.is_none() && cluster.profile().has_server;
+    match all.setup.as_ref().filter(|source| is_unannounced && !has_waited && cluster.nodes().contains(&source.name)) {
+        Some(source) => Err(format!(
+            "{} reported `setup_complete` after the first command; write `setup_complete = true` in [cluster], so that commands wait for it",
+            source.name
+        )),
+        None => Ok(all),
+    }
+}
+
+/// Returns the first failure so far.
+pub(super) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
+    let first = cluster.assertions()?.so_far().judge(&[], clock.epoch())?.violations.into_iter().next()?;
+    Some(format!("{}: {}", assertions::NAME, first.summary))
+}
+
+/// Adds the verdict and, if the user has asked for it, the gate. Returns the assertions that have to be reached.
+pub(super) fn judge(
+    all: &Assertions,
+    record: &Record,
+    has_gate: bool,
+    results: &mut BTreeMap<String, CheckResult>,
+) -> Vec<Situation> {
+    results.extend(all.judge(&record.faults, record.epoch).map(|result| (assertions::NAME.to_owned(), result)));
+    let situations = Vec::from_iter(all.situations());
+    if has_gate {
+        let missed =
+            assertions::missed_gate(&Vec::from_iter(situations.iter().map(|it| (it.name.as_str(), it.count > 0))));
+        let property = "Reached Assertions".to_owned();
+        let missed = missed.map(|summary| Violation {
+            property,
+            summary,
+            explanation: Vec::new(),
+            time: None,
+            witness: Witness::None,
+        });
+        let result = CheckResult::of(Vec::from_iter(missed), [], || "every assertion was reached".to_owned());
+        results.insert(assertions::GATE.to_owned(), result);
+    }
+    situations
+}

@@ -1,0 +1,251 @@
+//! Runs the files of [`Test::commands`](crate::test::Test::commands) in place of clients. Each start is an operation: `ok`
+//! after the exit code 0, `info` if a fault or the harness explains another end, and `fail` otherwise.
+
+mod evidence;
+mod process;
+mod quiet;
+
+pub(super) use evidence::{discount_idle_faults, situations};
+
+use super::{Clients, clients::told};
+use crate::{
+    cluster::Cluster,
+    future::BoxFuture,
+    generator::{Generator, Invocation, Next},
+    history::{Event, EventType, Outcome, Process, ProcessId},
+    lock,
+    outcome::Completion,
+    seed,
+    span::Span,
+    store::RunDir,
+    system::{CommandRules, Endings},
+    test::{
+        CommandKind::{self, Eventually, Finally, First, Singleton},
+        Commands,
+    },
+    world::ProcessState,
+};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use process::Started;
+use rand::seq::IndexedRandom;
+use serde_json::Value;
+use std::{collections::BTreeSet, fs, io, path::PathBuf, sync::Mutex, time::Duration};
+use tokio::{
+    sync::watch,
+    time::{sleep, sleep_until},
+};
+
+/// How often to look for a node that runs, and for a request.
+const POLL: Duration = Duration::from_millis(20);
+
+pub(super) struct CommandRunner<'a> {
+    commands: &'a Commands,
+    cluster: &'a Cluster,
+    rules: CommandRules,
+    /// The folder for output, requests and the notes of the commands.
+    folder: PathBuf,
+    /// The nodes on which commands run, or whose placeholders they get.
+    nodes: Vec<String>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    starts: u64,
+    /// The result of the command `first_`, until there is a history.
+    first: Option<(String, Completion)>,
+    has_driven: bool,
+    /// Whether a command did not end by itself.
+    has_unfinished: bool,
+    /// The commands that have failed after a call that only the served disk refuses.
+    refused: BTreeSet<String>,
+    /// The process groups of commands that have left processes behind.
+    left_behind: Vec<process::Group>,
+}
+
+impl<'a> CommandRunner<'a> {
+    pub fn new(commands: &'a Commands, cluster: &'a Cluster, run: &RunDir) -> io::Result<CommandRunner<'a>> {
+        let (rules, test, folder) = (cluster.system().command_rules(), cluster.test(), run.commands());
+        let mut nodes = match &rules.on {
+            Some(role) => test.nodes_of(role).unwrap_or_else(|| test.node_names()),
+            None => cluster.client_endpoints().into_iter().map(|node| node.name).collect(),
+        };
+        nodes.retain(|node| cluster.nodes().contains(node));
+        fs::create_dir_all(folder.join(process::NOTES))?;
+        quiet::install(&folder)?;
+        Ok(CommandRunner { commands, cluster, rules, folder, nodes, state: Mutex::default() })
+    }
+
+    /// Runs one of the commands `first_`. Returns why the workload cannot begin, if it cannot.
+    pub async fn begin(&self) -> io::Result<Option<String>> {
+        let Some(name) = self.commands.one_of(&[First], self.cluster.test().seed) else { return Ok(None) };
+        let Some(started) = self.start(name, &self.nodes[0])? else {
+            return Ok(Some(format!("{name} did not run, because {} is down", self.nodes[0])));
+        };
+        let completion = started.end(self.timeout()).await?;
+        let obstacle = completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
+        lock(&self.state).first = Some((name.to_owned(), completion));
+        self.cluster.settle_disks();
+        Ok(obstacle)
+    }
+
+    /// Enters the command `first_` at the beginning of the history.
+    pub fn record_first(&self, clients: &Clients) -> io::Result<()> {
+        let Some((name, completion)) = lock(&self.state).first.take() else { return Ok(()) };
+        clients.invoke(0, &Invocation::new(&name, Value::Null))?;
+        self.complete(clients, 0, (&name, &self.nodes[0]), completion).map(drop)
+    }
+
+    async fn timeout(&self) -> String {
+        sleep(self.rules.timeout).await;
+        format!("it did not end within {} without faults (`timeout` in [commands])", Span(self.rules.timeout))
+    }
+
+    fn complete(
+        &self,
+        clients: &Clients,
+        process: ProcessId,
+        (name, node): (&str, &str),
+        completion: Completion,
+    ) -> io::Result<Event> {
+        clients.counts.add(completion.outcome);
+        let mut state = lock(&self.state);
+        state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
+        state.has_unfinished |= completion.outcome == Outcome::Info;
+        clients.history.complete(
+            Process::Client(process),
+            name,
+            completion,
+            self.rules.on.as_ref().map(|_| node.to_owned()),
+        )
+    }
+
+    async fn perform(
+        &self,
+        clients: &Clients,
+        process: ProcessId,
+        started: Started<'_>,
+        cut: BoxFuture<'_, String>,
+    ) -> io::Result<Event> {
+        let (name, node) = (started.name.clone(), started.node);
+        clients.invoke(process, &Invocation::new(&name, Value::Null))?;
+        self.complete(clients, process, (&name, node), started.end(cut).await?)
+    }
+
+    /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
+    /// get some time after `healed`, unless `abort` is true. Returns the next number of a process.
+    pub async fn work(
+        &self,
+        (clients, generator, end): (&Clients, &mut dyn Generator, u64),
+        [stop, healed, abort]: [&watch::Receiver<bool>; 3],
+        heal: impl FnOnce(),
+    ) -> io::Result<ProcessId> {
+        let (clock, is_over) = (clients.clock, watch::Sender::new(false));
+        let (over, mut rng) = (&is_over.subscribe(), seed::rng(self.cluster.test().seed, "nodes of commands"));
+        let (mut idle, mut running) = (Vec::from_iter((0..clients.concurrency).rev()), FuturesUnordered::new());
+        let (mut due, mut next_process) = (None, clients.concurrency);
+        while !*stop.borrow() && clock.now() < end {
+            let mut wake = clock.now() + POLL.as_nanos() as u64;
+            match idle.last().filter(|_| due.is_none()).map(|process| generator.next(clock.now(), *process)) {
+                Some(Next::Invoke(command)) => due = Some(command.f),
+                Some(Next::Wait(until)) => wake = until.min(end),
+                Some(Next::Done) => break,
+                None => {}
+            }
+            if let Some(name) = &due
+                && let Some(node) =
+                    Vec::from_iter(self.nodes.iter().filter(|node| self.can_start(node))).choose(&mut rng)
+                && let Some(started) = self.start(name, node)?
+            {
+                let is_singleton = CommandKind::is(name, &[Singleton]);
+                let patience = async move {
+                    tokio::join!(told(over), told(healed));
+                    self.patience(is_singleton).await
+                };
+                let process = idle.pop().expect("the command was drawn for an idle process");
+                running.push(self.perform(clients, process, started, Box::pin(unless(abort, patience))));
+                (due, wake) = (None, 0);
+            }
+            tokio::select! {
+                biased;
+                Some(event) = running.next() => {
+                    let event = event?;
+                    generator.complete(&event);
+                    let Process::Client(process) = event.process else { continue };
+                    let is_lost = event.kind == EventType::Info;
+                    idle.push(process + if is_lost { clients.concurrency } else { 0 });
+                    next_process = next_process.max(process + 2 * clients.concurrency);
+                }
+                () = sleep_until(clock.instant(wake).into()) => {}
+                () = told(stop) => {}
+            }
+        }
+        heal();
+        is_over.send_replace(true);
+        while running.next().await.transpose()?.is_some() {}
+        Ok(next_process)
+    }
+
+    fn can_start(&self, node: &str) -> bool {
+        self.rules.on.is_none() || self.cluster.state(node) == ProcessState::Running
+    }
+
+    /// Waits for as long as a command may go on after the faults. A driver may run for ever, so it gets the whole timeout
+    /// only if the verdict needs its end.
+    async fn patience(&self, is_singleton: bool) -> String {
+        let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
+        let is_needed = || {
+            let state = lock(&self.state);
+            is_singleton || !state.has_driven || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()
+        };
+        let sooner = async {
+            sleep(recovery).await;
+            while is_needed() {
+                sleep(POLL).await;
+            }
+        };
+        tokio::select! {
+            reason = self.timeout() => reason,
+            () = sooner => format!("it did not end within {} without faults (--recovery)", Span(recovery)),
+        }
+    }
+
+    /// Runs the commands `finally_` and `eventually_` at the healed nodes. Returns a sentence if one of them did not end.
+    pub async fn end(
+        &self,
+        clients: &Clients,
+        process: ProcessId,
+        healed: &[String],
+        interrupt: &watch::Receiver<bool>,
+    ) -> io::Result<Option<String>> {
+        let kinds: &[CommandKind] =
+            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
+        let (names, copies) = match self.rules.endings {
+            Endings::One => (Vec::from_iter(self.commands.one_of(kinds, self.cluster.test().seed)), 1),
+            Endings::All => (
+                kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
+                self.rules.on.as_ref().map_or(1, |_| usize::MAX),
+            ),
+        };
+        let nodes = Vec::from_iter(self.nodes.iter().filter(|node| healed.contains(node)).take(copies));
+        for name in names {
+            for node in &nodes {
+                let (Some(started), begun) = (self.start(name, node)?, self.cluster.now()) else { continue };
+                let event =
+                    self.perform(clients, process, started, Box::pin(unless(interrupt, self.timeout()))).await?;
+                if event.kind == EventType::Info {
+                    let is_late = self.cluster.now() - begun >= self.rules.timeout;
+                    return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
+                }
+            }
+        }
+        Ok(None)
+    }
+}
+
+async fn unless(abort: &watch::Receiver<bool>, reason: impl Future<Output = String>) -> String {
+    tokio::select! {
+        () = told(abort) => "the test was stopped".to_owned(),
+        reason = reason => reason,
+    }
+}

@@ -1,0 +1,244 @@
+//! One start of a command, and the meaning of its end.
+
+use super::{CommandRunner, POLL, quiet};
+use crate::{
+    assertions::{Followed, Source},
+    disk::refusal,
+    history::Outcome,
+    lock,
+    mask::plain,
+    outcome::Completion,
+    seed,
+    test::CommandKind,
+    threads, view,
+};
+use nix::{
+    sys::signal::{Signal, killpg},
+    unistd::Pid,
+};
+use std::{
+    fs::{self, File},
+    io::{self, Read, Seek, SeekFrom, Write},
+    os::unix::process::{CommandExt, ExitStatusExt},
+    path::PathBuf,
+    process::{Child, ExitStatus, Stdio},
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::time::sleep;
+
+/// The folder that all commands of a run share, and that no fault touches.
+pub(super) const NOTES: &str = "notes";
+/// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
+/// can miss it, and it never sees the empty folder below a disk without power.
+const GATE: &str = r#"read -r _ && cd "$1" && exec "$0" </dev/null"#;
+/// How much of the end of its output the log keeps of each command, and the size after which it keeps only failures.
+const OUTPUT_BYTES: u64 = 64 << 10;
+const LOG_BYTES_MAX: u64 = 16 << 20;
+const LINES_QUOTED: usize = 20;
+const CHARACTERS_QUOTED: usize = 500;
+/// How long after a command the main process of its node may die of the same fault.
+const SAME_KILL: Duration = Duration::from_secs(5);
+
+/// The processes of a command. Dropping it kills them.
+pub(super) struct Group(u32);
+
+impl Group {
+    fn exists(&self) -> bool {
+        killpg(Pid::from_raw(self.0.cast_signed()), None).is_ok()
+    }
+
+    fn kill(&self) {
+        if self.exists() {
+            threads::kill_together(|| threads::family(self.0, threads::all().collect()));
+        }
+    }
+}
+
+impl Drop for Group {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+pub(super) struct Started<'a> {
+    pub name: String,
+    pub node: &'a str,
+    runner: &'a CommandRunner<'a>,
+    child: Child,
+    group: Group,
+    output: PathBuf,
+    assertions: Option<Arc<Followed>>,
+    begun: Instant,
+    before: Harm,
+}
+
+/// The facts about a node that change when a fault hits its programs.
+#[derive(Default)]
+struct Harm {
+    main: Option<u32>,
+    terminations: u64,
+    disk_errors: i64,
+    is_damaged: bool,
+}
+
+impl CommandRunner<'_> {
+    fn harm(&self, node: &str) -> Harm {
+        let (cluster, Some(_)) = (self.cluster, &self.rules.on) else { return Harm::default() };
+        let counts = cluster.disk(node).into_iter().flat_map(|disk| disk.counts());
+        Harm {
+            main: cluster.pid(node),
+            terminations: cluster.terminations(node),
+            disk_errors: counts.filter(|(name, _)| name != "syncs_delayed").map(|(_, count)| count).sum(),
+            is_damaged: cluster.has_damaged_data(node),
+        }
+    }
+
+    /// Returns `None` if the node does not run.
+    pub(super) fn start<'a>(&'a self, name: &str, node: &'a str) -> io::Result<Option<Started<'a>>> {
+        let (cluster, is_on_node) = (self.cluster, self.rules.on.is_some());
+        let number = {
+            let mut state = lock(&self.state);
+            state.left_behind.retain(Group::exists);
+            state.starts += 1;
+            state.starts
+        };
+        let (host, notes) = (cluster.client_address(node).ip(), self.folder.join(NOTES));
+        let folder = view::data(host).filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
+        let output = self.folder.join(format!("{number}.out"));
+        let file = File::options().create(true).append(true).open(&output)?;
+        let mut command = cluster.system().test_command("/bin/sh", cluster.test(), cluster.spec(node));
+        command.args(["-c", GATE]).arg(self.commands.folder.join(name)).arg(folder);
+        command.stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
+        command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
+        command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
+        // Shells compute with signed numbers.
+        command
+            .env("WHITEWATER_SEED", (seed::derive(cluster.test().seed, &format!("command/{number}")) >> 1).to_string());
+        let source = match is_on_node {
+            true => Source { node: Some(node.to_owned()), name: format!("{node}: {name}") },
+            false => Source { node: None, name: name.to_owned() },
+        };
+        let assertions = cluster.assertions().map(|all| all.direct(&mut command, source));
+        let before = self.harm(node);
+        let mut child = if is_on_node {
+            cluster.spawn_on(node, command)?
+        } else {
+            view::enter(host, &mut command);
+            command.process_group(0).spawn()?
+        };
+        let group = Group(child.id());
+        let is_in_time = self.can_start(node) && self.harm(node).main == before.main;
+        if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
+            assertions.inspect(|file| file.retire());
+            return child.kill().and(child.wait()).and(fs::remove_file(output)).map(|()| None);
+        }
+        Ok(Some(Started {
+            name: name.to_owned(),
+            node,
+            runner: self,
+            child,
+            group,
+            output,
+            assertions,
+            begun: cluster.now(),
+            before,
+        }))
+    }
+}
+
+impl Started<'_> {
+    /// Waits for the end. If `cut` returns a reason before that, the command is killed.
+    pub async fn end(mut self, cut: impl Future<Output = String>) -> io::Result<Completion> {
+        let drivers =
+            Some(&self.runner.cluster.activity.drivers).filter(|_| CommandKind::is(&self.name, CommandKind::DRIVERS));
+        drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
+        let (status, cut) = tokio::select! {
+            biased;
+            status = self.wait() => (status?, None),
+            reason = cut => {
+                self.group.kill();
+                (self.wait().await?, Some(reason))
+            }
+        };
+        drivers.inspect(|drivers| {
+            drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
+        });
+        let excuse = match cut.filter(|_| is_killed(status)) {
+            None if !status.success() => self.excuse(status).await,
+            cut => cut,
+        };
+        let (outcome, error) = match excuse {
+            Some(excuse) => (Outcome::Info, Some(excuse)),
+            None if status.success() => (Outcome::Ok, None),
+            None => (Outcome::Fail, Some(status.to_string())),
+        };
+        let lines = self.keep_output(outcome, error.as_deref().unwrap_or("ok"))?;
+        match self.group.exists() {
+            true => lock(&self.runner.state).left_behind.push(self.group),
+            false => self.assertions.iter().for_each(|file| file.retire()),
+        }
+        Ok(Completion { outcome, value: (outcome == Outcome::Fail).then_some(lines).into(), error, found: None })
+    }
+
+    async fn wait(&mut self) -> io::Result<ExitStatus> {
+        loop {
+            match self.child.try_wait()? {
+                Some(status) => return Ok(status),
+                None => sleep((self.begun.elapsed() / 16).min(POLL)).await,
+            }
+        }
+    }
+
+    /// Returns why a command that did not succeed has not failed by itself.
+    async fn excuse(&self, status: ExitStatus) -> Option<String> {
+        let (Started { runner, node, before, .. }, ended) = (self, Instant::now());
+        if is_killed(status) {
+            while before.main.is_some() && runner.harm(node).main == before.main && ended.elapsed() < SAME_KILL {
+                sleep(Duration::from_millis(1)).await;
+            }
+            if runner.harm(node).main != before.main {
+                return Some(format!("it was killed with {node}"));
+            }
+        }
+        let (now, disk) = (runner.harm(node), runner.cluster.disk(node).filter(|_| runner.rules.on.is_some()));
+        let refused = &mut lock(&runner.state).refused;
+        let mut refusals = disk.into_iter().flat_map(|disk| disk.refusals());
+        if now.terminations > before.terminations {
+            Some(format!("it was asked to end with {node} ({status})"))
+        } else if now.disk_errors != before.disk_errors {
+            Some(format!("it ended after an error of its disk ({status})"))
+        } else if now.is_damaged || before.is_damaged {
+            Some(format!("it ended with a damaged file ({status})"))
+        } else if let Some((call, _)) = refusals.find(|(_, first)| *first >= self.begun || refused.contains(&self.name))
+        {
+            refused.insert(self.name.clone());
+            Some(format!("it ended ({status}) after {}", refusal(call)))
+        } else {
+            None
+        }
+    }
+
+    /// Moves the end of the output into the log, and returns its last lines.
+    fn keep_output(&self, outcome: Outcome, end: &str) -> io::Result<Vec<String>> {
+        let (mut file, mut bytes) = (File::open(&self.output)?, Vec::new());
+        file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(OUTPUT_BYTES)))?;
+        file.take(OUTPUT_BYTES).read_to_end(&mut bytes)?;
+        fs::remove_file(&self.output)?;
+        let text = String::from_utf8_lossy(&bytes);
+        let mut log = File::options().create(true).append(true).open(self.output.with_file_name("output.txt"))?;
+        if log.metadata()?.len() < LOG_BYTES_MAX * if outcome == Outcome::Fail { 2 } else { 1 } {
+            log.write_all(
+                (format!("== {} ({}): {end}\n{text}", self.name, self.node).trim_end().to_owned() + "\n").as_bytes(),
+            )?;
+        }
+        let lines = text.lines().rev().filter(|line| !line.trim().is_empty()).take(LINES_QUOTED);
+        let mut lines = Vec::from_iter(lines.map(|line| plain(line).chars().take(CHARACTERS_QUOTED).collect()));
+        lines.reverse();
+        Ok(lines)
+    }
+}
+
+fn is_killed(status: ExitStatus) -> bool {
+    status.signal() == Some(Signal::SIGKILL as i32)
+}

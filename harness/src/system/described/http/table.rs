@@ -1,0 +1,173 @@
+//! The table `[http]`. Each table in it inherits the fields that it lacks: `[http.read.set]` from `[http.read]`, and that
+//! from `[http]`.
+
+use super::{
+    super::{description::Either, template::Template},
+    answer::{Condition, Encoding},
+    request::Text,
+};
+use crate::{
+    client::{
+        DataType,
+        program::{KINDS, REQUESTS, field_names, request_type},
+    },
+    nearest::find_named,
+};
+use serde::{
+    Deserialize, Deserializer,
+    de::{DeserializeSeed, Error, MapAccess, Visitor},
+};
+use std::{collections::BTreeMap, fmt};
+
+/// One condition, or a list of which one has to be met.
+pub type Conditions = Either<Vec<Condition>, Condition>;
+
+/// Defines a table with these optional fields. Serde's `flatten` would lose the lines of mistakes.
+macro_rules! request {
+    ($($field:ident: $type:ty,)*) => {
+        #[derive(Clone, Debug, Default)]
+        pub struct Request {
+            /// The type of the request, such as `read`.
+            pub name: String,
+            $(pub $field: Option<$type>,)*
+            inner: BTreeMap<String, Request>,
+        }
+
+        const FIELDS: &[&str] = &[$(stringify!($field)),*];
+
+        impl Request {
+            fn read<'de, A: MapAccess<'de>>(&mut self, key: String, table: &mut A) -> Result<(), A::Error> {
+                match key.as_str() {
+                    $(stringify!($field) => self.$field = Some(table.next_value()?),)*
+                    "read" => _ = self.inner.insert(key, table.next_value_seed(Table(&KINDS.map(|(_, kind)| kind)))?),
+                    _ => _ = self.inner.insert(key, table.next_value_seed(Table(&[]))?),
+                }
+                Ok(())
+            }
+
+            fn or(&self, name: &str, outer: &Request) -> Request {
+                let headers = outer.headers.iter().chain(&self.headers).flatten();
+                let headers = Some(headers.map(|(name, text)| (name.to_ascii_lowercase(), text.clone())).collect());
+                let (name, inner) = (name.to_owned(), BTreeMap::new());
+                Request { headers, ..Request { name, inner, $($field: self.$field.clone().or(outer.$field.clone())),* } }
+            }
+        }
+    };
+}
+
+request! {
+    port: u16,
+    method: String,
+    path: Text,
+    headers: BTreeMap<String, Text>,
+    body: Text,
+    follow_redirects: bool,
+    value: String,
+    decode: Encoding,
+    done: Conditions,
+    not_executed: Conditions,
+    missing: Conditions,
+    mismatch: Conditions,
+}
+
+/// Reads a table that may contain tables with these names.
+struct Table<'a>(&'a [&'static str]);
+/// Reads a key of such a table.
+struct Key<'a>(&'a [&'static str]);
+
+impl<'de> DeserializeSeed<'de> for Key<'_> {
+    type Value = String;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<String, D::Error> {
+        let key = String::deserialize(deserializer)?;
+        find_named("field or request", &key, [FIELDS, self.0].concat(), |name| name).map(|_| key).map_err(Error::custom)
+    }
+}
+
+impl<'de> DeserializeSeed<'de> for Table<'_> {
+    type Value = Request;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Request, D::Error> {
+        deserializer.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Table<'_> {
+    type Value = Request;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a table with fields such as `path`")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut table: A) -> Result<Request, A::Error> {
+        let mut request = Request::default();
+        while let Some(key) = table.next_key_seed(Key(self.0))? {
+            request.read(key, &mut table)?;
+        }
+        Ok(request)
+    }
+}
+
+/// The complete requests, by their type or, for a `read`, by its kind.
+#[derive(Clone, Debug)]
+pub struct Api(BTreeMap<String, Request>);
+
+impl<'de> Deserialize<'de> for Api {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Api, D::Error> {
+        let (shared, mut all) = (Table(&REQUESTS).deserialize(deserializer)?, BTreeMap::new());
+        // The question for the leader has little in common with operations.
+        let of_leader = Request { port: shared.port, headers: shared.headers.clone(), ..Request::default() };
+        for (name, written) in &shared.inner {
+            let request = written.or(name, if name == "leader" { &of_leader } else { &shared });
+            all.extend(written.inner.iter().map(|(kind, inner)| (kind.clone(), inner.or(name, &request))));
+            if written.inner.is_empty() || request.path.is_some() && request.value.is_some() {
+                all.insert(name.clone(), request);
+            }
+        }
+        Ok(Api(all))
+    }
+}
+
+impl Api {
+    pub fn request(&self, data: DataType, function: &str) -> Option<&Request> {
+        let kind = KINDS.iter().find(|(known, _)| *known == data && function == "read");
+        kind.and_then(|(_, kind)| self.0.get(*kind)).or_else(|| self.0.get(request_type(data, function)?))
+    }
+
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.values().map(|request| request.name.as_str())
+    }
+
+    /// Returns each text with the type of its request.
+    pub fn templates(&self) -> impl Iterator<Item = (&str, &Template)> {
+        self.0.values().flat_map(|request| request.templates().map(|text| (request.name.as_str(), text)))
+    }
+
+    /// Returns the type of the first request that has a mistake, and a sentence about it.
+    pub fn mistake(&self) -> Option<(&str, String)> {
+        let none = self.0.is_empty().then(|| ("", "[http] has no request; add a table such as [http.read]".to_owned()));
+        none.or_else(|| self.0.values().find_map(|request| Some((request.name.as_str(), request.mistake()?))))
+    }
+}
+
+impl Request {
+    fn mistake(&self) -> Option<String> {
+        let name = &self.name;
+        let needed = [
+            (self.port.is_none(), "`port`"),
+            (self.path.is_none(), "`path`"),
+            (
+                self.value.is_none() && field_names(name).1.is_some(),
+                "`value`: the place of the result, such as \"/data/value\", or \"\" for the whole body",
+            ),
+            (self.mismatch.is_none() && name == "cas", "`mismatch`: the status or the text of a failed comparison"),
+        ];
+        if let Some((_, field)) = needed.iter().find(|(is_missing, _)| *is_missing) {
+            return Some(format!("the request `{name}` lacks {field}"));
+        }
+        if let Some(place) = self.value.as_ref().filter(|place| !place.is_empty() && !place.starts_with('/')) {
+            return Some(format!("`value` is a JSON pointer: write \"/{}\"", place.replace('.', "/")));
+        }
+        self.mistake_in_texts()
+    }
+}

@@ -1,0 +1,110 @@
+use super::*;
+use crate::history::Outcome;
+use proptest::prelude::*;
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+};
+
+fn api(text: &str) -> Result<Api, String> {
+    let api: Api = toml::from_str(text).map_err(|error| error.message().to_owned())?;
+    api.mistake().map(|(_, sentence)| sentence).map_or(Ok(api), Err)
+}
+
+/// Performs an operation at a server with these responses. Returns its completion, and the number of requests.
+async fn call(table: &str, f: &str, responses: &[&str]) -> (Completion, usize) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let node = Endpoint { name: "n1".to_owned(), address: listener.local_addr().expect("an address") };
+    let text = format!("port = {}\npath = '/'\nbody = '{{request}}'\n{f} = {{ {table} }}", node.address.port());
+    let mut client =
+        HttpClient::new(api(&text).expect("an API").into(), vec![node], Values::default(), DataType::Register, (0, 1));
+    let (operation, mut requests) = (Invocation::new(f, json!(["k", [1, 2]])), 0);
+    let serve = async {
+        for response in responses.iter().cycle() {
+            let (mut stream, _) = listener.accept().await.expect("a client");
+            requests += stream.read(&mut [0; 999]).await.expect("a request").min(1);
+            stream.write_all(format!("HTTP/1.0 {response}").as_bytes()).await.expect("a connection");
+        }
+    };
+    tokio::select! {
+        () = serve => unreachable!("the responses repeat"),
+        answer = client.call(&operation, Duration::from_secs(60)) => (answer.completion, requests),
+    }
+}
+
+#[tokio::test]
+async fn an_answer_is_unknown_unless_the_file_describes_it() {
+    use Outcome::{Fail, Info, Ok};
+    for (table, f, response, outcome) in [
+        ("", "write", "200\n\n", Ok),
+        ("", "write", "202\n\n", Info),
+        ("", "write", "503\n\n", Info),
+        ("missing = 404", "write", "404\n\n", Info),
+        ("not_executed = 503", "write", "503\n\n", Fail),
+        ("not_executed = [503, 'not*leader']", "write", "500\n\nnot the leader", Fail),
+        ("done = { lacks = 'error' }", "write", "200\n\nan error", Info),
+        ("done = 'ok'", "write", "500\n\nbroken", Info),
+        ("mismatch = { lacks = 'true' }", "cas", "200\n\n{}", Fail),
+        ("mismatch = { lacks = 'true' }", "cas", "500\n\n{}", Info),
+        ("mismatch = 'false'", "cas", "200\n\n", Info),
+        ("mismatch = 'false'", "cas", "200\n\n{\"ok\": fa", Info),
+        ("value = ''", "read", "200\nContent-Length: 2\n\n1", Info),
+        ("value = '/a'", "read", "200\n\n{}", Info),
+        ("", "write", "307\nLocation: /a\n\n", Info),
+        ("follow_redirects = true", "write", "303\nLocation: /a\n\n", Info),
+        ("follow_redirects = true", "write", "307\nLocation: http://no-node/a\n\n", Fail),
+    ] {
+        let (completion, requests) = call(table, f, &[response]).await;
+        assert_eq!((completion.outcome, requests), (outcome, 1), "{table} {response}");
+    }
+    let (completion, requests) = call("follow_redirects = true", "write", &["307\nLocation: /a\n\n", "204\n\n"]).await;
+    assert_eq!((completion.outcome, requests), (Ok, 2));
+}
+
+#[tokio::test]
+async fn the_value_is_where_the_file_says() {
+    for (table, response, value) in [
+        ("value = ''", "200\n\n17\n", json!(17)),
+        ("value = '', missing = 404", "404\n\nno", json!(null)),
+        ("value = '/a/0'", "200\n\n{\"a\": [\"5\"]}", json!(5)),
+        ("value = '/*/v', decode = 'base64'", "200\n\n[{\"v\": \"MQ==\"}, {\"v\": \"Mg==\"}]", json!([1, 2])),
+    ] {
+        assert_eq!(call(table, "read", &[response]).await.0, Completion::ok(json!(["k", value])));
+    }
+}
+
+#[test]
+fn mistakes_are_named() {
+    for (table, sentence) in [
+        ("", "has no request"),
+        ("raed = {}", "did you mean `read`"),
+        ("read = {}", "lacks `value`"),
+        ("read.value = 'a.b'", "write \"/a/b\""),
+        ("write = {}", "does not send its `{value}`"),
+        ("write.body = '{element}'", "has no `{element}`"),
+        ("cas.body = '{request}'", "lacks `mismatch`"),
+        ("missing = '404'", "without quotes"),
+        ("missing = ''", "every answer"),
+        ("leader = { path = '/', headers.a = \"1\\r\\nb: 2\" }", "HTTP forbids"),
+    ] {
+        let error = api(&format!("port = 1\npath = '/{{key}}'\n{table}")).expect_err(table);
+        assert!(error.contains(sentence), "{table}: {error}");
+    }
+}
+
+proptest! {
+    #[test]
+    fn a_value_never_changes_the_form_of_a_request(key in "[a\"\\\\\r\n /?&{}é%]{0,9}") {
+        let table = r#"port = 1
+            write = { path = "/{key}", headers.key = "{key}", body = '{"a\"": {key}, "b": "-{key}", "c": {"d": {value}}}' }"#;
+        let (api, fields, values) = (api(table).expect("an API"), json!({"key": key, "value": 7}), Values::default());
+        let request = api.request(DataType::Register, "write").expect("a request");
+        let text = request.text((([10, 0, 0, 1], 1).into(), &request.path(&fields, &values)), &fields, &values);
+        let mut headers = [httparse::EMPTY_HEADER; 4];
+        let mut head = httparse::Request::new(&mut headers);
+        let body = &text[head.parse(text.as_bytes())?.unwrap()..];
+        let path = &head.path.unwrap_or_default()[1..];
+        prop_assert!(!path.contains(['/', '?', '&']) && percent_encoding::percent_decode_str(path).decode_utf8()? == key);
+        prop_assert_eq!(body.parse::<Value>()?, json!({"a\"": key, "b": format!("-{key}"), "c": {"d": 7}}));
+    }
+}

@@ -1,0 +1,77 @@
+//! Reads the folder of `--commands`. A file that cannot start is refused here, because its failure would be a violation.
+
+use crate::system_file::absolute;
+use harness::{
+    nearest,
+    test::{CommandKind, Commands},
+};
+use std::{
+    fs::{self, File},
+    io::Read,
+    os::unix::fs::PermissionsExt,
+    path::Path,
+};
+
+/// The default of `--rate`. Each operation starts a program.
+pub(crate) const RATE: f64 = 10.0;
+const HELPER: &str = "helper_";
+const COMMANDS_MAX: usize = 1000;
+
+pub(crate) fn read(folder: &Path) -> Result<Commands, String> {
+    let names = names(folder).map_err(|error| format!("--commands {}: {error}", folder.display()))?;
+    Ok(Commands { folder: fs::canonicalize(folder).unwrap_or_else(|_| absolute(folder)), names })
+}
+
+fn names(folder: &Path) -> Result<Vec<String>, String> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(folder).map_err(|error| error.to_string())? {
+        let path = entry.map_err(|error| error.to_string())?.path();
+        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let is_executable = path.metadata().is_ok_and(|file| file.permissions().mode() & 0o111 != 0);
+        match CommandKind::of(&name) {
+            _ if path.is_dir() || name.starts_with(HELPER) || name.starts_with('.') || name.ends_with('~') => {}
+            None if is_executable => {
+                let prefixes = CommandKind::PREFIXES.map(|(prefix, _)| prefix).into_iter().chain([HELPER]);
+                let start = name.split_inclusive('_').next().unwrap_or_default();
+                return Err(format!("the name of {name} does not say when it runs{}", nearest(start, prefixes)));
+            }
+            None => {}
+            Some(_) => {
+                check_start(&folder.join(&name), is_executable)
+                    .map_err(|error| format!("{name} cannot start: {error}"))?;
+                names.push(name);
+            }
+        }
+        if names.len() > COMMANDS_MAX {
+            return Err(format!("it has more than {COMMANDS_MAX} commands"));
+        }
+    }
+    names.sort();
+    let has_work =
+        names.iter().any(|name| CommandKind::is(name, &[CommandKind::DRIVERS, &[CommandKind::Anytime]].concat()));
+    let none = "it has no file whose name begins with parallel_driver_, serial_driver_, singleton_driver_ or anytime_";
+    if has_work { Ok(names) } else { Err(none.to_owned()) }
+}
+
+fn check_start(file: &Path, is_executable: bool) -> Result<(), String> {
+    if !file.is_file() {
+        return Err("it is no file".to_owned());
+    }
+    let mut start = Vec::new();
+    File::open(file).and_then(|file| file.take(256).read_to_end(&mut start)).map_err(|error| error.to_string())?;
+    let text = String::from_utf8_lossy(&start);
+    let line = text.split('\n').next().unwrap_or_default();
+    match line.strip_prefix("#!").and_then(|rest| rest.split_whitespace().next()) {
+        _ if !is_executable => Err("it is not executable; use chmod +x".to_owned()),
+        _ if line.starts_with("\x7fELF") => Ok(()),
+        _ if line.starts_with(['\u{feff}', '\u{fffd}']) => {
+            Err("it begins with a byte order mark; save it as plain UTF-8".to_owned())
+        }
+        _ if line.contains('\r') => {
+            Err("its lines end with a carriage return; save it with the line ends of Unix".to_owned())
+        }
+        Some(program) if !Path::new(program).is_file() => Err(format!("its interpreter {program} does not exist")),
+        Some(_) => Ok(()),
+        None => Err("its first line names no interpreter, such as #!/bin/sh".to_owned()),
+    }
+}

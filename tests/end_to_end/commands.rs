@@ -1,0 +1,132 @@
+//! Files as the workload. Each rule of the verdict has a folder that fails it, and an unusual one that passes.
+
+use super::{latest, small_system::SmallSystem};
+use std::{fs, os::unix::fs::PermissionsExt};
+
+/// Returns a machine without a server, with these shell scripts in the folder `c`.
+pub fn machine(system: &str, scripts: &[(&str, &str)]) -> SmallSystem {
+    let machine = SmallSystem::new("").file("system.toml", &format!("test.commands = 'c'\n{system}"));
+    fs::create_dir(machine.folder().join("c")).expect("a folder");
+    for (name, text) in scripts {
+        let path = machine.folder().join("c").join(name);
+        fs::write(&path, format!("#!/bin/sh\n{text}\n")).expect("a file");
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("a file");
+    }
+    machine
+}
+
+/// Runs a short test in a simulation, so that the load of the machine does not matter.
+#[track_caller]
+pub fn assert_says(system: &SmallSystem, options: &str, code: i32, parts: &[&str]) {
+    let said = system.test(&format!("--deterministic --time-limit 5s --rate 10 {options}"), code);
+    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+}
+
+#[test]
+fn a_file_that_cannot_start_is_refused() {
+    for (name, text, sentence) in [
+        ("paralel_driver_b", "#!/bin/sh", "does not say when it runs"),
+        ("anytime_b", "#!/bin/sh\r\n", "carriage return"),
+        ("anytime_b", "\u{feff}#!/bin/sh", "byte order mark"),
+        ("anytime_b", "#!/no/such", "/no/such does not exist"),
+        ("first_b", "#!/bin/sh", "it has no file whose name begins with"),
+    ] {
+        assert_says(&machine("", &[(name, "")]).file(&format!("c/{name}"), text), "", 254, &[sentence]);
+    }
+    assert_says(&machine("", &[]).file("c/anytime_a", "#!/bin/sh"), "", 254, &["chmod +x"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_command_that_a_fault_has_ended_is_no_violation() {
+    let driver = "trap 'exit 3' TERM; test -e made && echo x >>file && sync file && sleep 0.2";
+    let system = machine(
+        "",
+        &[("first_a", "touch made"), ("parallel_driver_a", driver), ("finally_a", "false"), ("eventually_a", "")],
+    );
+    for nemesis in ["kill", "power", "restart", "disk --skip-faults slow-sync"] {
+        assert_says(&system, &format!("--nemesis {nemesis}"), 0, &["finally_a did not run, because"]);
+    }
+    system.file("c/finally_a", "#!/bin/sh").test("--nemesis kill,power --time-limit 6s", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_command_that_fails_by_itself_is_a_violation_with_its_output() {
+    for name in ["first_b", "serial_driver_b", "anytime_b", "finally_b", "eventually_b"] {
+        let system = machine("", &[("parallel_driver_a", ""), (name, "echo it is broken; exit 7")]);
+        assert_says(
+            &system,
+            "--nemesis none",
+            1,
+            &[&format!("n1: {name} failed by itself: exit status: 7"), "it is broken"],
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn commands_that_never_end_give_no_valid_run() {
+    let with = |scripts| machine("commands.timeout = '2s'", scripts);
+    assert_says(
+        &with(&[("parallel_driver_a", "sleep 999"), ("anytime_a", "")]),
+        "--nemesis none",
+        4,
+        &["no driver succeeded"],
+    );
+    assert_says(
+        &with(&[("parallel_driver_a", ""), ("anytime_a", "sleep 999")]),
+        "--nemesis none",
+        4,
+        &["anytime_a never succeeded"],
+    );
+    assert_says(
+        &with(&[("parallel_driver_a", ""), ("eventually_a", "sleep 999")]),
+        "--nemesis none",
+        3,
+        &["did not end within 2s"],
+    );
+    assert_says(&with(&[("singleton_driver_a", "")]), "--nemesis kill", 4, &["no fault of nemesis kill took effect"]);
+    assert_says(
+        &with(&[("singleton_driver_a", "sleep 6"), ("finally_a", "")]),
+        "--nemesis none",
+        0,
+        &["`finally_a` 1×"],
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_request_for_quiet_heals_the_faults_and_holds_back_the_next() {
+    let server = "node = { command = ['sh', '-c', 'echo up; exec flock /tmp/up sleep 999'], ready = 'log:up' }";
+    let driver = "down() { flock -n /tmp/up true; }\nsleep 1; down && $ANTITHESIS_STOP_FAULTS 2 && sleep 1.9 && ! down && sleep 1.5 && down";
+    let kills = ["500ms", "2s", "4s"]
+        .map(|start| format!("nemesis = 'kill', target = 'all', start = '{start}', duration = '9s'"));
+    let system = machine(server, &[("singleton_driver_a", driver)]).faults(&kills.each_ref().map(String::as_str));
+    assert_says(&system, "--schedule faults.toml", 0, &["2 of 3 faults took effect"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn commands_wait_for_the_end_of_the_set_up() {
+    let server = r#"echo up; sleep 1; touch /tmp/set-up
+        echo '{"antithesis_setup": {"status": "complete"}}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl; sleep 999"#;
+    let file = "node = { command = ['c/helper_server'], ready = 'log:up', host_names = ['db0'] }\n";
+    let scripts = [("helper_server", server), ("parallel_driver_a", "test -e /tmp/set-up && getent hosts db0")];
+    assert_says(&machine(file, &scripts), "--nemesis none", 254, &["write `setup_complete = true`"]);
+    assert_says(&machine(&format!("{file}cluster.setup_complete = true"), &scripts), "--nemesis none", 0, &["VALID"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn sqlite_keeps_its_commits_only_if_it_syncs() {
+    let system = SmallSystem::new("");
+    system.run("init sqlite", 0);
+    let test = "test --system sqlite.toml --deterministic --time-limit 4s --seed 1";
+    system.run(test, 0);
+    system.run(&format!("{test} --variant off"), 1);
+    let junit = fs::read_to_string(latest(&system.folder().join("runs")).join("junit.xml")).expect("a file");
+    assert!(junit.contains("failed by itself"), "{junit}");
+    assert!(system.run("explain latest", 0).contains("cut the power"));
+    assert!(system.run("replay latest", 1).contains("exact: the same fingerprint"));
+}

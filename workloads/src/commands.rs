@@ -1,0 +1,134 @@
+//! The workload of `--commands`: each operation is the start of a file. The runner starts `first_`, `finally_` and
+//! `eventually_` itself, because no faults and no other commands come beside them.
+
+mod exits;
+#[cfg(test)]
+mod tests;
+
+use harness::{
+    checker::Checker,
+    generator::{Generator, Invocation, Next},
+    history::{Event, ProcessId},
+    seed,
+    test::{
+        CommandKind::{self, Anytime, Parallel, Serial, Singleton},
+        Commands, Test,
+    },
+    workload::Workload,
+};
+use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::SliceRandom};
+use serde_json::Value;
+
+/// The time after which to look again for a command that may start, in ns.
+const RETRY_NS: u64 = 20_000_000;
+/// The share of `anytime_` among the starts while a driver could start, too.
+const CHECKS: f64 = 0.25;
+
+/// The workload, and its checker.
+#[derive(Clone, Debug)]
+pub struct CommandFiles(pub Commands);
+
+impl Workload for CommandFiles {
+    fn name(&self) -> &'static str {
+        Commands::NAME
+    }
+
+    fn functions(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn generator(&self, test: &Test) -> Box<dyn Generator> {
+        let owned = |names: Vec<&str>| names.into_iter().map(str::to_owned).collect();
+        // A singleton is the only driver of its run.
+        let singleton =
+            self.0.one_of(CommandKind::DRIVERS, test.seed).filter(|name| CommandKind::is(name, &[Singleton]));
+        let drivers = match singleton {
+            Some(name) => Deck { all: Vec::new(), left: vec![name.to_owned()] },
+            None => Deck { all: owned(self.0.of(&[Parallel, Serial])), left: Vec::new() },
+        };
+        let checks = Deck { all: owned(self.0.of(&[Anytime])), left: Vec::new() };
+        let gap_ns = test.rate.map_or(0.0, |rate| 1e9 / rate) as u64;
+        Box::new(Starts {
+            gap_ns,
+            burst: 0,
+            next_burst_ns: 0,
+            drivers,
+            checks,
+            running: Vec::new(),
+            slots: test.concurrency,
+            rng: seed::rng(test.seed, "commands"),
+        })
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(self.clone())]
+    }
+}
+
+/// Commands in a random order, in which each comes once before any comes again.
+struct Deck {
+    all: Vec<String>,
+    left: Vec<String>,
+}
+
+impl Deck {
+    /// A parallel driver comes several times in a row, or serial ones would seldom leave room for two copies.
+    fn top(&mut self, rng: &mut Xoshiro256PlusPlus, copies_max: usize) -> Option<&String> {
+        if self.left.is_empty() {
+            self.all.shuffle(rng);
+            for name in &self.all {
+                let copies = if CommandKind::is(name, &[Parallel]) { rng.random_range(1..=copies_max) } else { 1 };
+                self.left.extend(vec![name.clone(); copies]);
+            }
+        }
+        self.left.last()
+    }
+}
+
+struct Starts {
+    drivers: Deck,
+    checks: Deck,
+    running: Vec<String>,
+    slots: usize,
+    /// The mean time between two starts.
+    gap_ns: u64,
+    /// The number of commands that may start at once. Short ones would never overlap if they started evenly.
+    burst: u64,
+    next_burst_ns: u64,
+    rng: Xoshiro256PlusPlus,
+}
+
+impl Generator for Starts {
+    fn next(&mut self, now_ns: u64, _process: ProcessId) -> Next {
+        if self.burst == 0 {
+            if now_ns < self.next_burst_ns {
+                return Next::Wait(self.next_burst_ns);
+            }
+            self.burst = self.rng.random_range(1..=self.slots as u64 / 2 + 1);
+            self.next_burst_ns = now_ns.saturating_add(self.burst.saturating_mul(self.gap_ns));
+        }
+        let running = |kinds| self.running.iter().filter(|name| CommandKind::is(name, kinds)).count();
+        let (drivers, checks, is_exclusive) =
+            (running(CommandKind::DRIVERS), running(&[Anytime]), running(&[Serial]) > 0);
+        // Neither kind may take all processes, because a command can run for ever.
+        let for_checks = if self.checks.all.is_empty() { 0 } else { (self.slots + 2) / 4 };
+        let copies_max = self.slots.div_ceil(self.drivers.all.len().max(1));
+        let may_drive = self.drivers.top(&mut self.rng, copies_max).is_some_and(|name| {
+            drivers == 0 || CommandKind::is(name, &[Parallel]) && !is_exclusive && drivers + for_checks < self.slots
+        });
+        let may_check = checks < for_checks.max(1) && self.checks.top(&mut self.rng, 1).is_some();
+        let name = match may_check && (!may_drive || self.rng.random_bool(CHECKS)) {
+            true => self.checks.left.pop(),
+            false => self.drivers.left.pop_if(|_| may_drive),
+        };
+        self.burst -= u64::from(name.is_some());
+        self.running.extend(name.clone());
+        name.map_or(Next::Wait(now_ns + RETRY_NS), |name| Next::Invoke(Invocation::new(&name, Value::Null)))
+    }
+
+    fn complete(&mut self, completion: &Event) {
+        if let Some(position) = self.running.iter().position(|name| *name == completion.f) {
+            self.running.swap_remove(position);
+        }
+    }
+}
