@@ -70,7 +70,8 @@ impl Record {
         let moment = match period.map(|time| time.as_secs_f64() - start) {
             [from, to] if epoch.is_none() => format!("between {from:.2} s and {to:.2} s after the start of the nodes"),
             [_, ..=0.0] => "while the nodes start".to_owned(),
-            [from, to] => format!("between {:.3} s and {to:.3} s", from.max(0.0)),
+            [..0.0, to] => format!("while the nodes start, or in the first {to:.3} s"),
+            [from, to] => format!("between {from:.3} s and {to:.3} s"),
         };
         Err(format!("the runs first differ {moment}. {}", self.cause(earlier, [new, old])))
     }

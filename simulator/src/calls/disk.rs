@@ -231,7 +231,9 @@ impl Kernel {
     }
 
     pub(super) fn sync_descriptor(&mut self, descriptor: u64) -> Reply {
-        match (self.hold(descriptor)?.1, self.call.number) {
+        let (id, kind) = self.hold(descriptor)?;
+        match (kind, self.call.number) {
+            _ if descriptor::flags(&self.file(id).twin) & O_PATH != 0 => error(EBADF),
             (Kind::Private((device, _)), SYS_syncfs) => self.sync(device, None, WHOLE, false),
             (Kind::Private((device, file)), number) => self.sync(device, Some(file), WHOLE, number == SYS_fdatasync),
             _ => Err(Stop::Pass),

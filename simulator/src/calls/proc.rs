@@ -67,6 +67,8 @@ impl Kernel {
         match (tid, rest) {
             (None, _) => self.file_of_machine(&parts),
             (_, [] | ["task" | "net"]) => Ok(None),
+            // The arguments and the environment of the simulator itself are no inputs.
+            (Some(1), ["cmdline" | "environ"]) => Ok(Some(String::new())),
             (_, ["net", name]) if OF_NETWORK.contains(name) => Ok(None),
             (_, [name, ..]) if OF_PROCESS.contains(name) => Ok(None),
             (Some(pid), ["peers"]) => Ok(Some(self.peers(pid))),
