@@ -1,11 +1,19 @@
 //! The threads of any process, as `/proc` shows them.
 
+use crate::lock;
 use nix::{
     libc,
     sys::signal::{Signal, kill},
     unistd::{Pid, getpgid},
 };
-use std::{fs, io, path::PathBuf};
+use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Mutex, time::Instant};
+
+/// When each process was killed by [`kill_together`]. Its exit status does not say who has sent the signal.
+static KILLED: Mutex<BTreeMap<u32, Instant>> = Mutex::new(BTreeMap::new());
+
+pub(crate) fn was_killed(pid: u32, since: Instant) -> bool {
+    lock(&KILLED).get(&pid).is_some_and(|time| *time >= since)
+}
 
 /// Kills all that `processes` returns, so that none of them can react to the end of another one. Returns them, without
 /// waiting until they are gone.
@@ -26,6 +34,7 @@ pub(crate) fn kill_together(processes: impl Fn() -> Vec<u32>) -> Vec<u32> {
         }
         stopped.extend(new);
     }
+    lock(&KILLED).extend(stopped.iter().map(|pid| (*pid, Instant::now())));
     // Children come first, because the kernel continues a stopped process group that has lost its parent.
     for pid in stopped.iter().rev() {
         let _ended_meanwhile = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL);

@@ -43,6 +43,8 @@ pub fn write(run: &Run, path: &Path) -> Result<(), ReportError> {
 }
 
 fn add_cases(suite: &mut TestSuite, run: &Run, results: &Results) {
+    // It names what the run has left out.
+    suite.set_system_out(results.reason.as_str());
     for (name, result) in &results.checkers {
         add(suite, run, name, checker(run, result));
     }

@@ -214,7 +214,7 @@ impl<'a> CommandRunner<'a> {
     pub async fn end(
         &self,
         clients: &Clients,
-        process: ProcessId,
+        mut process: ProcessId,
         healed: &[String],
         interrupt: &watch::Receiver<bool>,
     ) -> io::Result<Option<String>> {
@@ -235,7 +235,10 @@ impl<'a> CommandRunner<'a> {
                     self.perform(clients, process, started, Box::pin(unless(interrupt, self.timeout()))).await?;
                 if event.kind == EventType::Info {
                     let is_late = self.cluster.now() - begun >= self.rules.timeout;
-                    return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
+                    if is_late || *interrupt.borrow() {
+                        return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
+                    }
+                    process += 1;
                 }
             }
         }

@@ -23,7 +23,7 @@ use std::{
     path::PathBuf,
     process::{Child, ExitStatus, Stdio},
     sync::Arc,
-    time::{Duration, Instant},
+    time::Instant,
 };
 use tokio::time::sleep;
 
@@ -37,8 +37,6 @@ const OUTPUT_BYTES: u64 = 64 << 10;
 const LOG_BYTES_MAX: u64 = 16 << 20;
 const LINES_QUOTED: usize = 20;
 const CHARACTERS_QUOTED: usize = 500;
-/// How long after a command the main process of its node may die of the same fault.
-const SAME_KILL: Duration = Duration::from_secs(5);
 
 /// The processes of a command. Dropping it kills them.
 pub(super) struct Group(u32);
@@ -120,7 +118,7 @@ impl CommandRunner<'_> {
             false => Source { node: None, name: name.to_owned() },
         };
         let assertions = cluster.assertions().map(|all| all.direct(&mut command, source));
-        let before = self.harm(node);
+        let (before, begun) = (self.harm(node), cluster.now());
         let mut child = if is_on_node {
             cluster.spawn_on(node, command)?
         } else {
@@ -133,17 +131,7 @@ impl CommandRunner<'_> {
             assertions.inspect(|file| file.retire());
             return child.kill().and(child.wait()).and(fs::remove_file(output)).map(|()| None);
         }
-        Ok(Some(Started {
-            name: name.to_owned(),
-            node,
-            runner: self,
-            child,
-            group,
-            output,
-            assertions,
-            begun: cluster.now(),
-            before,
-        }))
+        Ok(Some(Started { name: name.to_owned(), node, runner: self, child, group, output, assertions, begun, before }))
     }
 }
 
@@ -165,7 +153,7 @@ impl Started<'_> {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
         let excuse = match cut.filter(|_| is_killed(status)) {
-            None if !status.success() => self.excuse(status).await,
+            None if !status.success() => self.excuse(status),
             cut => cut,
         };
         let (outcome, error) = match excuse {
@@ -191,15 +179,12 @@ impl Started<'_> {
     }
 
     /// Returns why a command that did not succeed has not failed by itself.
-    async fn excuse(&self, status: ExitStatus) -> Option<String> {
-        let (Started { runner, node, before, .. }, ended) = (self, Instant::now());
-        if is_killed(status) {
-            while before.main.is_some() && runner.harm(node).main == before.main && ended.elapsed() < SAME_KILL {
-                sleep(Duration::from_millis(1)).await;
-            }
-            if runner.harm(node).main != before.main {
-                return Some(format!("it was killed with {node}"));
-            }
+    fn excuse(&self, status: ExitStatus) -> Option<String> {
+        let Started { runner, node, before, .. } = self;
+        if is_killed(status)
+            && (threads::was_killed(self.child.id(), self.begun) || runner.harm(node).main != before.main)
+        {
+            return Some(format!("it was killed with {node}"));
         }
         let (now, disk) = (runner.harm(node), runner.cluster.disk(node).filter(|_| runner.rules.on.is_some()));
         let refused = &mut lock(&runner.state).refused;

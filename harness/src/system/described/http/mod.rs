@@ -75,8 +75,9 @@ impl HttpClient {
             let response = self.connections.exchange(server, text.as_bytes(), deadline).await?;
             let is_followed = request.follow_redirects == Some(true) && REDIRECTIONS.contains(&response.status);
             let Some(location) = response.location.as_ref().filter(|_| is_followed) else { return Ok(response) };
-            (self.asked, port, path) =
-                self.place(location, port).ok_or_else(|| CallError::MovedNowhere(location.clone()))?;
+            (self.asked, port, path) = self
+                .place(&resolved(location, &path), port)
+                .ok_or_else(|| CallError::MovedNowhere(location.clone()))?;
         }
         Err(CallError::MovedOften(REDIRECTIONS_MAX))
     }
@@ -145,4 +146,23 @@ impl Client for HttpClient {
             answer
         })
     }
+}
+
+/// Completes a relative location with the path of its request (RFC 3986, section 5.2).
+fn resolved(location: &str, asked: &str) -> String {
+    let (path, query) = location.split_at(location.find('?').unwrap_or(location.len()));
+    if path.starts_with("//") {
+        return format!("http:{location}");
+    } else if path.starts_with('/') || path.contains("://") {
+        return location.to_owned();
+    }
+    let mut parts = Vec::from_iter(asked.split('?').take(1).flat_map(|path| path.split('/')).skip(1));
+    for part in [".."].into_iter().chain(path.split('/')).filter(|part| !path.is_empty() && *part != ".") {
+        if part == ".." {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    format!("/{}{query}", parts.join("/"))
 }

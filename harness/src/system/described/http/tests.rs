@@ -108,3 +108,12 @@ proptest! {
         prop_assert_eq!(body.parse::<Value>()?, json!({"a\"": key, "b": format!("-{key}"), "c": {"d": 7}}));
     }
 }
+
+#[test]
+fn a_relative_location_counts_from_the_request() {
+    for (location, whole) in
+        [("../kv/7", "/kv/7"), ("./c?u=http://x", "/a/c?u=http://x"), ("?y", "/a/b?y"), ("//n2/c", "http://n2/c")]
+    {
+        assert_eq!(super::resolved(location, "/a/b?x=/"), whole);
+    }
+}
