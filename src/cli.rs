@@ -425,6 +425,9 @@ pub struct BugsOptions {
     /// With --search: treat the store like any other system, without its trace and its own faults
     #[arg(long, requires = "search")]
     pub black_box: bool,
+    /// With --search: the way to test the store, such as `raft-wire` for a check of its messages [default: raft]
+    #[arg(long, value_name = "NAME", requires = "search", conflicts_with = "black_box")]
+    pub system: Option<String>,
     /// The number of runs that go on at the same time [default: 1; with --search, as many as fit on this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,

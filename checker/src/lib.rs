@@ -57,6 +57,7 @@
 //! - `invariants`: properties that are checked without a search, such as that no element is lost.
 //! - `durability`: the final reads of a run show every acknowledged commit.
 //! - [`raft_safety`]: the properties of Raft, checked against the traces of the nodes.
+//! - [`raft_messages`]: the same for any Raft, from the messages between its nodes.
 //! - `service`: when and how well clients were served, and what the run exercised.
 //! - [`assertions`]: what the programs under test have checked themselves.
 //! - `results`: the contents of `results.json`.
@@ -79,6 +80,7 @@ pub mod objects;
 mod ordering;
 pub mod parallel;
 pub mod promise;
+pub mod raft_messages;
 pub mod raft_safety;
 pub mod reader;
 mod record;

@@ -170,12 +170,15 @@ pub struct Impossible {
     pub because: String,
 }
 
-/// A line of a node's trace as evidence.
+/// A line of a node's trace, or a message of a node, as evidence.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct WitnessEvent {
     pub node: String,
-    /// The number of the line in the node's `trace.jsonl`, from 1.
+    /// The number of the line in the node's `trace.jsonl`, from 1; 0 for a message.
     pub line: u64,
+    /// The receiver of a message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
     /// The time in ns since the start of the run; 0 for an event before the start.
     pub time: u64,
     /// The event in words: `became leader of term 4`.

@@ -18,6 +18,7 @@ use crate::{
     disk::{NodeDisk, Wound},
     future::within,
     lock, machine,
+    monitor::Monitor,
     net::{Pipes, Post, ProxyThread},
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, System},
@@ -58,6 +59,7 @@ pub struct Cluster {
     assertions: Option<Collector>,
     /// The files for the assertions of each node since its last start.
     outlets: Mutex<BTreeMap<String, Vec<Arc<Followed>>>>,
+    monitor: Option<Monitor>,
     pub(crate) activity: commands::Activity,
     system: Arc<dyn System>,
     profile: Profile,
@@ -156,6 +158,7 @@ impl Cluster {
             world: Box::new(world),
             assertions: assertions.transpose().map_err(unwritten)?,
             outlets: Mutex::default(),
+            monitor: None,
             activity: commands::Activity::default(),
             profile,
             system,
@@ -168,6 +171,12 @@ impl Cluster {
             post,
             reservations: Default::default(),
         };
+        let monitor = cluster
+            .profile
+            .raft
+            .as_ref()
+            .map(|raft| Monitor::start(raft, cluster.endpoints().into(), cluster.links(), test, run));
+        cluster.monitor = monitor.transpose().map_err(WorldError::Unprepared)?;
         for node in cluster.nodes() {
             cluster.restart(node)?;
             cluster.sleep(cluster.profile.first_start_interval).await;
@@ -199,6 +208,10 @@ impl Cluster {
     /// Nodes are set up long before their power fails.
     pub(crate) fn settle_disks(&self) {
         self.nodes().iter().filter_map(|node| self.disk(node)).for_each(NodeDisk::settle);
+    }
+
+    pub(crate) fn monitor(&self) -> Option<&Monitor> {
+        self.monitor.as_ref()
     }
 
     pub(crate) fn assertions(&self) -> Option<&Collector> {
@@ -325,6 +338,11 @@ impl Cluster {
         self.prepare_data(spec)?;
         lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
+        if let Some(monitor) = &self.monitor {
+            // A system whose files are known promises to notice their damage.
+            let is_damaged = self.has_damaged_data(&spec.name) && self.system.data_files().is_none();
+            monitor.checker().note_start(monitor.position(&spec.name), is_damaged || self.is_erased(&spec.name));
+        }
         self.begin_setup(spec);
         let pid = self.world.start(&spec.name, commands, may_end)?;
         self.adopt_clock(&spec.name);
@@ -350,6 +368,9 @@ impl Cluster {
         let main = if has_main { self.system.command(&test, spec) } else { Command::new("") };
         let mut commands = NodeCommands { main, others: self.system.other_commands(&test, spec) };
         self.follow_clock(&spec.name, &mut commands);
+        for command in commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]) {
+            self.monitor.iter().for_each(|monitor| monitor.direct(command));
+        }
         if let Some(assertions) = &self.assertions {
             let source = Source { node: Some(spec.name.clone()), name: spec.name.clone() };
             let all = commands.others.iter_mut().map(|(_, command)| command).chain([&mut commands.main]);
@@ -418,7 +439,7 @@ impl Cluster {
                 Ok(task) => task.await.unwrap_or_else(|error| Err(io::Error::other(error))),
                 Err(error) => Err(error),
             };
-            statuses.push((node.clone(), status));
+            statuses.push((node.clone(), status.map(|status| self.with_messages(node, status))));
         }
         lock(&self.leaders).note(self.now(), &statuses);
         statuses
@@ -427,7 +448,19 @@ impl Cluster {
     /// Returns the role that a node reports, if it runs and answers.
     pub(crate) async fn role(&self, node: &str) -> Option<String> {
         let status = (self.state(node) == ProcessState::Running).then(|| self.status(self.control_address(node)))?;
-        Some(status.await.ok()?.role)
+        Some(self.with_messages(node, status.await.ok()?).role)
+    }
+
+    /// Adds the role and the term that the messages of a node show, if it does not report them.
+    fn with_messages(&self, node: &str, mut status: NodeStatus) -> NodeStatus {
+        let shown = self.monitor.as_ref().and_then(|monitor| monitor.checker().role(monitor.position(node)));
+        if let Some((role, term)) = shown.filter(|_| status.term == 0) {
+            status.term = term.max(0).unsigned_abs();
+            if status.role.is_empty() {
+                status.role = serde_json::json!(role).as_str().unwrap_or_default().to_owned();
+            }
+        }
+        status
     }
 
     /// Returns each leader that the statuses have shown, with the time at which it was first seen.

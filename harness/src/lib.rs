@@ -73,6 +73,7 @@ pub mod generator;
 mod lock;
 pub mod machine;
 mod mask;
+mod monitor;
 mod nearest;
 pub mod nemesis;
 pub mod net;

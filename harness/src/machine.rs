@@ -88,6 +88,11 @@ pub(crate) fn advice(error: &io::Error) -> Option<&'static str> {
     })
 }
 
+/// Returns the time of the machine's monotonic clock.
+pub(crate) fn monotonic_ns() -> u64 {
+    nix::time::ClockId::CLOCK_MONOTONIC.now().map_or(0, |time| std::time::Duration::from(time).as_nanos() as u64)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

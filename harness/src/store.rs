@@ -51,6 +51,10 @@ impl RunDir {
     pub fn simulation(&self) -> PathBuf {
         self.0.join("simulation.json")
     }
+    /// Returns the file to which nodes print their messages of Raft.
+    pub fn raft_messages(&self) -> PathBuf {
+        self.0.join("raft-messages.jsonl")
+    }
     /// Returns the folder to which programs write their assertions.
     pub fn assertions(&self) -> PathBuf {
         self.0.join("assertions")

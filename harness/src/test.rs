@@ -4,12 +4,14 @@ mod commands;
 mod conventions;
 mod equipment;
 mod maelstrom;
+mod raft;
 mod role;
 
 pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
 pub use equipment::Equipment;
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
+pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
 
 use crate::disk::FileSystem;
@@ -24,6 +26,9 @@ use std::{
 
 /// The name of a node's main process, for faults that hit only one process.
 pub const MAIN_PROCESS: &str = "main";
+
+/// The port at which every node in a sandbox listens to its peers.
+pub const PEER_PORT: u16 = 7000;
 
 /// A test: all parameters that determine a run. It is saved as `test.json`. The default has no nodes and no
 /// times, so start from [`Test::example`].

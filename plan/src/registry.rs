@@ -15,7 +15,7 @@ use harness::{
         System,
         etcd::EtcdSystem,
         nats::NatsSystem,
-        raft::{BlackBoxSystem, RaftSystem},
+        raft::{BlackBoxSystem, RaftSystem, WireSystem},
         redis_sentinel::RedisSentinelSystem,
         zookeeper::ZooKeeperSystem,
     },
@@ -41,6 +41,7 @@ pub struct Names(Cow<'static, [(&'static str, &'static str)]>);
 pub const SYSTEMS: Names = names(&[
     ("raft", "Whitewater's own Raft key-value store"),
     ("raft-black-box", "the same, tested like any other program: in a sandbox, without its trace and its own faults"),
+    ("raft-wire", "the same, and the rules of Raft are checked on its messages"),
     ("etcd", "etcd (Debian's package etcd-server)"),
     ("redis-sentinel", "Redis with Sentinel, or Valkey (Debian's package redis-server)"),
     ("nats", "NATS JetStream (Debian's package nats-server)"),
@@ -110,6 +111,7 @@ pub const CHECKERS: Names = names(&[
     ("answers", "in a run as Maelstrom, each type of request succeeds at least once, and `echo` always"),
     ("limits", "a node of Maelstrom keeps the limits for availability, messages and latency (exit code 3 if not)"),
     ("raft-safety", "the safety properties of the Raft paper (Figure 3), one vote per term, and durability"),
+    ("raft-messages", "the messages between the nodes break no rule of Raft"),
     ("availability", "operations succeed when a majority was healthy for ten election timeouts (exit code 3 if not)"),
     ("elections", "at most `--max-elections` leaders are elected (exit code 3 if not)"),
     ("record", "the record of the run does not contradict itself"),
@@ -141,7 +143,7 @@ pub fn fault_kinds() -> Names {
 }
 
 /// The models that are not checked for linearizability or as transactions.
-const OTHER_MODELS: [(&str, &str); 8] = [
+const OTHER_MODELS: [(&str, &str); 9] = [
     ("set-full", "`add`, `read` of all elements: none is lost or duplicated; measures how late they are seen"),
     (
         "total-queue",
@@ -165,6 +167,10 @@ const OTHER_MODELS: [(&str, &str); 8] = [
         "raft-trace",
         "not a history: the trace files of all nodes of a Raft system, checked for Raft's safety properties",
     ),
+    (
+        "raft-messages",
+        "not a history: the messages that all nodes of a Raft system have sent, checked for Raft's rules",
+    ),
 ];
 
 /// Returns the names of the models with which recorded histories can be checked.
@@ -174,7 +180,7 @@ pub fn models() -> Names {
     Names(objects.chain(transactions).chain(OTHER_MODELS).collect())
 }
 
-/// Returns the checker of a model, which must be one of [`models`] other than `raft-trace`. If `initial` is null, the model's default initial value is used.
+/// Returns the checker of a model, which must be one of [`models`] other than the two for Raft. If `initial` is null, the model's default initial value is used.
 ///
 /// # Errors
 /// If the model does not accept this initial value.
@@ -268,6 +274,7 @@ pub fn system(name: &str) -> Option<Arc<dyn System>> {
     match name {
         "raft" => Some(Arc::new(RaftSystem)),
         "raft-black-box" => Some(Arc::new(BlackBoxSystem)),
+        "raft-wire" => Some(Arc::new(WireSystem)),
         "etcd" => Some(Arc::new(EtcdSystem)),
         "redis-sentinel" => Some(Arc::new(RedisSentinelSystem)),
         "nats" => Some(Arc::new(NatsSystem)),

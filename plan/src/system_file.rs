@@ -8,7 +8,7 @@ use harness::{
         described::{DescribedSystem, Description},
         maelstrom::MaelstromSystem,
     },
-    test::{Maelstrom, SystemFile, Test},
+    test::{Maelstrom, RaftSettings, SystemFile, Test},
 };
 use serde::{Deserialize, de::IgnoredAny};
 use std::{
@@ -72,6 +72,7 @@ fn built_in(name: &str) -> Result<Arc<dyn System>, String> {
 #[serde(deny_unknown_fields)]
 struct MaelstromFile {
     maelstrom: Maelstrom,
+    raft: Option<RaftSettings>,
     #[serde(default, rename = "test")]
     _test: IgnoredAny,
 }
@@ -93,10 +94,13 @@ fn parse(file: &SystemFile) -> Result<Constructor, String> {
     let name = file.path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let folder = file.path.parent().unwrap_or(Path::new("/")).to_owned();
     if toml_text::parse::<toml::Table>(&file.text)?.contains_key("maelstrom") {
-        let MaelstromFile { maelstrom, .. } = toml_text::parse(&file.text)?;
+        let MaelstromFile { maelstrom, raft, .. } = toml_text::parse(&file.text)?;
+        if let Some(sentence) = raft.as_ref().and_then(|raft| raft.mistake(true)) {
+            return Err(toml_text::at(&file.text, &["raft"], sentence));
+        }
         SystemDefaults::of(Some(file))?;
         return Ok(Box::new(move || {
-            let system = MaelstromSystem::new(&name, maelstrom.clone(), &folder);
+            let system = MaelstromSystem::new(&name, maelstrom.clone(), &folder).with_raft(raft.clone());
             system.obstacle().map_or(Ok(Arc::new(system)), Err)
         }));
     }

@@ -167,6 +167,9 @@ fn evidence(witness: &Witness, is_drawn: bool) -> String {
             let picture = if is_drawn { "violation.png" } else { "report.html" };
             format!("{evidence} {operations} ({picture})")
         }
+        Witness::Nodes { events } if events.iter().all(|event| event.to.is_some()) => {
+            "evidence: these messages (drawn in report.html)".into()
+        }
         Witness::Nodes { events } => {
             let lines: Vec<_> =
                 events.iter().map(|event| format!("nodes/{}/trace.jsonl:{}", event.node, event.line)).collect();

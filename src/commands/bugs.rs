@@ -61,7 +61,12 @@ struct Row {
 
 /// Lets `search` look for each bug, and prints the table. Returns [`Exit::Nothing`] if a bug was not found.
 fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
-    let network = if options.black_box { NetworkKind::Sandbox } else { options.network };
+    let chosen = registry::with_black_box(
+        &TestOptions { system: options.system.clone(), ..TestOptions::default() },
+        options.black_box,
+    );
+    let needs_sandbox = plan::test(&chosen).map_err(Failure::bad_input)?.network == NetworkKind::Sandbox;
+    let network = if needs_sandbox { NetworkKind::Sandbox } else { options.network };
     if !options.deterministic {
         enter_network(network)?;
     }
@@ -69,6 +74,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
     for (bug, seed) in bugs.iter().zip((0..).map(|number: u64| options.seed.wrapping_add(number << 16))) {
         let blind = bugs::blind_options(bug).map_err(Failure::trouble)?;
         let test = TestOptions {
+            system: chosen.system.clone(),
             network: Some(network),
             deterministic: options.deterministic,
             seed: Some(seed),

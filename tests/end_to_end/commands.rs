@@ -130,3 +130,30 @@ fn sqlite_keeps_its_commits_only_if_it_syncs() {
     assert!(system.run("explain latest", 0).contains("cut the power"));
     assert!(system.run("replay latest", 1).contains("exact: the same fingerprint"));
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_later_kill_does_not_excuse_a_command_that_has_killed_itself() {
+    let system = machine("", &[("singleton_driver_a", "kill -9 $$")])
+        .faults(&["nemesis = 'kill', target = 'all', start = '1s', duration = '1s'"]);
+    assert_says(&system, "--schedule faults.toml", 1, &["failed by itself: signal: 9"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_false_assertion_counts_after_the_removal_of_its_file_and_for_check() {
+    let script = r#"cd $ANTITHESIS_OUTPUT_DIR
+echo '{"antithesis_assert": {"assert_type": "always", "message": "m", "condition": false, "hit": true, "must_hit": true}}' >>sdk.jsonl
+rm sdk.jsonl"#;
+    let system = machine("", &[("singleton_driver_a", script)]);
+    assert_says(&system, "--nemesis none", 1, &["found `m` false"]);
+    system.run("check runs/latest", 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_simulation_hides_its_own_arguments_and_syncs_no_mere_path() {
+    let sync = "python3 -c 'import os; os.fsync(os.open(\".\", os.O_PATH))' 2>&1 | grep 'Bad file'";
+    let system = machine("", &[("singleton_driver_a", sync), ("finally_a", "! grep runs/ /proc/1/cmdline")]);
+    assert_says(&system, "--nemesis none", 0, &["VALID"]);
+}

@@ -47,6 +47,8 @@ mod own_system;
 mod processes;
 mod promises;
 mod quoting;
+#[cfg(target_arch = "x86_64")]
+mod raft_messages;
 mod rolling;
 mod runs;
 mod rust_library;

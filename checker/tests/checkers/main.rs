@@ -5,6 +5,7 @@ mod guarantees;
 mod linearizability;
 mod promises;
 mod raft;
+mod raft_messages;
 mod recorded_histories;
 mod rules;
 mod transactions;

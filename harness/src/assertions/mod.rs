@@ -67,9 +67,18 @@ impl Collector {
             let own = folder.join(node.map_or(BESIDE, String::as_str));
             fs::create_dir_all(&own)?;
             let source = |name| Source { node: node.cloned(), name };
-            reader.follow(own.join(BY_HAND), source(node.cloned().unwrap_or_else(|| "a command".to_owned())));
+            let kept = fs::File::options().read(true).append(true).create(true).open(own.join(BY_HAND))?;
+            reader.follow(
+                own.join(BY_HAND),
+                Some(kept),
+                source(node.cloned().unwrap_or_else(|| "a command".to_owned())),
+            );
             if let Some(node) = node {
-                reader.follow(folder.join(Outlet::of_errands(run, node).file), source(format!("a command for {node}")));
+                reader.follow(
+                    folder.join(Outlet::of_errands(run, node).file),
+                    None,
+                    source(format!("a command for {node}")),
+                );
             }
         }
         let mount = may_mount.then(|| appending::mount(&folder, &folder.join(MOUNT)).ok()).flatten();
@@ -80,7 +89,7 @@ impl Collector {
     pub fn direct(&self, command: &mut Command, source: Source) -> Arc<Followed> {
         let node = source.node.as_deref().unwrap_or(BESIDE).to_owned();
         let file = format!("{node}-{}{SUFFIX}", self.starts.fetch_add(1, Relaxed));
-        let followed = self.reader.follow(self.folder.join(&file), source);
+        let followed = self.reader.follow(self.folder.join(&file), None, source);
         Outlet { folder: self.folder.clone(), node, file }.direct(command);
         followed
     }
@@ -112,6 +121,8 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
 impl Drop for Collector {
     fn drop(&mut self) {
         self.mount = None;
+        let by_hand = entries(&self.folder).map(|folder| folder.join(BY_HAND));
+        by_hand.filter(|file| file.metadata().is_ok_and(|it| it.len() == 0)).for_each(|file| _ = fs::remove_file(file));
         entries(&self.folder).chain([self.folder.clone()]).for_each(|folder| _ = fs::remove_dir(folder));
     }
 }

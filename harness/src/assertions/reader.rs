@@ -1,11 +1,11 @@
 //! The thread that follows the files. Their lines have no time, so each gets that at which it is seen.
 
 use super::{Assertions, Source};
-use crate::lock;
-use nix::time::{ClockId, clock_gettime};
+use crate::{lock, machine::monotonic_ns};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Read, Seek, SeekFrom},
+    os::unix::fs::MetadataExt,
     path::PathBuf,
     sync::{Arc, Mutex, OnceLock},
     thread,
@@ -28,14 +28,12 @@ pub(super) struct Reader {
 
 pub struct Followed {
     path: PathBuf,
+    /// The file, if it is kept open so that its removal loses no line.
+    kept: Option<File>,
     source: Source,
     /// The number of bytes in the lines that were read, and the length of the file at that time.
     progress: Mutex<(u64, u64)>,
     ended: OnceLock<u64>,
-}
-
-fn now() -> u64 {
-    clock_gettime(ClockId::CLOCK_MONOTONIC).map_or(0, |time| Duration::from(time).as_nanos() as u64)
 }
 
 impl Reader {
@@ -51,8 +49,8 @@ impl Reader {
         Ok(reader)
     }
 
-    pub fn follow(&self, path: PathBuf, source: Source) -> Arc<Followed> {
-        let file = Arc::new(Followed { path, source, progress: Mutex::default(), ended: OnceLock::new() });
+    pub fn follow(&self, path: PathBuf, kept: Option<File>, source: Source) -> Arc<Followed> {
+        let file = Arc::new(Followed { path, kept, source, progress: Mutex::default(), ended: OnceLock::new() });
         lock(&self.files).push(Arc::clone(&file));
         file
     }
@@ -77,12 +75,18 @@ impl Reader {
 impl Followed {
     /// Notes that the program has ended.
     pub fn retire(&self) {
-        self.ended.get_or_init(now);
+        self.ended.get_or_init(monotonic_ns);
     }
 
     fn read(&self, assertions: &Mutex<Assertions>, ended: Option<u64>, is_last: bool) -> io::Result<()> {
         let (read, seen) = &mut *lock(&self.progress);
-        let length = match fs::metadata(&self.path) {
+        if let Some(kept) = self.kept.as_ref().filter(|_| is_last)
+            && fs::metadata(&self.path).ok().map(|it| it.ino()) != Some(kept.metadata()?.ino())
+        {
+            lock(assertions)
+                .doubt(format!("lines of {} may be lost: a program has removed their file", self.source.name));
+        }
+        let length = match self.kept.as_ref().map_or_else(|| fs::metadata(&self.path), File::metadata) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             file => file?.len(),
         };
@@ -93,7 +97,8 @@ impl Followed {
         if length == *read || std::mem::replace(seen, length) == length && !is_last {
             return Ok(());
         }
-        let (mut file, mut line, time) = (File::open(&self.path)?, Vec::new(), ended.unwrap_or_else(now));
+        let mut file = self.kept.as_ref().map_or_else(|| File::open(&self.path), File::try_clone)?;
+        let (mut line, time) = (Vec::new(), ended.unwrap_or_else(monotonic_ns));
         file.seek(SeekFrom::Start(*read))?;
         let mut file = BufReader::new(file.take(length - *read));
         while (&mut file).take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {

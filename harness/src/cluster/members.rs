@@ -53,6 +53,10 @@ impl Cluster {
         lock(&self.joiners).specs.get(node).unwrap_or(self.spec(node)).clone()
     }
 
+    pub(super) fn is_erased(&self, node: &str) -> bool {
+        lock(&self.joiners).erased.contains(node)
+    }
+
     /// Returns whether this is the first start of a node since its data was deleted.
     pub(super) fn take_erased(&self, node: &str) -> bool {
         lock(&self.joiners).erased.remove(node)

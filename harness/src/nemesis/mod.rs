@@ -22,6 +22,7 @@ pub(crate) use family::{gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
 pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
 pub use injection::run::{Sink, run, run_requested};
+pub(crate) use injection::turn::counted_events;
 pub(crate) use injection::{
     episode::EPISODE,
     paced::{PacedRun, run_paced},

@@ -51,7 +51,9 @@ impl Need {
                 "a disk that Whitewater serves: any system in a sandbox has one, except `raft`; try `raft-black-box`"
             }
             Need::DataFiles => "a system whose data files are known",
-            Need::UnknownFiles => "another system than `raft`, whose files `disk` damages; try `raft-black-box`",
+            Need::UnknownFiles => {
+                "another system than `raft` and `raft-wire`, whose files `disk` damages; try `raft-black-box`"
+            }
         }
     }
 
@@ -126,9 +128,12 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
             Need::ServedDisk.summary()
         ));
     }
-    let mut events = faults.iter().flat_map(|fault| &fault.when).filter_map(Wait::event);
-    if !profile.names_leader && events.any(|event| matches!(event, Event::Role(_))) {
+    let events = faults.iter().flat_map(|fault| &fault.when).filter_map(Wait::event);
+    if !profile.may_name_leader() && events.clone().any(|event| matches!(event, Event::Role(_))) {
         return Some(format!("{name} cannot have faults that wait for a role: its nodes do not say who leads"));
+    }
+    if profile.raft.is_none() && events.clone().any(|event| matches!(event, Event::Message(_))) {
+        return Some(format!("{name} cannot have faults that wait for a message: that needs [raft] in a system file"));
     }
     let waits = |fault: &PlannedFault| fault.when.iter().any(|wait| matches!(wait, Wait::Snapshot(_)));
     let is_refused = !profile.has_trace && faults.iter().any(waits);
@@ -139,7 +144,7 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
 /// that are drawn hit a random node if no leader is known.
 pub fn refusal_of_schedule(faults: &[PlannedFault], system: &dyn System) -> Option<String> {
     let at_leader = |fault: &PlannedFault| matches!(fault.aim, Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader));
-    let is_refused = !Profile::flags_of(system).names_leader && faults.iter().any(at_leader);
+    let is_refused = !Profile::flags_of(system).may_name_leader() && faults.iter().any(at_leader);
     is_refused
         .then(|| format!("{} cannot have faults that hit the leader: its nodes do not say who leads", system.name()))
 }

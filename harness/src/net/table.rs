@@ -12,7 +12,7 @@ use std::{
     collections::BTreeMap,
     io,
     sync::{
-        Arc, Mutex,
+        Arc, Mutex, OnceLock,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
     time::Instant,
@@ -26,6 +26,7 @@ pub(super) struct SharedLink {
     pub state: watch::Sender<LinkState>,
     pub counters: Counters,
     pub seen: SeenMessages,
+    pub tap: OnceLock<Tap>,
     direct: Mutex<DirectWay>,
 }
 
@@ -39,6 +40,9 @@ struct DirectWay {
     is_open: bool,
     set: Option<SetDirect>,
 }
+
+/// Gets an IP packet, or the body of a message on a pipe, before any fault does.
+type Tap = Box<dyn Fn(&[u8]) + Send + Sync>;
 
 impl SharedLink {
     pub fn add_direct_way(&self, set: SetDirect) {
@@ -54,7 +58,7 @@ impl SharedLink {
     /// Opens or closes the direct way, as the current faults demand.
     fn follow(&self) {
         let mut direct = lock(&self.direct);
-        let shall_open = self.state.borrow().is_healthy();
+        let shall_open = self.state.borrow().is_healthy() && self.tap.get().is_none();
         // If the way stays open by mistake, the counters show that the fault had no effect.
         if shall_open != direct.is_open && direct.set.as_ref().is_some_and(|set| set(shall_open).is_ok()) {
             direct.is_open = shall_open;
@@ -96,6 +100,14 @@ pub struct LinkTable {
 }
 
 impl LinkTable {
+    /// Gives each link of a switch or of pipes a function that sees all that is sent on it.
+    pub(crate) fn tap(&self, create: impl Fn(&Link) -> Tap) {
+        for (link, shared) in self.iter() {
+            shared.tap.get_or_init(|| create(link));
+            shared.follow();
+        }
+    }
+
     /// Creates links that forward all messages. The random choices of rules are derived from `seed`.
     pub(super) fn new(links: impl IntoIterator<Item = Link>, seed: u64) -> LinkTable {
         let links = links.into_iter().map(|link| (link, Arc::default())).collect();

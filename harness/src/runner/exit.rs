@@ -4,6 +4,7 @@ use crate::{
     checker::{
         CheckResult, Obstacles, Verdict, Violation, assertions,
         judge::{is_gate, is_judged, is_trouble},
+        raft_messages,
     },
     exit::Exit,
 };
@@ -124,6 +125,7 @@ fn lack(findings: &Findings<'_>) -> Option<String> {
         super::traffic::PROTOCOL,
         assertions::NAME,
         assertions::GATE,
+        raft_messages::NAME,
     ];
     let others = findings.checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
     let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));

@@ -76,6 +76,7 @@ pub(super) struct Facts {
     pub(super) leaders: Option<Leaders>,
     pub(super) exits: Vec<UnexpectedExit>,
     pub(super) assertions: Assertions,
+    pub(super) raft_messages: Option<CheckResult>,
     pub(super) log_rules: LogRules,
     pub(super) clock: Clock,
     pub(super) scans: Scans,
@@ -145,6 +146,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if facts.profile.has_trace && is_fit {
         results.insert(raft_safety::NAME.to_owned(), safety);
     }
+    results.extend(facts.raft_messages.take().map(|result| (checker::raft_messages::NAME.to_owned(), result)));
     let nodes = [&record.nodes[..], &record.spares].concat();
     let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, &mut facts.warnings);
     results.extend(logs.map(|result| (LOGS.to_owned(), result)));

@@ -21,6 +21,7 @@ mod logs;
 mod messages;
 mod offered;
 mod overload;
+mod raft_messages;
 mod record;
 mod recovery;
 mod roles;

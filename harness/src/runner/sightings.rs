@@ -4,7 +4,7 @@ use super::{Clock, watch::FaultLog};
 use crate::{
     cluster::{Cluster, Tail},
     disk::{FileEvent, NodeDisk},
-    nemesis::{Event, Sighting},
+    nemesis::{Event, Sighting, counted_events},
     pattern::constant_part,
 };
 use std::{
@@ -27,7 +27,10 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
     let mut nodes: Vec<_> =
         cluster.nodes().iter().map(|node| (node, Tail::from_end(cluster.outputs(node)), cluster.pid(node))).collect();
     let (mut leader, mut in_force, mut noted) = (None, Vec::new(), BTreeSet::new());
-    let mut reached = BTreeMap::new();
+    let so_far = |node| {
+        counted_events(cluster, String::as_str(node)).into_iter().map(move |(event, count)| ((node, event), count))
+    };
+    let mut counts = BTreeMap::from_iter(cluster.nodes().iter().flat_map(so_far));
     loop {
         let before = std::mem::replace(&mut leader, cluster.leaders().pop().map(|(_, leader)| leader));
         if std::mem::replace(&mut in_force, log.in_force()) != in_force {
@@ -43,13 +46,8 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
             // An indented line continues a message, as those of a stack trace do.
             let messages = lines.lines().filter(|line| !line.starts_with(char::is_whitespace));
             events.extend(messages.take(LINES_MAX).filter_map(constant_part).map(Event::Line));
-            if let Some(all) = cluster.assertions() {
-                for (message, count) in
-                    all.so_far().reached(node).filter(|(it, count)| *count > 0 && !it.trim().is_empty())
-                {
-                    let event = Event::Assertion(message.to_owned());
-                    events.extend((reached.insert((*node, event.clone()), count) != Some(count)).then_some(event));
-                }
+            for (event, count) in counted_events(cluster, node) {
+                events.extend((counts.insert((*node, event.clone()), count).unwrap_or(0) < count).then_some(event));
             }
             let (pid, leads) = (cluster.pid(node), leader.as_ref() == Some(node));
             events.extend((std::mem::replace(last_pid, pid) != pid && pid.is_some()).then_some(Event::Start));

@@ -3,7 +3,7 @@
 mod answer;
 
 use crate::{
-    checker::{Violation, assertions, judge::is_gate, objects::WrongAnswer, raft_safety},
+    checker::{Violation, assertions, judge::is_gate, objects::WrongAnswer, raft_messages, raft_safety},
     crash::{self, Report},
     mask::{masked, plain},
     pattern::matches,
@@ -87,7 +87,7 @@ impl Identity {
             }
             "own-check" if violation.summary.contains(MORE_MESSAGES) => property(),
             "own-check" => Identity::OwnCheck { message: masked(&violation.summary) },
-            assertions::NAME => property(),
+            assertions::NAME | raft_messages::NAME => property(),
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
             _ if checker == RECOVERY || violation.property == "Availability" => Identity::Outage,

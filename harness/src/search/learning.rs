@@ -7,6 +7,7 @@ use super::{
     trials::{SLOWER_MAX, Task},
 };
 use crate::{
+    checker::{judge::is_judged, raft_messages},
     exit::{Exit, Failure},
     history,
     nemesis::ANSWERING_AFTER,
@@ -28,6 +29,9 @@ pub struct Measurements {
     /// Whether a killed leader was replaced in that time. Otherwise the time is assumed.
     #[serde(default)]
     pub is_measured: bool,
+    /// Whether the messages of the nodes have shown their leader.
+    #[serde(default)]
+    pub shows_leader: bool,
     /// The time from the restart of a node to its first answer.
     #[serde(default)]
     pub restart: Option<Span>,
@@ -59,6 +63,7 @@ pub(super) struct Measured {
     restart: Option<Duration>,
     /// Whether an operation succeeded after that time.
     has_resumed: bool,
+    shows_leader: bool,
     /// Successes per second.
     rate: f64,
 }
@@ -83,7 +88,8 @@ impl Measured {
         let restarts = numbers.filter(|(name, _)| name.ends_with(ANSWERING_AFTER));
         let restart = restarts.map(|(_, ms)| Duration::from_millis(*ms)).max();
         let overhead = took.saturating_sub(Duration::from_nanos(outcome.duration));
-        Measured { overhead, longest_gap, restart, has_resumed, rate: rate_of(outcome) }
+        let shows_leader = outcome.results.iter().filter_map(|it| it.checkers.get(raft_messages::NAME)).any(is_judged);
+        Measured { shows_leader, overhead, longest_gap, restart, has_resumed, rate: rate_of(outcome) }
     }
 }
 
@@ -106,6 +112,7 @@ impl Search<'_> {
             overhead: in_ms(first.overhead.min(SLOWER_MAX * second.overhead)),
             fail_over: in_ms(fail_over),
             is_measured: space.measures_fail_over() && first.has_resumed && gap == Some(fail_over),
+            shows_leader: first.shows_leader || second.shows_leader,
             restart: first.restart.map(Span),
             greatest_rate: second.rate.max(first.rate),
             jobs: series.jobs.unwrap_or(1),

@@ -89,14 +89,15 @@ impl Moments {
     /// Chooses the least tried event of a random sort, and its least tried context. Of equal events, the rarest comes
     /// first. Returns them with the number of earlier tries of the event.
     pub(super) fn take(&mut self, rng: &mut Rng) -> Option<(Event, Context, u64)> {
-        // Only file operations can be hit exactly.
+        // Messages mark the steps of the protocol. Only file operations can be hit exactly.
         let sort = |event: &Event| match event {
+            Event::Message(_) => 12,
             Event::File(_) => 6,
             Event::Line(_) | Event::Assertion(_) => 3,
             Event::Role(_) | Event::Start => 1,
         };
         let sorts: Vec<u32> =
-            [6, 3, 1].into_iter().filter(|it| self.0.keys().any(|event| sort(event) == *it)).collect();
+            [12, 6, 3, 1].into_iter().filter(|it| self.0.keys().any(|event| sort(event) == *it)).collect();
         let chosen = *sorts.choose_weighted(rng, |weight| *weight).ok()?;
         let rows = self.0.iter_mut().filter(|(event, _)| sort(event) == chosen);
         // An event that was seen once, or did not come when a fault waited for it, is hard to bring about.

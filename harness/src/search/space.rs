@@ -202,7 +202,7 @@ impl Space {
         if !is_independent {
             let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
             test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
-            let Profile { names_leader, has_trace, .. } = self.profile;
+            let (names_leader, has_trace) = (self.profile.names_leader || profile.shows_leader, self.profile.has_trace);
             let has_crash_points = self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Steps));
             // With longer election timeouts, such faults would take too much of the budget.
             let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();

@@ -7,7 +7,7 @@ use crate::{
     net::{Pipes, Post},
     shell::quote,
     store::RunDir,
-    test::{Maelstrom, NetworkKind, Test},
+    test::{Maelstrom, NetworkKind, RaftSettings, Test},
 };
 use std::{
     collections::BTreeSet,
@@ -32,12 +32,18 @@ pub struct MaelstromSystem {
     settings: Maelstrom,
     /// The folder in which the files of the command are looked up.
     folder: PathBuf,
+    raft: Option<RaftSettings>,
     post: Mutex<Option<Post>>,
 }
 
 impl MaelstromSystem {
     pub fn new(name: impl Into<String>, settings: Maelstrom, folder: impl Into<PathBuf>) -> MaelstromSystem {
-        MaelstromSystem { name: name.into(), settings, folder: folder.into(), post: Mutex::default() }
+        MaelstromSystem { name: name.into(), settings, folder: folder.into(), raft: None, post: Mutex::default() }
+    }
+
+    /// Takes the table `[raft]` of the system's file. Without it, the messages show whether the nodes speak Raft.
+    pub fn with_raft(self, raft: Option<RaftSettings>) -> MaelstromSystem {
+        MaelstromSystem { raft, ..self }
     }
 
     /// Returns why the program of the nodes cannot be started, if it names a file and that shows a reason.
@@ -89,12 +95,14 @@ impl System for MaelstromSystem {
 
     fn profile(&self, test: &Test) -> Option<Profile> {
         let Maelstrom { names, fail_over, start_limit, .. } = &self.settings;
+        let raft = self.raft.clone().unwrap_or(RaftSettings { is_guessed: true, ..RaftSettings::default() }).if_on();
         let profile = Profile {
             network: Some(NetworkKind::Pipes),
             has_addresses: false,
             nodes_noun: "nodes of Maelstrom",
             nodes_max: Some(if names.is_empty() { Pipes::NODES_MAX } else { names.len().min(Pipes::NODES_MAX) }),
-            names_leader: false,
+            names_leader: raft.as_ref().is_some_and(|raft| !raft.is_guessed && test.nodes > 1),
+            raft,
             offers_stale_reads: false,
             states_fail_over: fail_over.is_some(),
             start_limit: START_LIMIT + START_LIMIT_PER_NODE * (test.nodes as u32).saturating_sub(1),

@@ -1,6 +1,6 @@
 //! All facts about a system by which the harness, the planning and the commands decide.
 
-use crate::test::{Conventions, NetworkKind, Test};
+use crate::test::{Conventions, NetworkKind, RaftSettings, Test};
 use std::time::Duration;
 
 /// The least time that nodes get for their first start, unless the system states a limit.
@@ -34,6 +34,8 @@ pub struct Profile {
     pub names_leader: bool,
     /// Whether the nodes write a trace of their protocol (see [`crate::history::trace`]), which is then checked as well.
     pub has_trace: bool,
+    /// Where the messages of Raft can be read. They are checked, and show the roles of nodes that do not name their leader.
+    pub raft: Option<RaftSettings>,
     /// Whether the harness may trace the nodes in a test with clock faults. If not, their monotonic clock stays right, and
     /// their waits keep the true time (see [`crate::clock`]).
     pub allows_tracing: bool,
@@ -99,6 +101,7 @@ impl Profile {
             has_links: true,
             names_leader: true,
             has_trace: false,
+            raft: None,
             allows_tracing: true,
             has_user_probes: false,
             may_detach: false,
@@ -120,6 +123,11 @@ impl Profile {
             short_timeout: Duration::from_millis(test.election_timeout_ms_max) * 2 / 3,
             conventions: test.implied_conventions(),
         }
+    }
+
+    /// Returns whether the leader is known, or will be if the nodes turn out to speak Raft.
+    pub(crate) fn may_name_leader(&self) -> bool {
+        self.names_leader || self.raft.is_some()
     }
 
     /// The same for a system that runs only in the sandbox.

@@ -10,6 +10,7 @@ mod bugs_of_operation;
 mod checks;
 mod faults;
 mod membership;
+mod messages;
 mod node;
 mod reads;
 mod transfers;

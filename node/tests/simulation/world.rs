@@ -31,6 +31,8 @@ pub struct World {
     jobs: u64,
     commands: u64,
     pub history: History,
+    /// The checker of messages, and whether it gets each one at its arrival.
+    pub observer: Option<(whitewater_checker::raft_messages::RaftMessages, bool)>,
 }
 
 impl World {
@@ -51,6 +53,7 @@ impl World {
             contexts: 0,
             jobs: 0,
             commands: 0,
+            observer: None,
         };
         for id in founders {
             world.add(id, true);
@@ -150,6 +153,9 @@ impl World {
             && key.0 <= self.now
         {
             let message = self.network.remove(&key).unwrap();
+            if let Some((checker, true)) = &mut self.observer {
+                crate::messages::record(checker, &message, self.now);
+            }
             self.node(message.to).inbox.push_back(message);
         }
         for id in self.ids() {
@@ -320,6 +326,9 @@ impl World {
         self.wasted += u64::from(!is_member && matches!(message.body, Body::Append { .. }));
         if self.wiped.contains(&message.from) && !self.plan.bugs.contains(&Bug::AdmitWiped) {
             return;
+        }
+        if let Some((checker, false)) = &mut self.observer {
+            crate::messages::record(checker, &message, self.now);
         }
         if self.cut.contains(&(message.from, message.to)) || self.rng.random_bool(self.loss) {
             return;

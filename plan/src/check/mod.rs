@@ -2,6 +2,7 @@
 
 mod fitting;
 mod history;
+mod messages;
 mod run;
 mod traces;
 
@@ -9,6 +10,7 @@ use harness::{
     checker::{
         Budget, CheckResult, Remark, Verdict,
         judge::{is_judged, is_trouble},
+        raft_messages,
     },
     exit::Exit,
     history::{Operation, Outcome},
@@ -62,13 +64,14 @@ pub fn files(
 ) -> Result<Vec<Judged>, String> {
     let files: Vec<PathBuf> = files.iter().map(|path| folder_of(path)).collect();
     match model.map(str::trim) {
-        Some(traces::MODEL) if initial != "null" => {
-            Err(format!("--initial: the model {} knows no initial value", traces::MODEL))
+        Some(model @ (traces::MODEL | raft_messages::NAME)) if initial != "null" => {
+            Err(format!("--initial: the model {model} knows no initial value"))
         }
-        Some(traces::MODEL) if promise.is_some() => {
-            Err(format!("--consistency: the model {} knows no promise", traces::MODEL))
+        Some(model @ (traces::MODEL | raft_messages::NAME)) if promise.is_some() => {
+            Err(format!("--consistency: the model {model} knows no promise"))
         }
         Some(traces::MODEL) => Ok(vec![traces::judge(&files, limits)?]),
+        Some(raft_messages::NAME) => Ok(vec![messages::judge(&files)]),
         _ => Ok(each(files, &Model::of(model, promise, initial)?, limits)),
     }
 }
@@ -129,10 +132,11 @@ fn with_remarks(mut result: CheckResult, remarks: impl FnOnce() -> Vec<Remark>) 
         return result;
     }
     for Remark { sentence, example, is_decisive } in remarks() {
+        let example = if example.is_empty() { example } else { format!(" ({example})") };
         if is_decisive {
-            return CheckResult::not_judged(format!("{sentence}: this proves nothing ({example})"));
+            return CheckResult::not_judged(format!("{sentence}: this proves nothing{example}"));
         }
-        result.summary += &format!("; but {sentence} ({example})");
+        result.summary += &format!("; but {sentence}{example}");
     }
     result
 }

@@ -3,7 +3,10 @@
 use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
 use crate::promise;
 use harness::{
-    checker::{self, CheckResult, Results, Rounds, Verdict, Violation, judge::is_judged, promise::Promise},
+    checker::{
+        self, CheckResult, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
+        raft_messages,
+    },
     runner::{record_of, untested_operations},
     store::{RunDir, read_history, read_json},
     test::Test,
@@ -27,7 +30,9 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
     }
     let served = is_served(&recorded.operations);
     let (mut record, checkers) = (record_of(&run, &test, recorded).map_err(refuse)?, workload.checkers());
-    record.workload_end = workload_end(&run);
+    let saved = read_json::<Results>(&run.results()).ok();
+    // In a run without results, no read is known to be a final one.
+    record.workload_end = saved.as_ref().map_or(u64::MAX, |results| results.stats.duration);
     let unseen = checker::unseen_writes(&record);
     // A node that is only assumed must not end sessions, or the verdict would differ from that of the run. But it does
     // tell the last answers of the nodes apart.
@@ -37,7 +42,10 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
     {
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
-    let (verdict, results) = checker::judge(&record, &checkers, limits.budget);
+    let (verdict, mut results) = checker::judge(&record, &checkers, limits.budget);
+    let kept = judged_in_the_run(&run, saved);
+    let verdict = kept.values().fold(verdict, |worst, result| worst.max(result.verdict));
+    results.extend(kept);
     let untested = untested_operations(&record, &test).into_iter().find(|(_, is_decisive)| *is_decisive);
     let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
         Some((sentence, _)) => CheckResult::not_judged(sentence),
@@ -48,9 +56,22 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
     Ok(as_promised(result, test.consistency.as_deref()))
 }
 
-/// Returns the time at which the workload ended. In a run without results, no read is known to be a final one.
-fn workload_end(run: &RunDir) -> u64 {
-    read_json::<Results>(&run.results()).map_or(u64::MAX, |results| results.stats.duration)
+/// Returns the results that rest on other evidence than the history.
+fn judged_in_the_run(run: &RunDir, saved: Option<Results>) -> BTreeMap<String, CheckResult> {
+    let Some(Results { mut checkers, .. }) = saved else {
+        let summary = "the run has ended before it judged them".to_owned();
+        let unknown = CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() };
+        return BTreeMap::from_iter(has_content(&run.assertions()).then(|| (assertions::NAME.to_owned(), unknown)));
+    };
+    checkers.retain(|name, _| [assertions::NAME, raft_messages::NAME].contains(&name.as_str()));
+    checkers
+}
+
+fn has_content(folder: &Path) -> bool {
+    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.any(|entry| {
+        entry.metadata().is_ok_and(|it| if it.is_dir() { has_content(&entry.path()) } else { it.len() > 0 })
+    })
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.

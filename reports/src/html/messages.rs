@@ -1,11 +1,11 @@
-//! Draws the messages of nodes on pipes around the first violation: a row for each, with an arrow and its body.
+//! Draws messages: a row for each, with an arrow and its body.
 
 use crate::{
     log_line::{fate, messages},
     run::Run,
     text::at_exactly,
 };
-use harness::{net::Passage, runner::MessageLine, test::client_number};
+use harness::{checker::WitnessEvent, net::Passage, runner::MessageLine, test::client_number};
 use maud::{Markup, html};
 
 /// The greatest width of all columns together, and that of one.
@@ -28,6 +28,33 @@ pub fn section(run: &Run) -> Markup {
         .filter(|test| test.conventions().has_text_messages)
         .map(|_| messages(run))
         .unwrap_or_default();
+    if messages.is_empty() {
+        return html! {};
+    }
+    html! {
+        section #messages {
+            h2 { "The messages around the violation" }
+            p.hint { "The first messages from and to the node of each operation in the proof, from the start of that operation on. "
+                "Without such operations, the last messages. A dashed arrow is a message that did not arrive." }
+            (arrows(&messages))
+        }
+    }
+}
+
+/// Draws the messages that prove a violation.
+pub fn proof(events: &[WitnessEvent]) -> Markup {
+    let line = |WitnessEvent { node, to, time, text, .. }: &WitnessEvent| {
+        let to = to.clone().unwrap_or_default();
+        let message = text.trim_start_matches(&format!("sent {to} ")).to_owned();
+        MessageLine { time: *time, from: node.clone(), to, passage: Passage::Forwarded, message }
+    };
+    html! {
+        (arrows(&Vec::from_iter(events.iter().map(line))))
+        p.hint { "Each message is shown as it left its node. It need not have arrived." }
+    }
+}
+
+fn arrows(messages: &[MessageLine]) -> Markup {
     let mut columns: Vec<&str> = messages.iter().flat_map(|it| [column(&it.from), column(&it.to)]).collect();
     columns.sort_by_key(|name| (*name != CLIENTS, name.len(), *name));
     columns.dedup();
@@ -35,29 +62,24 @@ pub fn section(run: &Run) -> Markup {
     let x = |name: &str| step / 2 + step * columns.iter().position(|other| *other == column(name)).unwrap_or(0);
     let width = step * columns.len();
     html! {
-        section #messages {
-            h2 { "The messages around the violation" }
-            p.hint { "The first messages from and to the node of each operation in the proof, from the start of that operation on. "
-                "Without such operations, the last messages. A dashed arrow is a message that did not arrive." }
-            div.scroll { table {
-                thead { tr { th.number { "Time" } th { svg width=(width) height="16" {
-                    @for name in columns.iter().filter(|_| step >= COLUMN_NAMED) { text x=(x(name)) y="12" { (name) } }
-                } } th { "From, to" } th { "Body" } } }
-                tbody { @for MessageLine { time, from, to, passage, message } in &messages {
-                    @let (start, end) = (x(from), x(to));
-                    @let back = if end < start { end + 7 } else { end.saturating_sub(7) };
-                    tr.lost[*passage != Passage::Forwarded] {
-                        td.number { (at_exactly(*time)) }
-                        td { svg width=(width) height="22" aria-hidden="true" {
-                            @for name in &columns { line.life x1=(x(name)) x2=(x(name)) y1="0" y2="22" {} }
-                            line x1=(start) x2=(end) y1="11" y2="11" {}
-                            polygon points=(format!("{end},11 {back},7 {back},15")) {}
-                        } }
-                        td { (from) " → " (to) (fate(*passage)) }
-                        td { code { (message) } }
-                    }
-                } }
+        div.scroll.arrows { table {
+            thead { tr { th.number { "Time" } th { svg width=(width) height="16" {
+                @for name in columns.iter().filter(|_| step >= COLUMN_NAMED) { text x=(x(name)) y="12" { (name) } }
+            } } th { "From, to" } th { "Message" } } }
+            tbody { @for MessageLine { time, from, to, passage, message } in messages {
+                @let (start, end) = (x(from), x(to));
+                @let back = if end < start { end + 7 } else { end.saturating_sub(7) };
+                tr.lost[*passage != Passage::Forwarded] {
+                    td.number { (at_exactly(*time)) }
+                    td { svg width=(width) height="22" aria-hidden="true" {
+                        @for name in &columns { line.life x1=(x(name)) x2=(x(name)) y1="0" y2="22" {} }
+                        line x1=(start) x2=(end) y1="11" y2="11" {}
+                        polygon points=(format!("{end},11 {back},7 {back},15")) {}
+                    } }
+                    td { (from) " → " (to) (fate(*passage)) }
+                    td { code { (message) } }
+                }
             } }
-        }
+        } }
     }
 }

@@ -7,7 +7,7 @@ mod links;
 pub(super) mod paced;
 pub(super) mod rule;
 pub(super) mod run;
-mod turn;
+pub(super) mod turn;
 
 use super::{
     Aim, Domain, Event, FAMILIES, Parameter, PlannedFault, Sink, Target, Wait, are_named,

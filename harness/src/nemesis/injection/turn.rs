@@ -103,9 +103,13 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
                 seen += output.lines().lines().filter(|line| occurs(pattern, line)).count() as u64;
             }
         }
-        Event::Assertion(pattern) => {
-            let Some(all) = cluster.assertions() else { return pending().await };
-            let count = || all.so_far().reached(node).filter(|(it, _)| occurs(pattern, it)).map(|it| it.1).sum::<u64>();
+        Event::Assertion(_) | Event::Message(_) => {
+            let is_meant = |counted: &Event| match (event, counted) {
+                (Event::Assertion(pattern), Event::Assertion(message)) => occurs(pattern, message),
+                _ => event == counted,
+            };
+            let count =
+                || counted_events(cluster, node).iter().filter(|(it, _)| is_meant(it)).map(|it| it.1).sum::<u64>();
             let before = count();
             while count() - before < times {
                 cluster.sleep(EVENT_POLL).await;
@@ -136,4 +140,15 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
         }
     }
     None
+}
+
+/// Returns the assertions that a node has reached and the rare messages that it has sent, each with their number so far.
+pub(crate) fn counted_events(cluster: &Cluster, node: &str) -> Vec<(Event, u64)> {
+    let sent = cluster.monitor().into_iter().flat_map(|monitor| monitor.events(node));
+    let mut events = Vec::from_iter(sent.map(|(kind, count)| (Event::Message(kind), count)));
+    if let Some(all) = cluster.assertions().map(|all| all.so_far()) {
+        let named = all.reached(node).filter(|(message, _)| !message.trim().is_empty());
+        events.extend(named.map(|(message, count)| (Event::Assertion(message.to_owned()), count)));
+    }
+    events
 }

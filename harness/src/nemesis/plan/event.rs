@@ -4,6 +4,7 @@ use crate::as_text::serde_as_text;
 use crate::disk::{DiskAction, FileEvent};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use whitewater_checker::raft_messages::EVENTS;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Event {
@@ -16,6 +17,8 @@ pub enum Event {
     Start,
     /// A program on the node or beside the nodes reaches an assertion whose message contains this pattern.
     Assertion(String),
+    /// The node sends this kind of message, one of [`EVENTS`].
+    Message(&'static str),
 }
 
 const VERBS: [(DiskAction, &str, &str); 5] = [
@@ -41,6 +44,9 @@ impl Event {
         }
         if let Some(message) = after(text, "has reached") {
             return pattern(message).map(Event::Assertion);
+        }
+        if let Some(kind) = after(text, "has sent") {
+            return EVENTS.into_iter().find(|known| *known == kind.trim_end()).map(Event::Message);
         }
         if let Some(role) = after(text, "has become") {
             return Event::ROLES.into_iter().find(|known| *known == role.trim_end()).map(Event::Role);
@@ -73,6 +79,7 @@ impl fmt::Display for Event {
             Event::Line(pattern) => write!(f, "has logged `{pattern}`"),
             Event::Role(role) => write!(f, "has become {role}"),
             Event::Assertion(pattern) => write!(f, "has reached `{pattern}`"),
+            Event::Message(kind) => write!(f, "has sent {kind}"),
             Event::Start => f.write_str("has started"),
         }
     }

@@ -35,7 +35,7 @@ pub(crate) enum Stage {
     Over,
 }
 
-const FORMS: [&str; 12] = [
+const FORMS: [&str; 13] = [
     "there is a leader",
     "n2 has installed a snapshot",
     "fault 1 has begun",
@@ -47,6 +47,7 @@ const FORMS: [&str; 12] = [
     "n2 has become leader",
     "a node has become follower",
     "n2 has started",
+    "n2 has sent a vote",
     "n2 has reached `a snapshot is sent`",
 ];
 /// The longest time that a condition can name.

@@ -205,6 +205,9 @@ impl Router {
         };
         let (claimed, to) = (place("src", &src)?, place("dest", &dest)?);
         let is_of_client = [claimed, to].iter().any(|end| matches!(end, Place::Client(_)));
+        if let (Place::Node(to), true) = (to, claimed == Place::Node(node)) {
+            self.wires.get(&[node, to]).and_then(|wire| wire.link.tap.get()).inspect(|tap| tap(body.get().as_bytes()));
+        }
         let line = self.number(is_of_client, &src, &dest, body.get());
         match to {
             Place::Client(client) => self.answer([Place::Node(node), to], client, body.get(), line, now),

@@ -53,6 +53,7 @@ impl Wire {
 
     /// Decides what happens to a packet that arrives now.
     pub fn arrive(&mut self, packet: &Packet<'_>) -> Decision {
+        self.link.tap.get().inspect(|tap| tap(packet.ip()));
         let (decision, passage) = self.decide(packet);
         self.link.seen.add(packet.ip(), passage);
         decision

@@ -10,7 +10,7 @@ use crate::{
         clients::told,
         early::Early,
         exit::PROCESSES,
-        sightings,
+        raft_messages, sightings,
         watch::{FaultLog, watch},
     },
     test::{Pacing, Test},
@@ -194,7 +194,9 @@ impl TestRun<'_> {
                 // The search panicked, so its state cannot be used any more.
                 Err(_) => new_search(),
             };
-            if let Some(found) = assertions::failure(self.cluster, clients.clock) {
+            if let Some(found) = raft_messages::failure(self.cluster, clients.clock)
+                .or_else(|| assertions::failure(self.cluster, clients.clock))
+            {
                 return found;
             }
             // A violation that the history or the traces show explains more than the end of a node, so they come first.

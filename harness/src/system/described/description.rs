@@ -6,7 +6,7 @@ use crate::{
     nearest::find_named,
     span::Span,
     system::{ActionTarget, Endings, LogRules},
-    test::{Needs, Role},
+    test::{Needs, RaftSettings, Role},
 };
 use serde::{
     Deserialize, Deserializer,
@@ -33,6 +33,7 @@ pub struct Description {
     pub(super) http: Option<Api>,
     #[serde(default)]
     pub(super) commands: CommandsDescription,
+    pub(super) raft: Option<RaftSettings>,
     #[serde(skip)]
     pub(super) has_server: bool,
     #[serde(default)]

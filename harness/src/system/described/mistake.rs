@@ -72,6 +72,10 @@ impl Description {
         if self.node.command == CommandLine::default() {
             return mistake(&["node"], "missing field `command`");
         }
+        self.raft
+            .as_ref()
+            .and_then(|raft| raft.mistake(false))
+            .map_or(Ok(()), |sentence| mistake(&["raft"], sentence))?;
         if let Access::Http(api) = &self.client.access {
             api.mistake().map_or(Ok(()), |(name, sentence)| mistake(&["http", name], sentence))?;
             api.templates().try_for_each(|(name, text)| self.check_text(&["http", name], text))?;

@@ -32,7 +32,7 @@ use crate::{
     lock,
     span::Span,
     store::RunDir,
-    test::{Role, Test},
+    test::{RaftSettings, Role, Test},
 };
 use command::CommandLine;
 use description::{Access, Protocol};
@@ -136,6 +136,7 @@ impl System for DescribedSystem {
         let usual = if self.description.has_server { FAIL_OVER } else { WITHOUT_SERVER };
         let fail_over = node.fail_over.map_or(usual, |Span(limit)| limit);
         let has_server = self.description.has_server;
+        let raft = self.description.raft.as_ref().and_then(RaftSettings::if_on);
         let mut conventions = test.implied_conventions();
         conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
         for (role, described) in self.description.nodes() {
@@ -149,7 +150,8 @@ impl System for DescribedSystem {
             has_links: has_server,
             nodes_max: (!has_server).then_some(1),
             awaits_setup: self.description.cluster.setup_complete,
-            names_leader: self.description.has_leader_source(),
+            names_leader: self.description.has_leader_source() || raft.is_some() && test.first_nodes().len() > 1,
+            raft: raft.map(|raft| RaftSettings { folder: self.folder.clone(), ..raft }),
             allows_tracing: !node.wall_clock_only,
             has_user_probes: true,
             may_detach: true,

@@ -3,11 +3,40 @@
 
 use super::{RaftSystem, of_server};
 use crate::{
+    checker::raft_messages::decode::Protocol,
     client::{Client, ClientSpec, DataType, resp::RespMapping},
-    system::{BoxFuture, Membership, NodeSpec, NodeStatus, Profile, System},
-    test::Test,
+    system::{BoxFuture, DataFiles, Membership, NodeSpec, NodeStatus, Profile, System},
+    test::{MessageSource, PEER_PORT, RaftSettings, Test},
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
+
+macro_rules! as_any_program {
+    () => {
+        fn command(&self, test: &Test, node: &NodeSpec) -> Command {
+            RaftSystem.command(test, &NodeSpec { trace: None, allows_faults: false, ..node.clone() })
+        }
+
+        fn status(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+            RaftSystem.status(client, timeout)
+        }
+
+        fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
+            RaftSystem.client(spec, mapping)
+        }
+
+        fn offers(&self, data: DataType, function: &str) -> bool {
+            RaftSystem.offers(data, function)
+        }
+
+        fn program_names(&self) -> BTreeSet<String> {
+            RaftSystem.program_names()
+        }
+
+        fn membership(&self) -> Option<&dyn Membership> {
+            RaftSystem.membership()
+        }
+    };
+}
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BlackBoxSystem;
@@ -25,27 +54,34 @@ impl System for BlackBoxSystem {
         Some(of_server(Profile::sandboxed(test, test.fail_over())))
     }
 
-    fn command(&self, test: &Test, node: &NodeSpec) -> Command {
-        RaftSystem.command(test, &NodeSpec { trace: None, allows_faults: false, ..node.clone() })
+    as_any_program!();
+}
+
+/// The same with a decoder for its messages. Its files can be damaged, because it promises to notice that.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct WireSystem;
+
+impl System for WireSystem {
+    fn name(&self) -> &'static str {
+        "raft-wire"
     }
 
-    fn status(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        RaftSystem.status(client, timeout)
+    fn summary(&self) -> &'static str {
+        "Whitewater's own server, checked by its messages"
     }
 
-    fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
-        RaftSystem.client(spec, mapping)
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let raft = RaftSettings {
+            messages: MessageSource::Tcp(Protocol::Whitewater),
+            port: Some(PEER_PORT),
+            ..RaftSettings::default()
+        };
+        Some(Profile { raft: Some(raft), ..BlackBoxSystem.profile(test)? })
     }
 
-    fn offers(&self, data: DataType, function: &str) -> bool {
-        RaftSystem.offers(data, function)
+    fn data_files(&self) -> Option<&dyn DataFiles> {
+        RaftSystem.data_files()
     }
 
-    fn program_names(&self) -> BTreeSet<String> {
-        RaftSystem.program_names()
-    }
-
-    fn membership(&self) -> Option<&dyn Membership> {
-        RaftSystem.membership()
-    }
+    as_any_program!();
 }

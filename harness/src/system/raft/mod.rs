@@ -8,7 +8,7 @@ mod data_files;
 mod inner_faults;
 mod message;
 
-pub use black_box::BlackBoxSystem;
+pub use black_box::{BlackBoxSystem, WireSystem};
 pub use crash_point::CRASH_POINTS;
 pub(crate) use crash_point::DRAWN_POINTS;
 

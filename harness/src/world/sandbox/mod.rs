@@ -17,6 +17,7 @@ mod round_trip;
 mod tun;
 mod users;
 
+pub use crate::test::PEER_PORT;
 pub use obstacle::Obstacle;
 pub use round_trip::measure_round_trips;
 pub(crate) use users::enter as enter_user_namespace;
@@ -41,8 +42,6 @@ use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
 use simulator::guest;
 use std::{collections::BTreeSet, fs::File, io, net::SocketAddr, process::Command, sync::Mutex};
 
-/// The port at which every node listens to its peers.
-pub const PEER_PORT: u16 = 7000;
 /// The port at which every node listens to clients.
 pub const CLIENT_PORT: u16 = 8000;
 

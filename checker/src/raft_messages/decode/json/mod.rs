@@ -1,0 +1,185 @@
+//! Messages in JSON. They are recognised by their fields, because the names of their types differ more.
+
+mod fields;
+
+pub use fields::FIELDS;
+
+use super::hash;
+use crate::raft_messages::{Body, Change, Entry, Message, Node, Nodes, Position, RaftMessages, Voters};
+use fields::{Field, Fields, Names, plain};
+use serde_json::{Value, value::RawValue};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Parts of the names of fields that differ between the vote requests of one Raft.
+const HARMLESS: [&str; 11] =
+    ["candidate", "sender", "node", "leader", "time", "seq", "requestid", "reqid", "rpcid", "transfer", "force"];
+
+pub struct JsonReader {
+    names: Names,
+    /// Whether an unknown name is that of one more founder.
+    pub learns_nodes: bool,
+    /// The type and the unknown fields of the first request for a vote.
+    first_request: Option<BTreeSet<(String, String)>>,
+}
+
+impl JsonReader {
+    /// `renamed` has further names for some of [`FIELDS`].
+    pub fn new(renamed: &BTreeMap<String, Vec<String>>) -> JsonReader {
+        JsonReader { names: Names::new(renamed), learns_nodes: false, first_request: None }
+    }
+
+    /// Takes the body of any message between two nodes.
+    pub fn read_body(&mut self, body: &str, ends: [Node; 2], time: u64, checker: &mut RaftMessages) {
+        if let Ok(fields) = self.names.read(body, true) {
+            self.add(&fields, ends, time, checker);
+        }
+    }
+
+    /// Takes a line that names its sender and its receiver. `time` turns its field `t` into the time of the message.
+    pub fn read_line(&mut self, line: &str, time: impl FnOnce(Option<u64>) -> u64, checker: &mut RaftMessages) {
+        let read = || {
+            let fields = self.names.read(line, true).map_err(|error| error.to_string())?;
+            if let Some(reason) = fields.text(Field::Gap) {
+                return Err(reason.to_owned());
+            }
+            let mut node = |field, name| self.node(fields.text(field).ok_or(format!("it lacks `{name}`"))?, checker);
+            let ends = [node(Field::From, "src")?, node(Field::To, "dest")?];
+            self.add(&fields, ends, time(fields.text(Field::Time).and_then(|time| time.parse().ok())), checker);
+            Ok(())
+        };
+        if !line.trim_ascii().is_empty()
+            && let Err(why) = read()
+        {
+            checker.note_gap(format!(
+                "a line is no message ({why}): {}",
+                String::from_iter(line.trim().chars().take(100))
+            ));
+        }
+    }
+
+    fn node(&self, name: &str, checker: &mut RaftMessages) -> Result<Node, String> {
+        let nodes = &mut checker.cluster.nodes;
+        match nodes.iter().position(|known| known == name || known.strip_prefix('n') == Some(name)) {
+            None if self.learns_nodes && nodes.len() < Nodes::BITS as usize => {
+                nodes.push(name.to_owned());
+                Ok(nodes.len() - 1)
+            }
+            found => found.ok_or_else(|| format!("{name} is no node")),
+        }
+    }
+
+    fn add(&mut self, fields: &Fields<'_>, [from, to]: [Node; 2], time: u64, checker: &mut RaftMessages) {
+        use Field::*;
+        let position = |term, index| Some(Position { term: fields.number(term)?, index: fields.number(index)? });
+        let (term, is_answer) = (fields.number(Term), fields.raw(ReplyTo).is_some_and(|id| id != "0"));
+        let (mut entries, last) = (Vec::new(), position(LastTerm, LastIndex));
+        let prev = position(PrevTerm, PrevIndex)
+            .or_else(|| fields.has(Entries).then(|| start(fields, PrevTerm, PrevIndex)).flatten());
+        let kinds = [prev.is_some() && fields.has(Entries), fields.has(Granted), fields.has(Success)];
+        let body = match (fields.truth(Granted), fields.truth(Success), prev) {
+            _ if term.is_none() => Body::Other,
+            _ if kinds.iter().filter(|is_kind| **is_kind).count() > 1 => {
+                checker.confusion.get_or_insert("a message has the fields of several types".to_owned());
+                return;
+            }
+            (Some(_), ..) if is_pre_vote(fields) => return,
+            (Some(is_granted), ..) => Body::Vote { is_granted },
+            (_, Some(true), _) => Body::Accepted { matched: fields.number(Matched) },
+            (_, Some(false), _) if fields.text(Error).is_some_and(|it| !it.is_empty()) => return,
+            (_, Some(false), _) => Body::Refused { last: None },
+            _ if is_answer => Body::Other,
+            (.., Some(prev)) if fields.has(Entries) || fields.has(Commit) => {
+                let unknown = fields.others.iter().find(|(_, value)| !fields.has(Entries) && value.starts_with('['));
+                let list = serde_json::from_str::<Vec<&RawValue>>(fields.raw(Entries).unwrap_or("[]"));
+                if list.is_err() || unknown.is_some() {
+                    checker.note_gap("the list `entries` of an append was not recognised".to_owned());
+                }
+                entries.extend(list.iter().flatten().map(|entry| self.entry(entry.get(), checker)));
+                Body::Append { prev, count: entries.len() as i64, commit: fields.number(Commit) }
+            }
+            _ if let Some(last) = position(SnapshotTerm, SnapshotIndex) => Body::Snapshot { last },
+            _ if fields.has(Entries) => {
+                return checker.note_gap("an append lacks `prev_log_index` or `prev_log_term`".to_owned());
+            }
+            _ if is_pre_vote(fields) => Body::PreVote,
+            _ if let Some(last) = last.or_else(|| start(fields, LastTerm, LastIndex)) => {
+                self.compare_requests(fields, checker);
+                Body::VoteRequest { last }
+            }
+            _ => Body::Other,
+        };
+        let is_request =
+            matches!(body, Body::PreVote | Body::VoteRequest { .. } | Body::Append { .. } | Body::Snapshot { .. });
+        if self.learns_nodes && is_request {
+            checker.cluster.founders |= 1 << from | 1 << to;
+        }
+        let id = fields.text(if is_request { Id } else { ReplyTo }).map(|id| id.parse().unwrap_or_else(|_| hash(id)));
+        if fields.text(Type) != Some("error") {
+            checker.add(Message { time, from, to, term: term.unwrap_or(0), id, body }, &entries);
+        }
+    }
+
+    fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> Entry {
+        let Ok(fields) = self.names.read(text, false) else { return Entry::default() };
+        let mut nodes = |field| {
+            let names = serde_json::from_str::<Vec<&RawValue>>(fields.raw(field).unwrap_or("[]")).ok()?;
+            names
+                .iter()
+                .try_fold(0, |all, name| Some(all | 1 << self.node(name.get().trim_matches('"'), checker).ok()?))
+        };
+        let is_change = fields.raw(Field::Members).is_some()
+            || fields.text(Field::Type).is_some_and(|it| plain(it).contains("conf"));
+        let change = match fields.raw(Field::Voters).map(|_| (nodes(Field::Voters), nodes(Field::OldVoters))) {
+            Some((Some(new @ 1..), Some(old))) => Some(Change::To(Voters { new, old })),
+            Some(_) => Some(Change::Unknown),
+            None => is_change.then_some(Change::Unknown),
+        };
+        Entry {
+            term: fields.number(Field::Term),
+            content: fields.raw(Field::Content).and_then(|it| it.parse().ok()).as_ref().map(content),
+            change,
+        }
+    }
+
+    /// An unknown field that differs between two requests may mark a pre-vote, or another group with terms of its own.
+    fn compare_requests(&mut self, fields: &Fields<'_>, checker: &mut RaftMessages) {
+        let is_node = |value: &str| checker.cluster.nodes.iter().any(|node| node == value.trim_matches('"'));
+        let others = fields
+            .others
+            .iter()
+            .filter(|(name, value)| !is_node(value) && !HARMLESS.iter().any(|it| plain(name).contains(it)));
+        let all =
+            others.map(|(name, value)| (&**name, *value)).chain(fields.raw(Field::Type).map(|kind| ("type", kind)));
+        let all = BTreeSet::from_iter(all.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        if let Some((name, _)) = self.first_request.get_or_insert_with(|| all.clone()).symmetric_difference(&all).next()
+        {
+            checker.confusion.get_or_insert(format!(
+                "requests for votes differ in `{name}`, which may mark pre-votes or several groups; [raft.names] can map it to `pre_vote` or `ignored`"
+            ));
+        }
+    }
+}
+
+/// Returns the position before an empty log, for a message that has null as its term.
+fn start(fields: &Fields<'_>, term: Field, index: Field) -> Option<Position> {
+    let index = fields.number(index).filter(|index| *index <= 0)?;
+    fields.has(term).then_some(Position { term: 0, index })
+}
+
+fn is_pre_vote(fields: &Fields<'_>) -> bool {
+    let objects = fields.others.iter().filter(|(_, value)| *value == "{}").map(|(name, _)| &**name);
+    let is_named = |name: &str| plain(name).contains("prevote") || plain(name).starts_with("pre");
+    fields.truth(Field::PreVote) == Some(true) || fields.text(Field::Type).into_iter().chain(objects).any(is_named)
+}
+
+/// Returns a hash that is the same after a node has stored and encoded the value again.
+fn content(value: &Value) -> u64 {
+    match value {
+        Value::Object(fields) => {
+            fields.iter().filter(|(_, it)| !it.is_null()).fold(0, |all, (name, it)| all ^ hash((name, content(it))))
+        }
+        Value::Array(items) => items.iter().fold(1, |all, item| hash((all, content(item)))),
+        Value::Number(number) => hash(number.as_f64().map(f64::to_bits)),
+        other => hash(other),
+    }
+}

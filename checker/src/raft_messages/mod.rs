@@ -1,0 +1,198 @@
+//! Checks the rules of Raft on the messages between nodes, which need no change for that.
+//!
+//! The only assumption about order is that a message is recorded before it is received. Two messages of one node may be
+//! recorded in any order, because connections overtake each other. So a rule accuses only if two messages contradict each
+//! other in any order, if a request and its answer fix the order, or if no recorded message could justify a step.
+//!
+//! - `message`: the messages. [`decode`] reads them from JSON and from TCP streams.
+//! - `term`, `requests`: what is known of each term, and of the requests that may still be answered.
+//! - `rules`: one file each for elections, logs, commits and acknowledgements.
+//! - `verdict`: which findings count, and what was not checked.
+
+pub mod decode;
+mod message;
+mod requests;
+mod rules;
+mod term;
+mod verdict;
+
+pub use message::{Body, Change, Entry, Index, Message, Node, Nodes, Position, Term, Voters};
+
+use crate::history::trace::Role;
+use requests::Requests;
+use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+use term::TermRecord;
+use verdict::Finding;
+
+pub const NAME: &str = "raft-messages";
+/// The rare messages, for which a fault can wait.
+pub const EVENTS: [&str; 6] =
+    ["a vote request", "a vote", "a first commit", "a refusal", "a snapshot", "a change of members"];
+
+/// The facts about a cluster that its messages do not show.
+#[derive(Clone, Debug, Default)]
+pub struct Cluster {
+    /// At most 128.
+    pub nodes: Vec<String>,
+    /// The nodes that may vote at first.
+    pub founders: Nodes,
+    pub may_change_members: bool,
+    /// Whether a follower may refuse entries because of its disk.
+    pub has_disk_errors: bool,
+    /// Whether the nodes record their messages themselves, and may do so too late.
+    pub is_self_reported: bool,
+    /// Whether the nodes promise two things that the paper does not demand: a candidate stores its own vote before it asks
+    /// for others, and a leader commits an entry of its term before any change of the members.
+    pub is_cautious: bool,
+}
+
+/// The checker. It takes the messages one by one, and can give a verdict at any time.
+#[derive(Default)]
+pub struct RaftMessages {
+    pub cluster: Cluster,
+    terms: BTreeMap<Term, TermRecord>,
+    entries: FxHashMap<Position, rules::KnownEntry>,
+    requests: Requests,
+    peers: Vec<Peer>,
+    numbering: Option<Numbering>,
+    /// The nodes that have sent or got a request for a vote. Others may have none.
+    electors: Nodes,
+    /// The greatest commit index that was checked.
+    committed: Index,
+    findings: Vec<Finding>,
+    /// Why messages may be missing, and why they may not be those of one Raft.
+    gap: Option<String>,
+    confusion: Option<String>,
+    counts: Counts,
+}
+
+#[derive(Default)]
+struct Counts {
+    messages: u64,
+    votes: u64,
+    acknowledgements: u64,
+    commits: u64,
+    entries_without_content: u64,
+    changes: u64,
+    unknown_changes: u64,
+    /// The elections and commits whose voters follow from entries that no message has shown.
+    assumed_quorums: u64,
+}
+
+#[derive(Clone, Default)]
+struct Peer {
+    term: Term,
+    role: Option<Role>,
+    /// Its vote or acknowledgement with the greatest term.
+    promise: Option<Message>,
+    /// Whether it has lost data without a mistake of its own.
+    is_excused: bool,
+    events: [u64; EVENTS.len()],
+}
+
+/// By how much other indices exceed those in `prev`. Some nodes send lengths, and count entries from 0.
+#[derive(Clone, Copy, Default)]
+struct Numbering {
+    last: Index,
+    commit: Index,
+}
+
+impl RaftMessages {
+    pub fn new(cluster: Cluster) -> RaftMessages {
+        RaftMessages { cluster, peers: vec![Peer::default(); Nodes::BITS as usize], ..RaftMessages::default() }
+    }
+
+    /// Adds a message as it leaves its node, with its entries if it is an append.
+    pub fn add(&mut self, message: Message, entries: &[Entry]) {
+        if message.from == message.to {
+            return;
+        }
+        let request = self.requests.answered_by(&message);
+        let role = match (message.body, request.map(|request| request.message.body)) {
+            (Body::PreVote, _) => return self.note_request(message, None),
+            (_, Some(Body::PreVote)) | (Body::Other, None) => return,
+            (Body::VoteRequest { last }, _) => {
+                self.add_vote_request(message, last);
+                Some(Role::Candidate)
+            }
+            (Body::Append { .. } | Body::Snapshot { .. }, _) => {
+                self.add_replication(message, entries);
+                Some(Role::Leader)
+            }
+            (Body::Vote { .. }, _) | (_, Some(Body::VoteRequest { .. })) => {
+                self.add_vote(message, request);
+                None
+            }
+            (Body::Refused { last }, _) => {
+                self.add_refusal(message, last, request);
+                None
+            }
+            (Body::Accepted { .. } | Body::Other, _) => {
+                self.add_acknowledgement(message, request);
+                Some(Role::Follower)
+            }
+        };
+        self.counts.messages += 1;
+        let peer = &mut self.peers[message.from];
+        // A request for a vote may be recorded after its election.
+        if message.term > peer.term
+            || peer.role.is_none()
+            || message.term == peer.term && role.is_some_and(|it| it != Role::Candidate)
+        {
+            (peer.term, peer.role) = (message.term, role.or(Some(Role::Follower)));
+        }
+    }
+
+    /// Notes that messages may be missing from the record.
+    pub fn note_gap(&mut self, reason: String) {
+        self.gap.get_or_insert(reason);
+    }
+
+    pub fn gap(&self) -> Option<&str> {
+        self.gap.as_deref()
+    }
+
+    /// Notes a gap if a node has sent nothing, for a caller that cannot know whether it has all files.
+    pub fn note_silent_nodes(&mut self) {
+        if let Some(node) = (0..self.cluster.nodes.len())
+            .find(|node| self.cluster.founders >> node & 1 == 1 && self.peers[*node].role.is_none())
+        {
+            self.note_gap(format!("there is no message from {}", self.name(node)));
+        }
+    }
+
+    /// Notes that a node has a new process. If it `has_lost_data`, it need not keep what it has promised.
+    pub fn note_start(&mut self, node: Node, has_lost_data: bool) {
+        let peer = &mut self.peers[node];
+        (peer.role, peer.is_excused) = (None, peer.is_excused || has_lost_data);
+    }
+
+    /// Returns the role and the term that the messages of a node have shown last.
+    pub fn role(&self, node: Node) -> Option<(Role, Term)> {
+        let peer = &self.peers[node];
+        (!self.terms.is_empty() && self.confusion.is_none()).then(|| (peer.role.unwrap_or(Role::Follower), peer.term))
+    }
+
+    /// Returns how often a node has sent each of [`EVENTS`].
+    pub fn events(&self, node: Node) -> impl Iterator<Item = (&'static str, u64)> + use<> {
+        EVENTS.into_iter().zip(self.peers[node].events)
+    }
+
+    fn note_event(&mut self, node: Node, event: &str) {
+        self.peers[node].events[EVENTS.iter().position(|known| *known == event).expect("an event")] += 1;
+    }
+
+    fn term(&mut self, term: Term) -> &mut TermRecord {
+        self.terms.entry(term).or_default()
+    }
+
+    fn name(&self, node: Node) -> &str {
+        &self.cluster.nodes[node]
+    }
+
+    fn names(&self, nodes: Nodes) -> String {
+        let names = self.cluster.nodes.iter().enumerate().filter(|(node, _)| nodes >> node & 1 == 1);
+        Vec::from_iter(names.map(|(_, name)| name.as_str())).join(", ")
+    }
+}

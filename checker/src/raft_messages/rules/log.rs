@@ -1,0 +1,168 @@
+//! The logs that appends reveal.
+
+use super::{APPEND_ONLY, COMPLETENESS, MATCHING};
+use crate::raft_messages::{
+    Body, Change, Entry, Index, Message, Position, RaftMessages, Term, Voters,
+    term::{Follower, raise},
+};
+use std::sync::Arc;
+
+pub(in crate::raft_messages) struct KnownEntry {
+    content: Option<u64>,
+    term_before: Option<Term>,
+    /// `None` if an entry before it is not known.
+    pub(super) voters: Option<Arc<Voters>>,
+    first: Arc<Message>,
+}
+
+impl RaftMessages {
+    pub(in crate::raft_messages) fn add_replication(&mut self, message: Message, entries: &[Entry]) {
+        let Message { from, to, term, .. } = message;
+        let is_leader = self.note_leader(message);
+        let (prev, end, commit) = match message.body {
+            Body::Append { prev, count, commit } => {
+                (prev, prev.index + count, commit.map(|it| it - self.numbering.unwrap_or_default().commit))
+            }
+            Body::Snapshot { last } => {
+                self.note_event(from, "a snapshot");
+                (last, last.index, None)
+            }
+            _ => return,
+        };
+        if !self.term(term).followers.contains_key(&to) {
+            let inherited = self.committed_at(to, term).map(|(held, promise)| (held.index, promise));
+            self.term(term).followers.insert(to, Follower { inherited, ..Follower::default() });
+        }
+        let follower = self.term(term).followers.entry(to).or_default();
+        raise(&mut follower.sent, end, message);
+        let held = follower.held.into_iter().chain(follower.inherited).max_by_key(|(index, _)| *index);
+        self.note_request(message, held.filter(|_| is_leader));
+        // A thread of a deposed leader may still send, and read a log that the next leader has changed.
+        if !is_leader || self.terms.range(term + 1..).any(|(_, later)| later.followers.contains_key(&from)) {
+            self.counts.changes += entries.iter().filter(|entry| entry.change.is_some()).count() as u64;
+            return;
+        }
+        // Many heartbeats have a `prev` that means nothing.
+        if !entries.is_empty() {
+            self.add_entries(message, prev, entries);
+        }
+        commit.inspect(|commit| self.add_commit(message, *commit));
+    }
+
+    fn add_entries(&mut self, message: Message, prev: Position, entries: &[Entry]) {
+        self.note_position(prev, message);
+        let mut voters =
+            self.entries.get(&prev).map_or_else(|| self.voters_at(prev).map(Arc::new), |known| known.voters.clone());
+        let (mut term_before, first) = (Some(prev.term.max(0)), Arc::new(message));
+        for (place, (index, entry)) in (prev.index + 1..).zip(entries).enumerate() {
+            let term_before = std::mem::replace(&mut term_before, entry.term.map(|term| term.max(0)));
+            match entry.change {
+                Some(Change::To(new)) => voters = Some(Arc::new(new)),
+                Some(Change::Unknown) => {
+                    (voters, self.counts.unknown_changes) = (None, self.counts.unknown_changes + 1)
+                }
+                None => {}
+            }
+            self.counts.entries_without_content +=
+                u64::from(entry.term.zip(entry.content).is_none() && entry.change.is_none());
+            let Some(position) = entry.term.filter(|term| *term > 0).map(|term| Position { term, index }) else {
+                continue;
+            };
+            if term_before != entry.term || entries.get(place + 1).is_none_or(|next| next.term != entry.term) {
+                self.note_position(position, message);
+            }
+            // The term before the first entry of a log is a convention.
+            let term_before = term_before.filter(|_| index > 1);
+            let is_new = self.note_entry(
+                position,
+                KnownEntry { content: entry.content, term_before, voters: voters.clone(), first: Arc::clone(&first) },
+            );
+            if is_new && entry.change.is_some() {
+                self.add_change(position, message);
+            }
+        }
+    }
+
+    /// Returns whether the entry is new.
+    fn note_entry(&mut self, position: Position, new: KnownEntry) -> bool {
+        let Some(known) = self.entries.get_mut(&position) else { return self.entries.insert(position, new).is_none() };
+        known.voters = known.voters.take().or(new.voters);
+        let difference = match (known.content.zip(new.content), known.term_before.zip(new.term_before)) {
+            (Some((one, other)), _) if one != other => "with two different contents".to_owned(),
+            (_, Some((one, other))) if one != other => {
+                format!("once after an entry of term {one}, and once after one of term {other}")
+            }
+            _ => return false,
+        };
+        let proof = [*known.first, *new.first];
+        let rule = if proof[0].term == proof[1].term { APPEND_ONLY } else { MATCHING };
+        self.accuse(
+            rule,
+            format!("{} sent {position} {difference}", self.names(1 << proof[0].from | 1 << proof[1].from)),
+            proof,
+        );
+        false
+    }
+
+    /// Notes that the leader which has sent a message has this entry. Term 0 is that of an empty log, or of a dummy entry.
+    pub(super) fn note_position(&mut self, position: Position, message: Message) {
+        if position.term <= 0 || position.index <= 0 {
+            return;
+        }
+        let (record, shown) = (self.term(message.term), (position.index, message));
+        if let Some((other, earlier)) = record.conflict(position, Index::MAX) {
+            let summary = format!(
+                "{} showed both {other} and {position} in term {}, and no log can have both",
+                self.name(message.from),
+                message.term
+            );
+            return self.accuse(APPEND_ONLY, summary, [earlier, message]);
+        }
+        let is_new = !record.log.contains_key(&position.term);
+        let [first, last] = record.log.entry(position.term).or_insert([shown; 2]);
+        let may_conflict =
+            is_new || position.index < first.0 || position.index > last.0 && position.term < message.term;
+        if position.index < first.0 {
+            *first = shown;
+        } else if position.index > last.0 {
+            *last = shown;
+        }
+        if may_conflict {
+            self.check_completeness(message.term);
+        }
+    }
+
+    /// Compares the log of a leader with the last commit of the earlier terms.
+    pub(super) fn check_completeness(&mut self, term: Term) {
+        let commits = self.terms.range(..term).filter_map(|(_, earlier)| Some((earlier.commit.as_ref()?, earlier)));
+        let (record, Some((&(commit, announced), earlier))) = (&self.terms[&term], commits.max_by_key(|(it, _)| it.0))
+        else {
+            return;
+        };
+        let Some(first) = record.leader.filter(|_| !earlier.log.is_empty()) else { return };
+        let mut known = record
+            .log
+            .iter()
+            .flat_map(|(&term, ends)| ends.map(|(index, message)| (Position { term, index }, message)));
+        let (lack, proof) = match known.find_map(|(own, message)| Some((own, message, earlier.conflict(own, commit)?)))
+        {
+            Some((own, message, (committed, sent))) => {
+                (format!("{own}, so it lacks {committed}"), [sent, announced, message, first])
+            }
+            None => {
+                let Some((base, request)) = record.base.filter(|(base, _)| base.index < commit) else { return };
+                (
+                    format!("a log that ended at entry {}, so it lacks entry {commit}", base.index),
+                    [announced, request, first, first],
+                )
+            }
+        };
+        let summary = format!(
+            "{} led term {term} with {lack}, which {} has committed in term {}",
+            self.name(first.from),
+            self.name(announced.from),
+            announced.term
+        );
+        self.accuse(COMPLETENESS, summary, proof);
+    }
+}

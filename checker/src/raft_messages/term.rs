@@ -1,0 +1,94 @@
+//! What the messages have shown of one term.
+
+use super::{Index, Message, Node, Nodes, Position, Term};
+use std::collections::BTreeMap;
+
+/// An index, and the message that has shown it.
+pub(super) type Shown = (Index, Message);
+
+#[derive(Default)]
+pub(super) struct TermRecord {
+    pub candidates: BTreeMap<Node, Candidate>,
+    /// The first vote of each node, with its candidate.
+    pub votes: BTreeMap<Node, (Node, Message)>,
+    /// The first message of the leader.
+    pub leader: Option<Message>,
+    /// The end of the leader's log at its election.
+    pub base: Option<(Position, Message)>,
+    /// The first and the last known entry of each term in the leader's log.
+    pub log: BTreeMap<Term, [Shown; 2]>,
+    /// The indices of the changes of members that this leader has made.
+    pub changes: Vec<Index>,
+    pub commit: Option<Shown>,
+    pub followers: BTreeMap<Node, Follower>,
+}
+
+pub(super) struct Candidate {
+    pub request: Message,
+    /// `None` if its requests differ.
+    pub last: Option<Position>,
+    /// The nodes that may have voted for it.
+    pub supporters: Nodes,
+}
+
+#[derive(Default)]
+pub(super) struct Follower {
+    /// The greatest index that the leader has sent it, or asked it about.
+    pub sent: Option<Shown>,
+    /// The greatest index that its answers may have acknowledged, and the greatest that they surely have.
+    pub claimed: Option<Shown>,
+    pub held: Option<Shown>,
+    /// The committed entries that it has acknowledged in earlier terms.
+    pub inherited: Option<Shown>,
+}
+
+pub(super) fn raise(known: &mut Option<Shown>, index: Index, message: Message) {
+    if known.as_ref().is_none_or(|(before, _)| *before < index) {
+        *known = Some((index, message));
+    }
+}
+
+impl TermRecord {
+    /// Returns the leader, and the followers that may have acknowledged an index.
+    pub fn holders(&self, index: Index) -> Nodes {
+        let followers = self.followers.iter().filter(|(_, it)| it.claimed.as_ref().is_some_and(|it| it.0 >= index));
+        followers
+            .map(|(node, _)| *node)
+            .chain(self.leader.as_ref().map(|it| it.from))
+            .fold(0, |all, node| all | 1 << node)
+    }
+
+    /// Returns the least index at which the leader of this `term` may have an entry of its own.
+    pub fn first_own(&self, term: Term) -> Index {
+        let older = self.log.range(..term).next_back().map(|(_, [_, last])| last.0);
+        older.max(self.base.as_ref().map(|(base, _)| base.index)).map_or(Index::MIN, |last| last + 1)
+    }
+
+    /// Returns the least position that the leader's entry with this index may have.
+    pub fn at_least(&self, index: Index) -> Position {
+        let term = self.log.iter().rfind(|(_, [first, _])| first.0 <= index).map_or(Term::MIN, |(term, _)| *term);
+        Position { term, index }
+    }
+
+    /// Returns a known entry up to `end` that cannot be in one log with another entry, because terms never fall in a log.
+    pub fn conflict(&self, other: Position, end: Index) -> Option<(Position, Message)> {
+        self.log.iter().filter(|(_, [first, _])| first.0 <= end).find_map(|(&term, [first, last])| {
+            let index = other.index.clamp(first.0, last.0.min(end));
+            match term.cmp(&other.term) {
+                std::cmp::Ordering::Less if index >= other.index => Some((Position { term, index }, last.1)),
+                std::cmp::Ordering::Greater if index <= other.index => Some((Position { term, index }, first.1)),
+                _ => None,
+            }
+        })
+    }
+
+    /// Describes the leader's log up to an index, such as `4–9 of term 2, 10 of term 3`.
+    pub fn describe(&self, end: Index) -> String {
+        let known = self.log.iter().filter(|(_, [first, _])| first.0 <= end);
+        let parts = known.map(|(term, [first, last])| match (first.0, last.0.min(end)) {
+            (first, last) if first == last => format!("{first} of term {term}"),
+            (first, last) => format!("{first}–{last} of term {term}"),
+        });
+        Vec::from_iter(parts).join(", ")
+    }
+}

@@ -1,0 +1,144 @@
+//! Each rule has a record that breaks it, and a similar one that does not. `node/tests/simulation` has whole runs.
+
+use proptest::prelude::*;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use whitewater_checker::raft_messages::{
+    Cluster, RaftMessages,
+    decode::{Connection, JsonReader, Protocol},
+};
+
+#[derive(Clone, Default)]
+struct Record(Vec<Value>);
+
+fn checker() -> RaftMessages {
+    RaftMessages::new(Cluster {
+        nodes: ["n1", "n2", "n3"].map(str::to_owned).into(),
+        founders: 0b111,
+        ..Cluster::default()
+    })
+}
+
+impl Record {
+    fn ask(mut self, [src, dest, term]: [i64; 3], body: Value) -> Record {
+        self.0.push(json!({"src": src, "dest": dest, "term": term, "msg_id": self.0.len() + 1, "body": body}));
+        self
+    }
+
+    fn answer(mut self, body: Value) -> Record {
+        let it = &self.0[self.0.len() - 1];
+        self.0.push(json!({"src": it["dest"], "dest": it["src"], "term": it["term"], "in_reply_to": it["msg_id"], "body": body}));
+        self
+    }
+
+    fn stand(self, envelope: [i64; 3], (index, term): (i64, i64)) -> Record {
+        self.ask(envelope, json!({"lastLogIndex": index, "last-log-term": term}))
+    }
+
+    fn elect(self, envelope: [i64; 3], last: (i64, i64)) -> Record {
+        self.stand(envelope, last).answer(json!({"vote_granted": true}))
+    }
+
+    fn append(self, envelope: [i64; 3], (index, term): (i64, i64), entries: &[(i64, &str)], commit: i64) -> Record {
+        let entries = Vec::from_iter(entries.iter().map(|(term, op)| json!({"term": term, "op": op})));
+        self.ask(
+            envelope,
+            json!({"prev_log_index": index, "prev_log_term": term, "entries": entries, "leader_commit": commit}),
+        )
+    }
+
+    fn accepted(self) -> Record {
+        self.answer(json!({"success": true}))
+    }
+
+    fn broken(&self) -> Vec<String> {
+        let (mut checker, mut reader) = (checker(), JsonReader::new(&BTreeMap::new()));
+        self.0.iter().for_each(|line| reader.read_line(&line.to_string(), |_| 0, &mut checker));
+        checker.judge(0).unwrap_or_default().violations.into_iter().map(|it| it.property).collect()
+    }
+}
+
+/// n1 leads term 1, and has committed entry 1 together with n2.
+fn begun() -> Record {
+    let elected = Record::default().stand([1, 3, 1], (0, 0)).elect([1, 2, 1], (0, 0));
+    elected.append([1, 2, 1], (0, 0), &[(1, "a")], 0).accepted().append([1, 2, 1], (1, 1), &[], 1)
+}
+
+#[track_caller]
+fn assert_rule<T>(rule: &str, [right, wrong]: [T; 2], record: impl Fn(T) -> Record) {
+    let (right, wrong) = (record(right).broken(), record(wrong).broken());
+    assert!(right.is_empty() && wrong.iter().any(|it| it == rule), "{right:?} {wrong:?}");
+}
+
+#[test]
+fn elections_have_rules() {
+    assert_rule("Election Safety", [1, 2], |leader| begun().append([leader, 3, 1], (1, 1), &[], 1));
+    assert_rule("One Vote", [1, 2], |other| begun().elect([1, 3, 2], (1, 1)).elect([other, 3, 2], (1, 1)));
+    assert_rule("Election Quorum", [3, 2], |term| {
+        begun().elect([2, 3, term], (1, 1)).append([2, 3, 3], (1, 1), &[], 1)
+    });
+    assert_rule("Election Restriction", [true, false], |is_pre_vote| {
+        let request = json!({"last_log_index": 0, "last_log_term": 0, "pre_vote": is_pre_vote});
+        begun().ask([3, 2, 2], request).answer(json!({"vote_granted": true}))
+    });
+    assert_rule("Current Term", [false, true], |success| {
+        begun().elect([2, 3, 2], (1, 1)).append([1, 3, 1], (0, 0), &[(1, "a")], 1).answer(json!({"success": success}))
+    });
+}
+
+#[test]
+fn logs_have_rules() {
+    assert_rule("Leader Append-Only", ["a", "b"], |op| begun().append([1, 3, 1], (0, 0), &[(1, op)], 1));
+    assert_rule("Log Matching", ["a", "b"], |op| {
+        begun().elect([2, 3, 2], (1, 1)).append([2, 3, 2], (0, 0), &[(1, op)], 1)
+    });
+    assert_rule("Leader Completeness", [(1, 1), (0, 0)], |last| {
+        begun().elect([1, 3, 2], last).append([1, 3, 2], last, &[], 0)
+    });
+    assert_rule("Kept Entries", [(1, 1), (0, 0)], |last| begun().stand([2, 3, 2], last));
+    assert_rule("True Acknowledgement", [1, 5], |index| {
+        begun().ask([2, 1, 1], json!({"success": true, "match_index": index}))
+    });
+}
+
+#[test]
+fn commits_have_rules() {
+    let sent = || begun().append([1, 2, 1], (1, 1), &[(1, "b")], 1);
+    for excuse in [json!({"success": true}), json!({"gap": "lost"})] {
+        assert_rule("Commit Quorum", [excuse, json!({"success": false})], |it| {
+            sent().answer(it).append([1, 2, 1], (2, 1), &[], 2)
+        });
+    }
+    assert_rule("Commit Rule", [&[(1, "b"), (2, "c")][..], &[(1, "b")]], |entries| {
+        sent().elect([1, 2, 2], (2, 1)).append([1, 2, 2], (1, 1), entries, 1).accepted().append(
+            [1, 2, 2],
+            (2, 1),
+            &[],
+            2,
+        )
+    });
+}
+
+proptest! {
+    #[test]
+    fn messages_in_any_order_break_each_rule_at_most_twice(steps in prop::collection::vec((0..4, [1..4i64, 1..4, -1..4], (-1..4i64, -1..4i64)), 0..40)) {
+        let record = steps.into_iter().fold(Record::default(), |record, (kind, envelope, last)| match kind {
+            0 => record.elect(envelope, last),
+            1 => record.append(envelope, last, &[(envelope[2], "a")], last.1).accepted(),
+            2 => record.append(envelope, last, &[], last.0).answer(json!({"success": false})),
+            _ => record.ask(envelope, json!({"success": true, "match_index": last.0})),
+        });
+        let broken = record.broken();
+        prop_assert!(broken.iter().all(|rule| broken.iter().filter(|it| *it == rule).count() <= 2));
+    }
+
+    #[test]
+    fn random_bytes_accuse_no_node(bytes in prop::collection::vec(any::<u8>(), 0..300), from in 0..2usize) {
+        let mut checker = checker();
+        for protocol in [Protocol::Hashicorp, Protocol::Whitewater] {
+            Connection::new(protocol, [0, 1], 0).read((from, 0), &bytes, &mut checker, &|_| None);
+        }
+        JsonReader::new(&BTreeMap::new()).read_line(&String::from_utf8_lossy(&bytes), |_| 0, &mut checker);
+        prop_assert!(checker.judge(0).is_none());
+    }
+}

@@ -1,0 +1,137 @@
+//! Passes the messages between the nodes to the checker of Raft while a test runs. Each is seen before the faults of its link.
+
+mod decoder;
+mod printed;
+mod streams;
+
+use crate::{
+    checker::raft_messages::{
+        Cluster, RaftMessages,
+        decode::{Connection, JsonReader, Protocol},
+    },
+    client::Endpoint,
+    lock,
+    machine::monotonic_ns,
+    net::LinkTable,
+    store::RunDir,
+    test::{Equipment, MessageSource, RaftSettings, Test},
+};
+use decoder::Decoder;
+use printed::Printed;
+use std::{
+    collections::BTreeMap,
+    io,
+    process::Command,
+    sync::{Arc, Mutex, MutexGuard},
+};
+use streams::{Segment, Streams};
+
+type Shared = Arc<Mutex<RaftMessages>>;
+
+pub struct Monitor {
+    checker: Shared,
+    nodes: Arc<[Endpoint]>,
+    printed: Option<Mutex<Printed>>,
+    decoder: Option<Arc<Decoder>>,
+}
+
+impl Monitor {
+    /// `nodes` begins with those of the first role. None of them may run yet.
+    pub fn start(
+        settings: &RaftSettings,
+        nodes: Arc<[Endpoint]>,
+        links: &LinkTable,
+        test: &Test,
+        run: &RunDir,
+    ) -> io::Result<Monitor> {
+        let checker = RaftMessages::new(Cluster {
+            nodes: nodes.iter().map(|node| node.name.clone()).collect(),
+            founders: (1 << test.first_nodes().len()) - 1,
+            may_change_members: test.has(Equipment::SpareNode),
+            has_disk_errors: test.has(Equipment::Disks),
+            is_self_reported: matches!(settings.messages, MessageSource::Printed | MessageSource::Decoder(_)),
+            is_cautious: settings.messages == MessageSource::Tcp(Protocol::Whitewater),
+        });
+        let (checker, mut reader) = (Arc::new(Mutex::new(checker)), JsonReader::new(&settings.names));
+        let mut monitor =
+            Monitor { checker: Arc::clone(&checker), nodes: Arc::clone(&nodes), printed: None, decoder: None };
+        let mut streams = Streams::new(settings.port.unwrap_or_default());
+        match &settings.messages {
+            MessageSource::Off => {}
+            MessageSource::Printed => monitor.printed = Some(Mutex::new(Printed::create(run.raft_messages(), reader)?)),
+            MessageSource::Pipes => {
+                // Most nodes for Maelstrom are no Rafts, and some send very much.
+                let mut may_be_raft = !settings.is_guessed;
+                monitor.tap(links, move |ends, body| {
+                    let body = str::from_utf8(body).unwrap_or_default();
+                    may_be_raft = may_be_raft || body.contains("erm\"");
+                    if may_be_raft {
+                        reader.read_body(body, ends, monotonic_ns(), &mut lock(&checker));
+                    }
+                });
+            }
+            &MessageSource::Tcp(protocol) => {
+                let mut connections = BTreeMap::new();
+                monitor.tap(links, move |ends, packet| {
+                    let Some(Segment { connection, ends: opened, bytes }) = streams.add(ends, packet) else { return };
+                    let connection =
+                        connections.entry(connection).or_insert_with(|| Connection::new(protocol, opened, connection));
+                    let find = |text: &str| {
+                        Endpoint::named(&nodes, text).and_then(|node| nodes.iter().position(|it| it == node))
+                    };
+                    connection.read((ends[0], monotonic_ns()), &bytes, &mut lock(&checker), &find);
+                });
+            }
+            MessageSource::Decoder(command) => {
+                let decoder = Arc::new(Decoder::start(command, &settings.folder, run, reader, checker)?);
+                monitor.decoder = Some(Arc::clone(&decoder));
+                monitor.tap(links, move |ends, packet| {
+                    streams
+                        .add(ends, packet)
+                        .inspect(|it| decoder.send(ends.map(|end| &*nodes[end].name), it.ends == ends, it));
+                });
+            }
+        }
+        Ok(monitor)
+    }
+
+    fn tap(&self, links: &LinkTable, see: impl FnMut([usize; 2], &[u8]) + Send + 'static) {
+        let see = Arc::new(Mutex::new(see));
+        links.tap(|link| {
+            let (see, ends) = (Arc::clone(&see), [&link.from, &link.to].map(|node| self.position(node)));
+            Box::new(move |bytes| lock(&see)(ends, bytes))
+        });
+    }
+
+    pub fn position(&self, node: &str) -> usize {
+        self.nodes.iter().position(|known| known.name == node).expect("a node of the cluster")
+    }
+
+    /// Tells a program where to print its messages.
+    pub fn direct(&self, command: &mut Command) {
+        command.envs(self.printed.iter().map(|printed| ("WHITEWATER_RAFT_MESSAGES", lock(printed).path.clone())));
+    }
+
+    /// Returns the checker with the messages so far. No message passes while it is held.
+    pub fn checker(&self) -> MutexGuard<'_, RaftMessages> {
+        let mut checker = lock(&self.checker);
+        self.printed.iter().for_each(|printed| lock(printed).read(&mut checker));
+        checker
+    }
+
+    /// Returns how often a node has sent each kind of rare message.
+    pub fn events(&self, node: &str) -> impl Iterator<Item = (&'static str, u64)> + use<> {
+        self.checker().events(self.position(node))
+    }
+
+    /// Waits until all messages are decoded.
+    ///
+    /// # Errors
+    /// If the user's decoder has failed.
+    pub async fn finish(&self) -> Result<(), String> {
+        match &self.decoder {
+            Some(decoder) => decoder.finish().await,
+            None => Ok(()),
+        }
+    }
+}

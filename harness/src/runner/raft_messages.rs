@@ -1,0 +1,34 @@
+//! The verdict on the messages of Raft.
+
+use super::Clock;
+use crate::{
+    checker::{CheckResult, Verdict, judge::is_judged, raft_messages::NAME},
+    cluster::Cluster,
+};
+
+/// Returns the first violation so far.
+pub(super) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
+    let first = cluster.monitor()?.checker().judge(clock.epoch())?.violations.into_iter().next()?;
+    Some(format!("{NAME}: {}", first.summary))
+}
+
+/// Returns the result, and adds what was not checked to the remarks for the verdict line.
+pub(super) async fn judge(cluster: &Cluster, clock: Clock, remarks: &mut Vec<String>) -> Option<CheckResult> {
+    let monitor = cluster.monitor()?;
+    let failure = monitor.finish().await.err();
+    let (checker, settings) = (monitor.checker(), cluster.profile().raft.as_ref()?);
+    // A single node sends nothing.
+    let is_demanded = !settings.is_guessed && cluster.test().first_nodes().len() > 1;
+    let none = || {
+        CheckResult::not_judged(format!(
+            "no message of Raft was recognised: {}",
+            checker.gap().unwrap_or("see [raft] in the system's file")
+        ))
+    };
+    let result = checker.judge(clock.epoch()).or_else(|| is_demanded.then(none))?;
+    match failure.or_else(|| (is_demanded && !is_judged(&result)).then(|| result.summary.clone())) {
+        Some(reason) if result.verdict == Verdict::Valid => return Some(CheckResult::unfit(reason)),
+        _ => remarks.extend(checker.unchecked().iter().map(|phrase| format!("{NAME} did not check {phrase}"))),
+    }
+    Some(result)
+}

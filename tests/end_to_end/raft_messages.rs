@@ -1,0 +1,56 @@
+//! Each source of Raft's messages gives a verdict.
+
+use super::{commands::assert_says, latest, small_system::SmallSystem};
+use std::fs;
+
+/// n1 and n2 each send the other one an append, as the leaders of the same term.
+const SERVER: &str = r#"
+import json, os, socket, sys, time
+me, listener = sys.argv[1], socket.create_server(("", 7001))
+print("up", flush=True)
+time.sleep(2)
+other = "n2" if me == "n1" else "n1"
+line = json.dumps(dict(src=me, dest=other, epoch=1, prev_log_index=0, prev_log_term=0, entries=[])) + "\n"
+open(os.environ.get("WHITEWATER_RAFT_MESSAGES", "/dev/null"), "a").write(line)
+socket.create_connection((other, 7001)).sendall(line.encode())
+time.sleep(999)
+"#;
+const DECODER: &str =
+    "import base64, json, sys\nfor line in sys.stdin: print(base64.b64decode(json.loads(line)['data']).decode())";
+
+fn two_leaders(raft: &str) -> SmallSystem {
+    let node = "node = { command = ['python3', '-S', 'server.py', '{name}'], ready = 'log:up' }\ncluster.setup_complete = false";
+    super::commands::machine(&format!("{node}\n[raft]\nport = 7001\n{raft}"), &[("parallel_driver_a", "")])
+        .file("server.py", SERVER)
+        .file("decoder.py", DECODER)
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn printed_and_decoded_messages_show_two_leaders() {
+    let options = "--nodes 2 --nemesis none";
+    let printed = two_leaders("messages = 'printed'\nnames.term = 'epoch'");
+    assert_says(&printed, options, 1, &["both led term 1"]);
+    printed.run("check --model raft-messages runs/latest", 1);
+    assert_says(
+        &two_leaders("messages = ['python3', 'decoder.py']\nnames.term = 'epoch'"),
+        options,
+        1,
+        &["both led term 1"],
+    );
+    assert_says(&two_leaders("messages = 'printed'"), options, 254, &["no message of Raft was recognised"]);
+    assert_says(&two_leaders("messages = ['false']"), options, 254, &["the decoder has failed"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_messages_of_our_node_show_a_wrong_quorum() {
+    let (system, test) = (
+        SmallSystem::new(""),
+        "test --system raft-wire --deterministic --nodes 4 --rate 30 --nemesis partition,kill --time-limit 10s --seed 1",
+    );
+    assert!(system.run(test, 0).contains("messages keep the rules of Raft"));
+    system.run(&format!("{test} --bug half-quorum"), 1);
+    let report = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a file");
+    assert!(report.contains("it needs a majority of n1, n2, n3, n4"));
+}
