@@ -176,11 +176,20 @@ pub struct WitnessEvent {
     pub node: String,
     /// The number of the line in the node's `trace.jsonl`, from 1; 0 for a message.
     pub line: u64,
-    /// The receiver of a message.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to: Option<String>,
     /// The time in ns since the start of the run; 0 for an event before the start.
     pub time: u64,
     /// The event in words: `became leader of term 4`.
     pub text: String,
+}
+
+// Checkers of users build this struct, so it can get no field for the receiver.
+impl WitnessEvent {
+    pub(crate) fn sent([from, to]: [&str; 2], time: u64, message: impl std::fmt::Display) -> WitnessEvent {
+        WitnessEvent { node: from.to_owned(), line: 0, time, text: format!("sent {to} {message}") }
+    }
+
+    /// Returns the receiver and the description of a message.
+    pub fn message(&self) -> Option<(&str, &str)> {
+        self.text.strip_prefix("sent ").filter(|_| self.line == 0)?.split_once(' ')
+    }
 }

@@ -167,7 +167,7 @@ fn evidence(witness: &Witness, is_drawn: bool) -> String {
             let picture = if is_drawn { "violation.png" } else { "report.html" };
             format!("{evidence} {operations} ({picture})")
         }
-        Witness::Nodes { events } if events.iter().all(|event| event.to.is_some()) => {
+        Witness::Nodes { events } if events.iter().all(|event| event.message().is_some()) => {
             "evidence: these messages (drawn in report.html)".into()
         }
         Witness::Nodes { events } => {

@@ -46,8 +46,8 @@ fn printed_and_decoded_messages_show_two_leaders() {
 #[ignore = "needs a sandbox"]
 fn the_messages_of_our_node_show_a_wrong_quorum() {
     let (system, test) = (
-        SmallSystem::new(""),
-        "test --system raft-wire --deterministic --nodes 4 --rate 30 --nemesis partition,kill --time-limit 10s --seed 1",
+        SmallSystem::new("").faults(&["nemesis = 'partition', nodes = ['n3', 'n4'], start = '1s', duration = '2s'"]),
+        "test --system raft-wire --deterministic --nodes 4 --rate 30 --schedule faults.toml --time-limit 5s --seed 1",
     );
     assert!(system.run(test, 0).contains("messages keep the rules of Raft"));
     system.run(&format!("{test} --bug half-quorum"), 1);

@@ -58,6 +58,8 @@ pub struct RaftMessages {
     numbering: Option<Numbering>,
     /// The nodes that have sent or got a request for a vote. Others may have none.
     electors: Nodes,
+    /// Whether an entry may name other voters than the founders. Many logs begin with one that names these.
+    has_other_voters: bool,
     /// The greatest commit index that was checked.
     committed: Index,
     findings: Vec<Finding>,
@@ -78,6 +80,8 @@ struct Counts {
     unknown_changes: u64,
     /// The elections and commits whose voters follow from entries that no message has shown.
     assumed_quorums: u64,
+    /// The acknowledgements that only an unrecorded snapshot can justify.
+    unfounded: u64,
 }
 
 #[derive(Clone, Default)]
@@ -89,6 +93,11 @@ struct Peer {
     /// Whether it has lost data without a mistake of its own.
     is_excused: bool,
     events: [u64; EVENTS.len()],
+    has_sent: bool,
+    /// The greatest index that it was sent of each term. `None` stands for snapshots, and for entries of unknown terms.
+    given: BTreeMap<Option<Term>, Index>,
+    /// Whether it has got an unknown message with a term, which may be a snapshot.
+    has_got_unknown: bool,
 }
 
 /// By how much other indices exceed those in `prev`. Some nodes send lengths, and count entries from 0.
@@ -111,7 +120,8 @@ impl RaftMessages {
         let request = self.requests.answered_by(&message);
         let role = match (message.body, request.map(|request| request.message.body)) {
             (Body::PreVote, _) => return self.note_request(message, None),
-            (_, Some(Body::PreVote)) | (Body::Other, None) => return,
+            (_, Some(Body::PreVote)) => return,
+            (Body::Other, None) => return self.peers[message.to].has_got_unknown |= message.term > 0,
             (Body::VoteRequest { last }, _) => {
                 self.add_vote_request(message, last);
                 Some(Role::Candidate)
@@ -156,7 +166,7 @@ impl RaftMessages {
     /// Notes a gap if a node has sent nothing, for a caller that cannot know whether it has all files.
     pub fn note_silent_nodes(&mut self) {
         if let Some(node) = (0..self.cluster.nodes.len())
-            .find(|node| self.cluster.founders >> node & 1 == 1 && self.peers[*node].role.is_none())
+            .find(|node| self.cluster.founders >> node & 1 == 1 && !self.peers[*node].has_sent)
         {
             self.note_gap(format!("there is no message from {}", self.name(node)));
         }

@@ -89,8 +89,15 @@ impl RaftMessages {
         let all = [
             self.gap.as_ref().map(|reason| format!("all rules except {rules}, because {reason}")),
             (counts.acknowledgements == 0).then(|| "commits, because no acknowledgement was recognised".to_owned()),
-            (counts.commits == 0).then(|| "commits, because no `leader_commit` has risen".to_owned()),
+            (counts.commits == 0 && counts.acknowledgements > 0)
+                .then(|| "commits, because no `leader_commit` has risen".to_owned()),
             quorums,
+            (counts.unfounded > 0).then(|| {
+                format!(
+                    "{} acknowledgements, which are false unless a snapshot is missing from the record",
+                    counts.unfounded
+                )
+            }),
             (2 * counts.entries_without_content > counts.commits.max(self.entries.len() as u64))
                 .then(|| "the contents of entries, because their `term` or `op` was not recognised".to_owned()),
             (excused != 0).then(|| format!("the promises of {}, whose data a fault has removed", self.names(excused))),
@@ -115,14 +122,11 @@ impl RaftMessages {
 
     fn violation(&self, finding: &Finding, epoch: u64) -> Violation {
         let event = |message: &Message| {
-            let (node, to) = (self.name(message.from).to_owned(), self.name(message.to).to_owned());
-            WitnessEvent {
-                node,
-                line: 0,
-                time: message.time.saturating_sub(epoch),
-                text: format!("sent {to} {message}"),
-                to: Some(to),
-            }
+            WitnessEvent::sent(
+                [message.from, message.to].map(|node| self.name(node)),
+                message.time.saturating_sub(epoch),
+                message,
+            )
         };
         let events = Vec::from_iter(finding.proof.iter().map(event));
         let told = events.iter().map(|event| format!("{} {}.", event.node, event.text));

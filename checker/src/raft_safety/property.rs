@@ -240,7 +240,6 @@ impl Findings {
         crate::sort::by_key(&mut shown, |(event, spot)| (event.t, *spot));
         shown.dedup_by_key(|(_, spot)| *spot);
         let witness = |(event, spot): (&TraceEvent, TracePosition)| WitnessEvent {
-            to: None,
             node: self.node(spot).to_string(),
             line: spot.line,
             time: event.t.saturating_sub(epoch),

@@ -136,7 +136,7 @@ fn elections(record: &Record) -> BTreeMap<u64, WitnessEvent> {
             };
             if time <= record.workload_end {
                 let text = format!("became leader of term {term}");
-                let won = WitnessEvent { to: None, node: trace.node.clone(), line: *line, time, text };
+                let won = WitnessEvent { node: trace.node.clone(), line: *line, time, text };
                 elections.entry(*term).or_insert(won);
             }
         }

@@ -142,3 +142,13 @@ proptest! {
         prop_assert!(checker.judge(0).is_none());
     }
 }
+
+#[test]
+fn a_success_needs_the_entry_before_and_the_same_term() {
+    assert_rule("True Acknowledgement", [2, 3], |to| begun().append([1, to, 1], (1, 1), &[(1, "b")], 1).accepted());
+    assert_rule("Commit Quorum", [1, 2], |commit| {
+        let mut stale = begun().elect([3, 2, 2], (1, 1)).append([1, 2, 1], (1, 1), &[(1, "b")], 1).accepted();
+        stale.0.last_mut().expect("the answer")["term"] = json!(2);
+        stale.append([1, 2, 1], (2, 1), &[], commit)
+    });
+}

@@ -57,6 +57,8 @@ pub struct Search<'a> {
     /// The share of the jobs that run trials at present. It falls while the machine is too busy.
     pub(super) width: f64,
     pub(super) headroom: Headroom,
+    /// The factor by which the last simulations were slower than their virtual time, and at least 1.
+    pub(super) slowness: f64,
     /// The trials that run, by their seed, each with the time of its start.
     pub(super) running: BTreeMap<u64, (Instant, Task)>,
     /// The next trial that measures the system, and the result of the last one.
@@ -105,6 +107,7 @@ impl<'a> Search<'a> {
             refining: Duration::ZERO,
             width: if jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST },
             headroom: Headroom::default(),
+            slowness: 1.0,
             running: BTreeMap::new(),
             planned: None,
             measured: None,
@@ -215,7 +218,7 @@ impl<'a> Search<'a> {
     /// Returns the time that a run of this test takes.
     pub(super) fn cost(&self, test: &Test) -> Duration {
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
-        Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
+        Duration::from_millis(test.time_limit_ms).mul_f64(self.slowness) + overhead + self.vain_recovery(test)
     }
 
     pub(super) fn trials_folder(&self) -> PathBuf {

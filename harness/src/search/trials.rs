@@ -115,7 +115,8 @@ impl Search<'_> {
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let (age, longest) = (Duration::from_secs_f64(self.now_s()), self.left() / PARTS_MIN);
+            let (age, longest) =
+                (Duration::from_secs_f64(self.now_s()), self.left().div_f64(self.slowness) / PARTS_MIN);
             let trial = space.draw((seed, slice, age), longest, profile, &self.avoided(seed), &mut moments);
             let (trial, is_bearable) = trial.map_err(Failure::bad_input)?;
             let cost = self.cost(&trial.test);
@@ -209,6 +210,10 @@ impl Strategy for Search<'_> {
         let took = start.elapsed();
         self.state.trials_s += took.as_secs_f64();
         self.adapt_width(outcome, took);
+        if proposal.test.deterministic && matches!(task, Task::Explore { .. }) {
+            let slowness = took.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)));
+            self.slowness = slowness.max(self.slowness.midpoint(1.0));
+        }
         self.refining += match task {
             Task::Measure { .. } | Task::Explore { .. } => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,

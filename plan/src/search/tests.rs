@@ -17,8 +17,15 @@ fn space(options: &str) -> Space {
 fn draw(space: &Space, seed: u64, avoided: &[String]) -> Trial {
     let overhead = Span(Duration::from_secs(5));
     let fail_over = Span(Duration::from_millis(300));
-    let measured =
-        Measurements { overhead, fail_over, is_measured: true, restart: None, greatest_rate: 5000.0, jobs: 1 };
+    let measured = Measurements {
+        shows_leader: false,
+        overhead,
+        fail_over,
+        is_measured: true,
+        restart: None,
+        greatest_rate: 5000.0,
+        jobs: 1,
+    };
     let drawn = space.draw((seed, 0, Duration::ZERO), Duration::MAX, &measured, avoided, &mut Moments::default());
     let (trial, is_bearable) = drawn.expect("a trial");
     Trial { test: trial.test, faults: trial.faults, is_bearable }

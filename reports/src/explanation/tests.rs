@@ -165,7 +165,7 @@ fn without_operations(property: &str, summary: &str, ms: Option<u64>, witness: W
 }
 
 fn step(node: &str, ms: u64) -> Violation {
-    let events = vec![WitnessEvent { to: None, node: node.to_owned(), line: 1, time: ms * MS, text: "x".to_owned() }];
+    let events = vec![WitnessEvent { node: node.to_owned(), line: 1, time: ms * MS, text: "x".to_owned() }];
     without_operations("Durability", "", Some(ms), Witness::Nodes { events })
 }
 

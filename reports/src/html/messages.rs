@@ -43,13 +43,12 @@ pub fn section(run: &Run) -> Markup {
 
 /// Draws the messages that prove a violation.
 pub fn proof(events: &[WitnessEvent]) -> Markup {
-    let line = |WitnessEvent { node, to, time, text, .. }: &WitnessEvent| {
-        let to = to.clone().unwrap_or_default();
-        let message = text.trim_start_matches(&format!("sent {to} ")).to_owned();
-        MessageLine { time: *time, from: node.clone(), to, passage: Passage::Forwarded, message }
+    let line = |event: &WitnessEvent| {
+        let (to, message) = event.message().map(|(to, text)| (to.to_owned(), text.to_owned()))?;
+        Some(MessageLine { time: event.time, from: event.node.clone(), to, passage: Passage::Forwarded, message })
     };
     html! {
-        (arrows(&Vec::from_iter(events.iter().map(line))))
+        (arrows(&Vec::from_iter(events.iter().filter_map(line))))
         p.hint { "Each message is shown as it left its node. It need not have arrived." }
     }
 }

@@ -88,7 +88,7 @@ fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
                 @if let Some(evidence) = Evidence::of(&violation.witness) { (timeline(run, evidence)) }
                 (operation_table(operations))
             }
-            Witness::Nodes { events } if events.iter().all(|event| event.to.is_some()) => (super::messages::proof(events)),
+            Witness::Nodes { events } if events.iter().all(|event| event.message().is_some()) => (super::messages::proof(events)),
             Witness::Nodes { events } => (event_table(events)),
             Witness::None => {}
         }

@@ -428,7 +428,6 @@ pub fn circle() -> Violation {
 
 pub fn two_leaders() -> Violation {
     let event = |node: &str, line, time: u64, text: &str| WitnessEvent {
-        to: None,
         node: node.into(),
         line,
         time: time * MS,

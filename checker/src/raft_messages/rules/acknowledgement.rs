@@ -1,7 +1,11 @@
 //! Acknowledgements have to be true, and to stay true.
 
 use super::{CURRENT_TERM, KEPT_ENTRIES, TRUE_ACKNOWLEDGEMENT};
-use crate::raft_messages::{Body, Index, Message, Node, Position, RaftMessages, Term, requests::Request, term::raise};
+use crate::raft_messages::{
+    Body, Index, Message, Node, Position, RaftMessages, Term,
+    requests::Request,
+    term::{TermRecord, raise},
+};
 
 impl RaftMessages {
     pub(in crate::raft_messages) fn add_acknowledgement(&mut self, answer: Message, request: Option<Request>) {
@@ -36,6 +40,13 @@ impl RaftMessages {
         }
         let is_promise = answer.body != Body::Other;
         let held = if answer.id.is_some() { compared.map(|end| end.min(stated.unwrap_or(end))) } else { stated };
+        if let Some(request) = request.filter(|_| !self.peers[answer.from].is_excused) {
+            if answer.term > term && request.later_promise.is_some() {
+                return;
+            } else if is_promise && answer.term <= term && held.is_some() && held == compared {
+                self.check_comparison(request.message, answer);
+            }
+        }
         let up_to = |index| Message { term, body: Body::Accepted { matched: Some(index) }, ..answer };
         let (follower, claimed) =
             (self.term(term).followers.entry(answer.from).or_default(), asked.max(stated).unwrap_or(sent));
@@ -48,6 +59,27 @@ impl RaftMessages {
         if let Some(held) = held.filter(|_| is_promise && answer.term <= term) {
             raise(&mut follower.held, held, up_to(held));
             self.note_promise(up_to(held), request);
+        }
+    }
+
+    /// A follower can have the entry before an append only if it has made it, or was sent it.
+    fn check_comparison(&mut self, asked: Message, answer: Message) {
+        let (Body::Append { prev, .. }, peer) = (asked.body, &self.peers[answer.from]) else { return };
+        let is_of_other = |record: &TermRecord| {
+            record.leader.is_some_and(|first| first.from != answer.from)
+                && record.base.is_some_and(|(base, _)| base.index < prev.index)
+        };
+        let was_given = [Some(prev.term), None].iter().any(|term| peer.given.get(term) >= Some(&prev.index));
+        if was_given || !self.terms.get(&prev.term).is_some_and(is_of_other) {
+            return;
+        }
+        let may_lack_snapshot = self.cluster.is_self_reported || peer.has_got_unknown || self.may_have_changed();
+        if may_lack_snapshot && self.may_be_committed(prev.index) {
+            self.counts.unfounded += 1;
+        } else {
+            let summary =
+                format!("{} accepted entries that follow {prev}, which no node had sent it", self.name(answer.from));
+            self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [asked, answer]);
         }
     }
 

@@ -14,7 +14,7 @@ impl RaftMessages {
     }
 
     pub(in crate::raft_messages) fn may_have_changed(&self) -> bool {
-        self.cluster.may_change_members || self.counts.changes + self.counts.unknown_changes > 0
+        self.cluster.may_change_members || self.has_other_voters
     }
 
     /// Unknown voters are taken to be the founders. A founder that never took part in an election may have no vote.

@@ -173,6 +173,7 @@ impl Stored {
         let stored = Stored(tempfile::tempdir().unwrap());
         let time = Span(Duration::from_millis(500));
         let measured = Measurements {
+            shows_leader: false,
             overhead: time,
             fail_over: time,
             is_measured: true,

@@ -70,6 +70,7 @@ impl JsonReader {
 
     fn add(&mut self, fields: &Fields<'_>, [from, to]: [Node; 2], time: u64, checker: &mut RaftMessages) {
         use Field::*;
+        checker.peers[from].has_sent = true;
         let position = |term, index| Some(Position { term: fields.number(term)?, index: fields.number(index)? });
         let (term, is_answer) = (fields.number(Term), fields.raw(ReplyTo).is_some_and(|id| id != "0"));
         let (mut entries, last) = (Vec::new(), position(LastTerm, LastIndex));

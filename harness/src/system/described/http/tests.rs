@@ -114,6 +114,6 @@ fn a_relative_location_counts_from_the_request() {
     for (location, whole) in
         [("../kv/7", "/kv/7"), ("./c?u=http://x", "/a/c?u=http://x"), ("?y", "/a/b?y"), ("//n2/c", "http://n2/c")]
     {
-        assert_eq!(super::resolved(location, "/a/b?x=/"), whole);
+        assert_eq!(resolved(location, "/a/b?x=/"), whole);
     }
 }
