@@ -340,6 +340,8 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
         let is_old = OLD_METHODS.split(' ').any(|name| name == word) && after.starts_with('(') && !is_namesake;
         let names_system = match word.to_lowercase().contains("maelstrom") {
             true => !knows_maelstrom,
+            // A table of the system file has this name, too.
+            false if word == "\"raft\"" && is_in(&["harness/src/system/described/mistake.rs"]) => false,
             false => is_foreign(word),
         };
         is_old && !is_in(&[OLD_METHODS_IN]) || names_system && !is_in(CHOOSE_SYSTEMS)
@@ -432,6 +434,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/system/described/verdict.rs", "corrupt"),
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),
+    // A setting, and a field of a request for a vote.
+    ("plan/src/planner.rs", "rate"),
+    ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),
 ];
 
 /// Returns the names of nemeses and of kinds of faults that some code uses: as a text, in a list such as `"kill,pause"`,

@@ -207,13 +207,22 @@ mod tests {
             "--system {} --variant large --role proxy --recovery 20s --keep-data always",
             system_with_defaults(folder.path())
         ));
+        let (machine, driver) = (folder.path().join("machine.toml"), folder.path().join("commands/parallel_driver_a"));
+        let commands = driver.parent().expect("a folder");
+        std::fs::write(&machine, "").and(std::fs::create_dir(commands)).expect("files");
+        std::fs::copy("/bin/true", &driver).expect("a program");
+        let scripted =
+            options(&format!("--system {} --commands {} --require-assertions", machine.display(), commands.display()));
         let mut names = Table::try_from(&given).expect("settings");
+        names.extend(Table::try_from(&scripted).expect("settings"));
         names.extend(Table::try_from(&described).expect("settings"));
         let names: BTreeSet<&str> = names.keys().map(String::as_str).collect();
         assert_eq!(names, config::names().collect());
 
         let all = options("--system etcd --nemesis all --upgrade-to etcd=/bin/new");
-        for given in [given, described, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")] {
+        for given in
+            [given, described, scripted, all, options("--nemesis none --upgrade-to whitewater=/bin/new"), options("")]
+        {
             let first = test(&given).expect("a plan");
             let (_, words) = first.reproduce.split_once(" test ").expect("a command");
             let second = test(&options(words)).expect("a plan");

@@ -38,7 +38,7 @@ fn printed_and_decoded_messages_show_two_leaders() {
         1,
         &["both led term 1"],
     );
-    assert_says(&two_leaders("messages = 'printed'"), options, 254, &["no message of Raft was recognised"]);
+    assert_says(&two_leaders("messages = 'printed'"), options, 254, &["none was recognised"]);
     assert_says(&two_leaders("messages = ['false']"), options, 254, &["the decoder has failed"]);
 }
 

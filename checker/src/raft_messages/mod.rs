@@ -94,8 +94,8 @@ struct Peer {
     is_excused: bool,
     events: [u64; EVENTS.len()],
     has_sent: bool,
-    /// The greatest index that it was sent of each term. `None` stands for snapshots, and for entries of unknown terms.
-    given: BTreeMap<Option<Term>, Index>,
+    /// The least and greatest index that it was sent of each term. `None` stands for snapshots, and for entries of unknown terms.
+    given: BTreeMap<Option<Term>, [Index; 2]>,
     /// Whether it has got an unknown message with a term, which may be a snapshot.
     has_got_unknown: bool,
 }

@@ -50,6 +50,9 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         return Ok(());
     }
     let sentence = format!("the cluster, unharmed, elected no leader within {}", Span(limit));
+    if let Some(monitor) = cluster.monitor() {
+        monitor.finish().await.map_err(NotUp::Description)?;
+    }
     if let Some(checker) = cluster.monitor().map(|it| it.checker()).filter(|checker| checker.role(0).is_none()) {
         let why = checker.gap().map(str::to_owned).or(checker.judge(0).map(|result| result.summary));
         let why = why.unwrap_or_else(|| "none was recognised; see [raft] in the system's file".to_owned());

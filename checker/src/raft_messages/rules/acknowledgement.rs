@@ -69,7 +69,10 @@ impl RaftMessages {
             record.leader.is_some_and(|first| first.from != answer.from)
                 && record.base.is_some_and(|(base, _)| base.index < prev.index)
         };
-        let was_given = [Some(prev.term), None].iter().any(|term| peer.given.get(term) >= Some(&prev.index));
+        let was_given = [Some(prev.term), None]
+            .iter()
+            .filter_map(|term| peer.given.get(term))
+            .any(|[least, greatest]| (*least..=*greatest).contains(&prev.index));
         if was_given || !self.terms.get(&prev.term).is_some_and(is_of_other) {
             return;
         }

@@ -33,7 +33,9 @@ impl RaftMessages {
         self.has_other_voters |= entries.iter().any(|entry| entry.change.is_some_and(|it| it != founders));
         let snapshot = matches!(message.body, Body::Snapshot { .. }).then_some((None, end));
         for (term, index) in entries.iter().map(|entry| entry.term).zip(prev.index + 1..).chain(snapshot) {
-            self.peers[to].given.entry(term).and_modify(|known| *known = index.max(*known)).or_insert(index);
+            let [least, greatest] =
+                self.peers[to].given.entry(term).or_insert([term.map_or(Index::MIN, |_| index), index]);
+            (*least, *greatest) = (index.min(*least), index.max(*greatest));
         }
         if !self.term(term).followers.contains_key(&to) {
             let inherited = self.committed_at(to, term).map(|(held, promise)| (held.index, promise));

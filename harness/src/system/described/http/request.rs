@@ -110,10 +110,14 @@ impl Request {
             std::collections::BTreeMap::from_iter([("host", server.to_string())].into_iter().chain(kind).chain(own));
         let places = [("json", Place::Json), ("urlencoded", Place::Url), ("xml", Place::Xml)];
         let place = places.iter().find(|(word, _)| headers.get("content-type").is_some_and(|kind| kind.contains(word)));
-        let method = self.method.as_deref().unwrap_or(if body.is_some() { "POST" } else { "GET" }).to_ascii_uppercase();
+        let usual = if body.is_some() { http::Method::POST } else { http::Method::GET };
+        let method = self.method.as_deref().unwrap_or(usual.as_str()).to_ascii_uppercase();
         let body =
             body.map(|body| body.fill(place.map_or(Place::Plain, |it| it.1), fields, values)).unwrap_or_default();
-        headers.extend((method != "GET" || !body.is_empty()).then(|| ("content-length", body.len().to_string())));
+        headers.extend(
+            (method != http::Method::GET.as_str() || !body.is_empty())
+                .then(|| ("content-length", body.len().to_string())),
+        );
         let headers: String =
             headers.iter().map(|(name, value)| format!("{}: {value}\r\n", capitalised(name))).collect();
         format!("{method} {path} HTTP/1.1\r\n{headers}\r\n{body}")
