@@ -1,4 +1,4 @@
-//! What the messages have shown of one term.
+//! The votes, the log and the commits of one term, as far as messages show them.
 
 use super::{Index, Message, Node, Nodes, Position, Term};
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! What the commands of a workload and the faults have to know of each other.
+//! Commands use this state to pause the faults, and faults use it to wait for a command.
 
 use super::Cluster;
 use std::{

@@ -1,4 +1,4 @@
-//! What a run of commands has tested.
+//! Decides which faults and commands count as tested.
 
 use crate::{
     checker::Situation,
