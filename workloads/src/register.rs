@@ -10,15 +10,15 @@
 //!   writes, so only a client that seldom writes stays with it for long enough to observe stale reads.
 //! - Each key is retired after a bounded number of operations and of unknown outcomes, because the cost of checking a
 //!   key grows faster than its history.
-//! - In a run that waits for fail-overs, an unknown outcome retires some keys at once. Their last writes are the ones that a
-//!   fail-over may lose.
+//! - An outage retires some keys at once, and in a run that waits for fail-overs, so does an unknown outcome. Their last
+//!   writes are the ones that a restart or a fail-over may lose.
 
 use crate::keys::Keys;
 use harness::{
     checker::{Checker, Linearizability},
     client::ReadConsistency,
     generator::{Generator, Invocation, Next},
-    history::{Event, EventType, ProcessId},
+    history::{Event, EventType, MISMATCH, ProcessId},
     seed::rng,
     test::Test,
     workload::Workload,
@@ -95,6 +95,8 @@ struct RegisterGenerator {
     has_swapped: bool,
     /// Whether an unknown outcome retires keys. Without traces, a lost write is found only if nothing overwrites it.
     preserves: bool,
+    /// The operations without an answer since the last one with an answer. One for each client is an outage.
+    unanswered: usize,
 }
 
 impl RegisterGenerator {
@@ -109,6 +111,7 @@ impl RegisterGenerator {
             has_cas: true,
             has_swapped: false,
             preserves: test.pacing.is_some(),
+            unanswered: 0,
         }
     }
 
@@ -173,7 +176,9 @@ impl Generator for RegisterGenerator {
             (WRITE | CAS, EventType::Info) => self.keys.lost(key),
             _ => {}
         }
-        if self.preserves && completion.kind == EventType::Info {
+        let is_answered = completion.error.as_deref().is_none_or(|error| error == MISMATCH);
+        self.unanswered = if is_answered { 0 } else { self.unanswered + 1 };
+        if self.preserves && completion.kind == EventType::Info || self.unanswered == self.last_ns.len().max(3) {
             self.keys.preserve_half();
         }
     }

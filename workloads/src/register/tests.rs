@@ -203,3 +203,17 @@ fn final_reads_are_bounded_and_spread_over_the_whole_run() {
     let numbers: BTreeSet<u32> = reads.iter().map(number).collect();
     assert!((0..300_000 / OPERATIONS_MAX).all(|first| numbers.range(first..first + 20).next().is_some()));
 }
+
+#[test]
+fn a_key_is_not_overwritten_after_an_outage() {
+    let mut generator = RegisterGenerator::new(&Test::example());
+    let keys =
+        |operations: Vec<(Invocation, _)>| BTreeSet::from_iter(operations.iter().map(|it| it.0.value[0].to_string()));
+    let before = keys(run(&mut generator, 30));
+    for _ in 0..Test::example().concurrency {
+        let read = Invocation::new(READ, json!(["k1", null]));
+        let failure = Completion::error(read.value.clone(), &CallError::Unclear("lost".to_owned()));
+        generator.complete(&event(&read, failure, 0));
+    }
+    assert_eq!(before.difference(&keys(run(&mut generator, 30))).count(), 1);
+}
