@@ -59,7 +59,7 @@
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
 mod as_text;
-mod assertions;
+pub mod assertions;
 pub mod client;
 pub mod clock;
 pub mod cluster;

@@ -71,6 +71,10 @@ impl Previous {
                 longest.map_or_else(|| "none".to_owned(), duration)
             }),
         ];
+        // Commands have no availability.
+        if test.commands.is_some() {
+            changes.truncate(1);
+        }
         let median = |results: &Results, f: &str| Some(*results.performance.as_ref()?.latency_ms.get(f)?);
         for f in results.stats.operations.keys().filter(|f| median(results, f).is_some()) {
             changes.push(row(&format!("median latency of {f} without faults"), &|results| {

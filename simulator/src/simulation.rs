@@ -25,7 +25,7 @@ pub struct Simulation {
     pub files: Vec<(PathBuf, Vec<u8>)>,
     /// Whether the first process never waits for another thread without a call, so that it may compute for any time.
     pub first_never_spins: bool,
-    /// The end of the names of files that programs can only append to. An attempt to shorten one has no effect.
+    /// The end of the names of files that programs can only append to. An attempt to shorten or remove one has no effect.
     pub appended: Option<&'static str>,
     /// The time of the monotonic clock at which the simulation [stops](End::Stopped), in ns.
     pub stop_at_ns: Option<i64>,

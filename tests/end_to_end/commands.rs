@@ -148,6 +148,18 @@ rm sdk.jsonl"#;
     let system = machine("", &[("singleton_driver_a", script)]);
     assert_says(&system, "--nemesis none", 1, &["found `m` false"]);
     system.run("check runs/latest", 1);
+    system.test("--nemesis none --time-limit 1s", 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_true_assertion_cannot_overwrite_a_false_one() {
+    let script = r#"for holds in false true; do
+  echo '{"antithesis_assert": {"message": "m", "condition": '$holds'}}' >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl
+done"#;
+    let system = machine("", &[("singleton_driver_a", script)]);
+    assert_says(&system, "--nemesis none", 1, &["found `m` false"]);
+    system.test("--nemesis none --time-limit 1s", 1);
 }
 
 #[test]

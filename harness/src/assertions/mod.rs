@@ -13,6 +13,7 @@ use crate::{lock, store::RunDir};
 use reader::Reader;
 use std::{
     fs, io,
+    os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
     sync::{
@@ -21,10 +22,10 @@ use std::{
     },
 };
 
-/// The end of the name of each file of an SDK.
-pub const SUFFIX: &str = ".sdk.jsonl";
-/// The file of programs without an SDK.
-const BY_HAND: &str = "sdk.jsonl";
+/// The name of the file for programs without an SDK, and the end of the name of each other file.
+pub const SUFFIX: &str = "sdk.jsonl";
+/// The blank line with which the file for programs without an SDK begins. If it is gone, a program has emptied the file.
+const MARK: &[u8; 3] = b" \t\n";
 /// The folder through which files can only be appended to. It exists only while it is mounted.
 const MOUNT: &str = "appended";
 /// The name that stands for a node if a program runs beside the nodes.
@@ -41,7 +42,7 @@ pub struct Outlet {
 impl Outlet {
     /// Returns the outlet of the commands in a system file that concern a node, but are not its processes.
     pub fn of_errands(run: &RunDir, node: &str) -> Outlet {
-        Outlet { folder: run.assertions(), node: node.to_owned(), file: format!("{node}{SUFFIX}") }
+        Outlet { folder: run.assertions(), node: node.to_owned(), file: format!("{node}.{SUFFIX}") }
     }
 
     pub fn direct(&self, command: &mut Command) {
@@ -63,16 +64,18 @@ impl Collector {
     /// `may_mount` says that this process has a mount namespace of its own, on the real kernel.
     pub fn open(run: &RunDir, nodes: &[String], may_mount: bool) -> io::Result<Collector> {
         let (folder, reader) = (run.assertions(), Reader::start()?);
+        fs::create_dir_all(&folder)?;
+        let mount = may_mount.then(|| appending::mount(&folder, &folder.join(MOUNT)).ok()).flatten();
         for node in nodes.iter().map(Some).chain([None]) {
-            let own = folder.join(node.map_or(BESIDE, String::as_str));
-            fs::create_dir_all(&own)?;
+            let place = node.map_or(BESIDE, String::as_str);
+            fs::create_dir_all(folder.join(place))?;
+            let (by_hand, served) = (folder.join(place).join(SUFFIX), format!("{place}-0.{SUFFIX}"));
+            let is_served = mount.is_some() && symlink(Path::new("..").join(MOUNT).join(&served), &by_hand).is_ok();
+            let real = if is_served { folder.join(served) } else { by_hand.clone() };
+            fs::write(&real, MARK)?;
             let source = |name| Source { node: node.cloned(), name };
-            let kept = fs::File::options().read(true).append(true).create(true).open(own.join(BY_HAND))?;
-            reader.follow(
-                own.join(BY_HAND),
-                Some(kept),
-                source(node.cloned().unwrap_or_else(|| "a command".to_owned())),
-            );
+            let name = node.cloned().unwrap_or_else(|| "a command".to_owned());
+            reader.follow(by_hand, Some(fs::File::open(real)?), source(name));
             if let Some(node) = node {
                 reader.follow(
                     folder.join(Outlet::of_errands(run, node).file),
@@ -81,14 +84,13 @@ impl Collector {
                 );
             }
         }
-        let mount = may_mount.then(|| appending::mount(&folder, &folder.join(MOUNT)).ok()).flatten();
         Ok(Collector { folder, reader, starts: AtomicU64::new(1), mount })
     }
 
     /// Gives a program a new file.
     pub fn direct(&self, command: &mut Command, source: Source) -> Arc<Followed> {
         let node = source.node.as_deref().unwrap_or(BESIDE).to_owned();
-        let file = format!("{node}-{}{SUFFIX}", self.starts.fetch_add(1, Relaxed));
+        let file = format!("{node}-{}.{SUFFIX}", self.starts.fetch_add(1, Relaxed));
         let followed = self.reader.follow(self.folder.join(&file), None, source);
         Outlet { folder: self.folder.clone(), node, file }.direct(command);
         followed
@@ -118,11 +120,38 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
+/// Returns whether a program has written to this file of assertions, or to one in this folder.
+pub fn has_content(path: &Path) -> bool {
+    path.symlink_metadata().is_ok_and(|it| it.is_file() && it.len() > MARK.len() as u64)
+        || entries(path).any(|entry| has_content(&entry))
+}
+
 impl Drop for Collector {
     fn drop(&mut self) {
         self.mount = None;
-        let by_hand = entries(&self.folder).map(|folder| folder.join(BY_HAND));
-        by_hand.filter(|file| file.metadata().is_ok_and(|it| it.len() == 0)).for_each(|file| _ = fs::remove_file(file));
+        let files = entries(&self.folder).map(|path| if path.is_dir() { path.join(SUFFIX) } else { path });
+        files.filter(|file| !has_content(file)).for_each(|file| _ = fs::remove_file(file));
         entries(&self.folder).chain([self.folder.clone()]).for_each(|folder| _ = fs::remove_dir(folder));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::checker::Verdict;
+
+    #[tokio::test]
+    async fn without_a_mount_an_overwritten_file_is_never_valid() {
+        for (holds, verdict) in [(true, Verdict::Unknown), (false, Verdict::Invalid)] {
+            let folder = tempfile::tempdir().expect("a folder");
+            let run = RunDir::new(folder.path());
+            let collector = Collector::open(&run, &[], false).expect("files");
+            collector.catch_up(false).await;
+            assert!(!has_content(&run.assertions()));
+            let line = serde_json::json!({"antithesis_assert": {"message": "m", "condition": holds}});
+            fs::write(run.assertions().join(BESIDE).join(SUFFIX), format!("{line}\n")).expect("a line");
+            collector.catch_up(true).await;
+            assert_eq!(collector.so_far().judge(&[], 0).map(|result| result.verdict), Some(verdict));
+        }
     }
 }

@@ -1,11 +1,11 @@
 //! The thread that follows the files. Their lines have no time, so each gets that at which it is seen.
 
-use super::{Assertions, Source};
+use super::{Assertions, MARK, Source};
 use crate::{lock, machine::monotonic_ns};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Read, Seek, SeekFrom},
-    os::unix::fs::MetadataExt,
+    os::unix::fs::{FileExt, MetadataExt},
     path::PathBuf,
     sync::{Arc, Mutex, OnceLock},
     thread,
@@ -30,6 +30,7 @@ pub struct Followed {
     path: PathBuf,
     /// The file, if it is kept open so that its removal loses no line.
     kept: Option<File>,
+    is_link: bool,
     source: Source,
     /// The number of bytes in the lines that were read, and the length of the file at that time.
     progress: Mutex<(u64, u64)>,
@@ -50,7 +51,14 @@ impl Reader {
     }
 
     pub fn follow(&self, path: PathBuf, kept: Option<File>, source: Source) -> Arc<Followed> {
-        let file = Arc::new(Followed { path, kept, source, progress: Mutex::default(), ended: OnceLock::new() });
+        let file = Arc::new(Followed {
+            is_link: kept.is_some() && path.is_symlink(),
+            path,
+            kept,
+            source,
+            progress: Mutex::default(),
+            ended: OnceLock::new(),
+        });
         lock(&self.files).push(Arc::clone(&file));
         file
     }
@@ -78,21 +86,33 @@ impl Followed {
         self.ended.get_or_init(monotonic_ns);
     }
 
+    /// Returns the verb for the way in which a program has destroyed lines of a kept file, if one has.
+    fn damage(&self) -> io::Result<Option<&'static str>> {
+        let Some(kept) = &self.kept else { return Ok(None) };
+        let (inode, mut start) = (kept.metadata()?.ino(), [0; MARK.len()]);
+        if !self.path.symlink_metadata().is_ok_and(|it| it.ino() == inode || it.is_symlink() && self.is_link) {
+            return Ok(Some("removed"));
+        }
+        kept.read_at(&mut start, 0)?;
+        Ok((start != *MARK).then_some("emptied"))
+    }
+
     fn read(&self, assertions: &Mutex<Assertions>, ended: Option<u64>, is_last: bool) -> io::Result<()> {
         let (read, seen) = &mut *lock(&self.progress);
-        if let Some(kept) = self.kept.as_ref().filter(|_| is_last)
-            && fs::metadata(&self.path).ok().map(|it| it.ino()) != Some(kept.metadata()?.ino())
-        {
-            lock(assertions)
-                .doubt(format!("lines of {} may be lost: a program has removed their file", self.source.name));
-        }
         let length = match self.kept.as_ref().map_or_else(|| fs::metadata(&self.path), File::metadata) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             file => file?.len(),
         };
-        if length < *seen {
-            (*read, *seen) = (0, 0);
-            return Err(io::Error::other("a program has emptied their file, and has to append to it"));
+        let damage = if length != *seen || is_last { self.damage()? } else { None };
+        if let Some(verb) = damage.or((length < *seen).then_some("emptied")) {
+            let name = &self.source.name;
+            lock(assertions).doubt(format!(
+                "lines of {name} may be lost: a program has {verb} their file, and may only append to it, as with `>>`"
+            ));
+            // The lines that are left may still show a violation.
+            if is_last || length < *seen {
+                (*read, *seen) = (0, 0);
+            }
         }
         if length == *read || std::mem::replace(seen, length) == length && !is_last {
             return Ok(());

@@ -34,8 +34,10 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         let served = wait_for_service(system, data, &nodes, homes, timeout, limit).await;
         let sentence = |error: String| {
             let option = if error.contains(": timeout") { "--operation-timeout" } else { "--recovery" };
+            let doctor =
+                if cluster.profile().has_user_probes { ", and `doctor --system` tries each operation" } else { "" };
             format!(
-                "the cluster, unharmed, did not serve within {}: {error}; {option} can allow more time",
+                "the cluster, unharmed, did not serve within {}: {error}; {option} can allow more time{doctor}",
                 Span(limit)
             )
         };

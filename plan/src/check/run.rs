@@ -3,6 +3,7 @@
 use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
 use crate::promise;
 use harness::{
+    assertions::has_content,
     checker::{
         self, CheckResult, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
         raft_messages,
@@ -65,13 +66,6 @@ fn judged_in_the_run(run: &RunDir, saved: Option<Results>) -> BTreeMap<String, C
     };
     checkers.retain(|name, _| [assertions::NAME, raft_messages::NAME].contains(&name.as_str()));
     checkers
-}
-
-fn has_content(folder: &Path) -> bool {
-    let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.any(|entry| {
-        entry.metadata().is_ok_and(|it| if it.is_dir() { has_content(&entry.path()) } else { it.len() > 0 })
-    })
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.
