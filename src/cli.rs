@@ -407,6 +407,9 @@ pub struct BugsOptions {
     /// Run each test in a simulation, as for `test`
     #[arg(long)]
     pub deterministic: bool,
+    /// Run no trial of a search in a simulation
+    #[arg(long, requires = "search", conflicts_with = "deterministic")]
+    pub real: bool,
     /// The number of runs with each bug. Each run is also done once without the bug
     #[arg(long, value_name = "N", default_value = "10", value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub times: u32,

@@ -57,7 +57,7 @@ impl Record {
             let (hit, spares): (&[String], &[String]) = match fault.processes() {
                 Processes::Restarted | Processes::MayEnd => (&fault.nodes, &[]),
                 Processes::Replaced => (&fault.nodes, &self.spares),
-                Processes::Untouched | Processes::Stopped | Processes::Killed => (&[], &[]),
+                Processes::Untouched | Processes::Stopped | Processes::Held | Processes::Killed => (&[], &[]),
             };
             let nodes = fault.nodes_down.iter().chain(hit).chain(spares);
             nodes.filter_map(|node| Some((node.as_str(), fault.started?, fault.healed.unwrap_or(u64::MAX))))

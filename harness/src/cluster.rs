@@ -1,7 +1,7 @@
 //! A system under test in a [`World`].
 
+pub(crate) mod activity;
 mod clock;
-mod commands;
 mod disk;
 mod leaders;
 mod members;
@@ -60,7 +60,7 @@ pub struct Cluster {
     /// The files for the assertions of each node since its last start.
     outlets: Mutex<BTreeMap<String, Vec<Arc<Followed>>>>,
     monitor: Option<Monitor>,
-    pub(crate) activity: commands::Activity,
+    pub(crate) activity: activity::Activity,
     system: Arc<dyn System>,
     profile: Profile,
     test: Test,
@@ -159,7 +159,7 @@ impl Cluster {
             assertions: assertions.transpose().map_err(unwritten)?,
             outlets: Mutex::default(),
             monitor: None,
-            activity: commands::Activity::default(),
+            activity: activity::Activity::default(),
             profile,
             system,
             test: test.clone(),

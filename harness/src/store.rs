@@ -1,10 +1,12 @@
 //! The files of a run. This module defines all their names.
 
+mod certainty;
 mod directory;
 mod history;
 mod named;
 mod states;
 
+pub use certainty::Certainty;
 pub(crate) use directory::empty_folder;
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
@@ -62,6 +64,10 @@ impl RunDir {
     /// Returns the folder with the output and the notes of the commands of a workload.
     pub fn commands(&self) -> PathBuf {
         self.0.join("commands")
+    }
+    /// Returns the path of the [`Certainty`]. Only a deterministic finding of a search has it.
+    pub fn certainty(&self) -> PathBuf {
+        self.0.join("certainty.json")
     }
     /// Returns the path of the events of the nodes. Only the trials of a search have it.
     pub fn events(&self) -> PathBuf {

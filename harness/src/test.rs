@@ -30,6 +30,9 @@ pub const MAIN_PROCESS: &str = "main";
 /// The port at which every node in a sandbox listens to its peers.
 pub const PEER_PORT: u16 = 7000;
 
+/// The least and the greatest [`Test::value_bytes`]. A compare-and-set has two values, and has to fit into 16 MiB in base64.
+pub const VALUE_BYTES: (u64, u64) = (16, 4 << 20);
+
 /// A test: all parameters that determine a run. It is saved as `test.json`. The default has no nodes and no
 /// times, so start from [`Test::example`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -104,6 +107,9 @@ pub struct Test {
     /// The number of operations per second that all clients together attempt; `None` for no limit. With 0, clients
     /// only read at the end.
     pub rate: Option<f64>,
+    /// The greatest length of the texts that clients write to registers, in bytes; `None` if they write numbers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_bytes: Option<u64>,
     /// How long clients work under faults, in ms.
     pub time_limit_ms: u64,
     /// The time after the last fault at which the workload ends, in ms, unless the time limit comes first.
@@ -194,6 +200,10 @@ pub struct Test {
     /// Whether the run writes the events of its nodes to [`RunDir::events`](crate::store::RunDir::events).
     #[serde(skip)]
     pub notes_events: bool,
+    /// A time since the start of the workload, in ns, from which a deterministic trial goes on with another seed,
+    /// and without new faults.
+    #[serde(skip)]
+    pub later_seed: Option<(u64, u64)>,
     /// Whether other runs use the machine at the same time, so that the cost of the proxies cannot be measured.
     #[serde(skip)]
     pub shares_machine: bool,
@@ -358,6 +368,11 @@ impl Test {
         let refusal =
             "the speed of a deterministic run cannot be compared: its times are virtual, and computing takes none";
         if self.deterministic { Err(refusal.to_owned()) } else { Ok(()) }
+    }
+
+    /// Returns whether the runner learns of the faults and of the time limit only when their times come.
+    pub(crate) fn is_cued(&self) -> bool {
+        self.deterministic && self.notes_events && self.pacing.is_none() && self.end_after_faults_ms.is_none()
     }
 
     /// Returns whether clients do nothing until the final reads.

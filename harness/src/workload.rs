@@ -31,6 +31,11 @@ pub trait Workload: Send + Sync {
     fn reads(&self) -> ReadConsistency {
         ReadConsistency::default()
     }
+    /// Returns the greatest length of the texts that clients write in place of the numbers of registers, if they do.
+    fn value_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Returns the functions of the operations.
     fn functions(&self) -> &'static [&'static str] {
         self.data().functions()

@@ -26,7 +26,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("client", "history net outcome"),
     ("store", "checker history outcome test"),
     ("assertions", "checker disk store"),
-    ("monitor", "checker client net store test"),
+    ("monitor", "checker client history net store test"),
     ("world", "clock disk history net store test"),
     ("system", "assertions checker client disk history net outcome store test"),
     ("cluster", "assertions client clock disk history monitor net store system test world"),
@@ -41,7 +41,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("doctor", "checker client clock cluster exit history runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test"),
-    ("search", "checker disk exit history nemesis series shrink store system test"),
+    ("search", "checker disk exit history nemesis series shrink simulation store system test"),
 ];
 
 /// The modules of the node, each with those that it may import.

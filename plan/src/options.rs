@@ -91,6 +91,9 @@ pub struct TestOptions {
     /// The total number of operations per second of all clients; 0: no limit
     #[arg(long, value_name = "N")]
     pub rate: Option<f64>,
+    /// Write texts of many lengths, up to this one, to registers [default: small numbers]
+    #[arg(long, value_name = "SIZE")]
+    pub value_bytes: Option<ByteSize>,
     /// How long clients work while faults are injected [default: 20s, and longer if another system needs it for its fail-overs]
     #[arg(long, value_name = "DURATION")]
     pub time_limit: Option<Span>,
@@ -196,7 +199,7 @@ for_all_settings! {
     system binary upgrade_to workload commands require_assertions consistency may_lose_commits nemesis skip_faults role process schedule variant
     network deterministic file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
     end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
-    snapshot_bytes reads max_elections seed bug config out keep_data
+    value_bytes snapshot_bytes reads max_elections seed bug config out keep_data
 }
 
 fn is_set<T: Default + PartialEq>(value: &T) -> bool {

@@ -204,7 +204,7 @@ mod tests {
         );
         let folder = tempfile::tempdir().expect("a folder");
         let described = options(&format!(
-            "--system {} --variant large --role proxy --recovery 20s --keep-data always",
+            "--system {} --variant large --role proxy --recovery 20s --keep-data always --value-bytes 1KiB",
             system_with_defaults(folder.path())
         ));
         let (machine, driver) = (folder.path().join("machine.toml"), folder.path().join("commands/parallel_driver_a"));

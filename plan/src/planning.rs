@@ -10,7 +10,7 @@ use crate::{
 use harness::{
     nearest,
     nemesis::{self, FAMILIES, Family, Need, suitable, swarm},
-    runner::offered,
+    runner::{offered, with_long_values},
     span::TIME_LIMIT_MAX,
     system::{Profile, System},
     test::{ANY_READS, Commands, NetworkKind, STALE_READS, SystemFile, Test},
@@ -150,6 +150,7 @@ pub(crate) fn validated(
         election_timeout_ms_min: election_min.as_millis() as u64,
         fail_over_ms: fail_over.map(|time| time.as_millis() as u64),
         heartbeat_ms: ms("--heartbeat", Some(Span(heartbeat)))?,
+        value_bytes: settings.value_bytes.map(|ByteSize(bytes)| bytes),
         snapshot_bytes: Some(snapshot_bytes),
         reads: Some(reads),
         elections_max: settings.max_elections,
@@ -167,6 +168,7 @@ pub(crate) fn validated(
     test.adopt(Profile::of(system, &test).conventions);
     // The runner refuses a workload that the system lacks.
     if let Some(Ok(workload)) = promise::workload(&test).map(|workload| offered(workload, system)) {
+        let workload = with_long_values(workload, test.value_bytes)?;
         test.functions = workload.functions().iter().map(ToString::to_string).collect();
     }
     if let Some(role) = &test.role {

@@ -57,6 +57,7 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
         ("nodes", test.first_nodes().len().to_string()),
         ("concurrency", test.concurrency.to_string()),
         ("rate", test.rate.unwrap_or(0.0).to_string()),
+        ("value_bytes", test.value_bytes.map(|bytes| ByteSize(bytes).to_string()).unwrap_or_default()),
         ("time_limit", unless(test.pacing == Some(Pacing::Open), test.time_limit_ms)),
         ("end_after_faults", test.end_after_faults_ms.map(time).unwrap_or_default()),
         ("nemesis_interval", unless(test.pacing.is_some(), test.nemesis_interval_ms)),

@@ -100,6 +100,7 @@ impl search::Planner for VariantPlanner {
             reads: drawn.reads,
             election_timeout: drawn.election_timeout_ms.map(|(least, most)| SpanRange(time(least), time(most))),
             snapshot_bytes: drawn.snapshot_bytes.map(ByteSize),
+            value_bytes: drawn.value_bytes.map(ByteSize),
             ..TestOptions::default()
         };
         let has_faults = !drawn.nemeses.is_empty();
@@ -116,9 +117,10 @@ impl search::Planner for VariantPlanner {
 
     fn recorded(&self, run: &Path) -> Result<(Test, Round), String> {
         let recorded = Recorded::read(run, None)?;
-        let faults = recorded.plan(Targets::Anew)?;
-        let length = Duration::from_millis(recorded.test.time_limit_ms);
-        Ok((recorded.test, Round { faults, length }))
+        let (test, faults) =
+            recorded.again(if recorded.test.deterministic { Targets::Recorded } else { Targets::Anew })?;
+        let length = Duration::from_millis(test.time_limit_ms);
+        Ok((Test { replay_of: None, ..test }, Round { faults, length }))
     }
 
     fn test_file(&self, comment: &str, test: &Test, rounds: (&Round, u32)) -> Result<String, String> {

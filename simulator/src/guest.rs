@@ -11,6 +11,7 @@ use std::{
     os::fd::{AsRawFd, FromRawFd},
     path::Path,
     sync::OnceLock,
+    time::Duration,
 };
 
 /// The option of prctl(2) that carries the requests. Linux refuses it.
@@ -26,16 +27,22 @@ pub(crate) const WATCH: u64 = 6;
 pub(crate) const ANSWER: u64 = 7;
 pub(crate) const ASK_BEFORE_WRITES: u64 = 8;
 pub(crate) const END_WATCH: u64 = 9;
+pub(crate) const OPEN_CUES: u64 = 10;
+pub(crate) const GROWN_AT: u64 = 11;
+pub(crate) const HOLD: u64 = 12;
+pub(crate) const END_HOLD: u64 = 13;
+pub(crate) const ADD_ALIAS: u64 = 14;
+pub(crate) const OPEN_APPENDS: u64 = 15;
 
 #[allow(unsafe_code)]
 fn request(kind: u64, [a, b, c]: [u64; 3]) -> io::Result<i64> {
-    // SAFETY: no request writes to the memory of this process.
+    // SAFETY: only `Hold::end` lets a request write to memory, and it names a buffer of its own.
     Ok(Errno::result(unsafe { libc::syscall(libc::SYS_prctl, OPTION, kind, a, b, c) })?)
 }
 
 #[allow(unsafe_code)]
 fn open(kind: u64, argument: u64) -> io::Result<File> {
-    // SAFETY: the two requests that come here return a new descriptor.
+    // SAFETY: the requests that come here return a new descriptor.
     request(kind, [argument, 0, 0]).map(|descriptor| unsafe { File::from_raw_fd(descriptor as i32) })
 }
 
@@ -56,9 +63,23 @@ pub fn open_device(address: Ipv4Addr) -> io::Result<File> {
     open(OPEN_DEVICE, number(address))
 }
 
-/// Decides whether the packets from one host to another bypass the devices.
-pub fn set_direct(from: Ipv4Addr, to: Ipv4Addr, is_direct: bool) -> io::Result<()> {
-    request(SET_DIRECT, [number(from), number(to), is_direct.into()]).map(drop)
+/// The packets from one host to another that bypass the devices.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Direct {
+    #[default]
+    Nothing,
+    /// The segments of TCP that only acknowledge others.
+    Acknowledgements,
+    All,
+}
+
+pub fn set_direct(from: Ipv4Addr, to: Ipv4Addr, direct: Direct) -> io::Result<()> {
+    request(SET_DIRECT, [number(from), number(to), direct as u64]).map(drop)
+}
+
+/// Lets one host reach another one directly at a second address. The packets arrive from the sender's second address.
+pub fn add_alias([from, to]: [Ipv4Addr; 2], [from_alias, to_alias]: [Ipv4Addr; 2]) -> io::Result<()> {
+    request(ADD_ALIAS, [number(from), number(to), number(from_alias) << 32 | number(to_alias)]).map(drop)
 }
 
 /// Returns how many packets a host has rejected because of a wrong checksum.
@@ -82,6 +103,63 @@ pub fn set_clocks(host: Ipv4Addr, wall: Relation, monotonic_rate: i64) -> io::Re
 pub fn deviation_ns(host: Ipv4Addr, clock: crate::Clock) -> io::Result<i64> {
     // The simulator adds this number, because a negative result would be an error.
     request(READ_CLOCK, [number(host), clock as u64, 0]).map(|sum| sum - crate::clock::NEVER)
+}
+
+/// Returns a semaphore, as of eventfd(2), that counts the [cues](crate::Cue) as they come, and does not block. Their times
+/// count from this time of the monotonic clock.
+pub fn open_cues(epoch_ns: u64) -> io::Result<File> {
+    open(OPEN_CUES, epoch_ns)
+}
+
+/// Returns a counter, as of eventfd(2), of the appends that other processes make to files without a [`Watch`]. It does not
+/// block. After each append, the first process runs before any other one, until it waits again.
+pub fn open_appends() -> io::Result<File> {
+    open(OPEN_APPENDS, 0)
+}
+
+/// Returns the time of the monotonic clock at which an append has given a file this length or more. It is known only for
+/// recent appends after [`open_cues`].
+pub fn grown_at(file: &File, length: u64) -> Option<u64> {
+    is_inside().then(|| request(GROWN_AT, [file.as_raw_fd() as u64, length, 0]).ok())?.map(i64::cast_unsigned)
+}
+
+/// The calls at which a [`Hold`] begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sort {
+    /// Any call but a sleep.
+    Any,
+    Sync,
+    Open,
+    Rename,
+    /// A write to a file.
+    Write,
+    /// A transfer through a socket or a pipe.
+    Send,
+    Receive,
+    /// A write to a TCP connection that does not come from the first process. Its packets are held, and the thread goes on.
+    Connection,
+}
+
+impl Sort {
+    pub(crate) const ALL: [Sort; 8] =
+        [Sort::Any, Sort::Sync, Sort::Open, Sort::Rename, Sort::Write, Sort::Send, Sort::Receive, Sort::Connection];
+}
+
+/// A trap that keeps one thread from making its call.
+pub struct Hold(u64);
+
+impl Hold {
+    /// Sets the trap for a process and its descendants. So many calls of this sort pass it first.
+    pub fn begin(pid: u32, sort: Sort, passing: u64) -> io::Result<Hold> {
+        request(HOLD, [pid.into(), sort as u64, passing]).map(|number| Hold(number.cast_unsigned()))
+    }
+
+    /// Returns the words for what was held, and for how long; `None` if no call has reached the trap.
+    pub fn end(self) -> Option<(String, Duration)> {
+        let mut words = [0; 200];
+        let ns = request(END_HOLD, [self.0, words.as_mut_ptr().expose_provenance() as u64, words.len() as u64]).ok()?;
+        Some((String::from_utf8_lossy(&words).replace('\0', ""), Duration::from_nanos(ns.cast_unsigned())))
+    }
 }
 
 /// A watch on all changes of a file system.

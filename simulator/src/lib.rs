@@ -10,7 +10,7 @@
 //! | `calls` | serves system calls, a family in each file |
 //! | `net` | TCP and UDP, as pure functions of calls, packets and time |
 //! | `linux` | ptrace, seccomp and the other interfaces of the real kernel; has the `unsafe` code |
-//! | [`guest`] | lets a program inside connect hosts, change their clocks, and watch their disks |
+//! | [`guest`] | lets a program inside connect hosts, change their clocks, watch their disks, and hold their threads |
 
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
 
@@ -31,4 +31,4 @@ mod simulation;
 pub use change::{Change, Moment, Name, Notice};
 pub use clock::{Clock, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, digest};
-pub use simulation::{End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
+pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};

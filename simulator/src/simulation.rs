@@ -29,8 +29,19 @@ pub struct Simulation {
     pub appended: Option<&'static str>,
     /// The time of the monotonic clock at which the simulation [stops](End::Stopped), in ns.
     pub stop_at_ns: Option<i64>,
+    /// The moments at which [`guest::open_cues`](crate::guest::open_cues) wakes the first process, in their order.
+    pub cues: Vec<Cue>,
     /// A file that gets a line for each system call.
     pub log: Option<PathBuf>,
+}
+
+/// A moment of which no program knows beforehand. So two runs are the same until their cues first differ.
+#[derive(Clone, Copy, Debug)]
+pub struct Cue {
+    /// The time since the epoch that the first process names, in ns.
+    pub time: i64,
+    /// The seed from then on, if it changes.
+    pub seed: Option<u64>,
 }
 
 #[derive(Debug)]

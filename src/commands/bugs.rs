@@ -81,9 +81,18 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             out: Some(out.join(bug)),
             ..blind
         };
-        let &BugsOptions { budget, black_box, jobs, format, .. } = options;
-        let (state, _) =
-            search(&SearchOptions { budget, accept: None, resume: None, black_box, jobs, slice: None, test, format })?;
+        let &BugsOptions { budget, black_box, real, jobs, format, .. } = options;
+        let (state, _) = search(&SearchOptions {
+            budget,
+            accept: None,
+            resume: None,
+            black_box,
+            real,
+            jobs,
+            slice: None,
+            test,
+            format,
+        })?;
         if is_interrupted() {
             break;
         }

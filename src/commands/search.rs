@@ -32,6 +32,9 @@ pub struct SearchOptions {
     /// Treat Whitewater's own store like any other system, without its trace and its own faults
     #[arg(long, conflicts_with = "system")]
     pub black_box: bool,
+    /// Run no trial in a simulation [default: most trials are deterministic, if the system and the budget allow it]
+    #[arg(long, conflicts_with = "deterministic")]
+    pub real: bool,
     /// The number of trials that run at the same time [default: as many as fit on this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,
@@ -77,10 +80,21 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
     if options.resume.is_none() {
         writable(usual)?;
     }
-    enter_world(usual)?;
+    if options.real && usual.deterministic {
+        return Err(Failure::bad_input("--real: a file of settings has `deterministic = true`".to_owned()));
+    }
+    let may_choose = !options.real && !usual.deterministic && options.budget.0 >= search::SIMULATING_MIN;
+    let simulated =
+        may_choose.then(|| plan::search::variants(&TestOptions { deterministic: true, ..given }).ok()).flatten();
+    // A simulation needs less of the machine than a sandbox does.
+    let (variants, simulated) = match (enter_world(usual), &simulated) {
+        (Err(_), Some(simulated)) => (simulated, None),
+        (entered, simulated) => entered.map(|()| (&variants, simulated.as_ref()))?,
+    };
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
     let limits = (options.budget.0, options.jobs.map(usize::from));
-    let mut search = Search::new(&variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
+    let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
+    simulated.into_iter().for_each(|variants| search.may_simulate(variants));
     eprintln!("seed {} · {} · {} · {}", search.state.seed, usual.system, options.budget, folder.display());
     search.run(&mut series(Keep::All, 1)?)?;
     write_reports(&mut search.state, &folder)?;

@@ -87,6 +87,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "election_timeout",
             "heartbeat",
             "snapshot_bytes",
+            "value_bytes",
             "reads",
             "bug",
         ],

@@ -151,3 +151,14 @@ fn a_stopped_replay_shows_the_files_of_that_moment_and_ends_with_its_command() {
     assert!(!early.is_empty() && early.len() < whole.len() && whole.starts_with(&early) && !said.contains("NOT EXACT"));
     wait_for("the end of the node", || !Path::new(&status).exists());
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_wiped_node_gets_its_data_back_after_a_power_failure() {
+    let system = SmallSystem::new("").faults(&[
+        "nemesis = 'disk', kind = 'wipe', nodes = ['n1'], start = '1s', duration = '500ms'",
+        "nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], when = 'n1 has created `identity*`', start = 0, duration = '50ms'",
+        "nemesis = 'disk', kind = 'slow-sync', target = 'all', delay = '5ms', start = '2s', duration = '500ms'",
+    ]);
+    system.run("test --system raft-wire --schedule faults.toml --deterministic --time-limit 4s --rate 20 --seed 1", 0);
+}

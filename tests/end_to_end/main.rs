@@ -2,6 +2,7 @@
 
 mod acceptance;
 mod aftermath;
+mod aiming;
 mod answers;
 #[cfg(target_arch = "x86_64")]
 mod assertions;

@@ -54,3 +54,15 @@ fn the_messages_of_our_node_show_a_wrong_quorum() {
     let report = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a file");
     assert!(report.contains("it needs a majority of n1, n2, n3, n4"));
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_raft_for_maelstrom_is_checked_without_a_setting() {
+    let system = SmallSystem::new("")
+        .file("system.toml", "[maelstrom]\ncommand = ['python3', '-S', 'raft.py']\nworkload = 'lin-kv'")
+        .file("raft.py", include_str!("../../examples/maelstrom/raft.py"));
+    let options = "--deterministic --nodes 3 --nemesis partition,reorder --time-limit 20s";
+    assert!(system.test(options, 0).contains("messages keep the rules of Raft"));
+    let hasty = system.replace("raft.py", "it >= index", "it >= index - 1");
+    assert!(hasty.test(options, 1).contains("could count only"));
+}

@@ -10,20 +10,21 @@ use std::{
     time::{Duration, Instant},
 };
 
-fn state(folder: &Path) -> Value {
+pub fn state(folder: &Path) -> Value {
     let text = fs::read_to_string(folder.join("runs/search/search.json")).unwrap_or_default();
     serde_json::from_str(&text).unwrap_or_default()
 }
 
 /// A store whose file names its one node.
-fn single(server: &str) -> SmallSystem {
+pub fn single(server: &str) -> SmallSystem {
     let defaults = "[test]\nnodes = 1\nconcurrency = 3\nrate = 100\n[client]";
     SmallSystem::new(server).node("fail_over = '1s'").replace("system.toml", "[client]", defaults)
 }
 
 /// Searches with growing budgets until one is enough for this machine, and returns the summary, which must be valid.
 fn valid_search(system: &SmallSystem, options: &str) -> String {
-    let search = |budget| system.command(&format!("{options} --budget {budget}")).output().expect("the program starts");
+    let search =
+        |budget| system.command(&format!("{options} --real --budget {budget}")).output().expect("the program starts");
     let mut outputs = ["20s", "1m", "3m"].into_iter().map(search);
     let output = outputs.find(|output| output.status.code() != Some(PROVED_NOTHING)).expect("a budget is enough");
     assert_eq!(output.status.code(), Some(0), "{}{}", stderr(&output), stdout(&output));
@@ -41,7 +42,7 @@ fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_a
     };
     let plan = run("plan --search 5m --slices 3 --bug ack-before-quorum --fail-fast", 0);
     for line in plan.lines().take(2) {
-        run(&line[line.find("search --budget").expect(line)..], 1);
+        run(&format!("{} --real", &line[line.find("search --budget").expect(line)..]), 1);
     }
     assert_eq!(state(folder.path())["findings"][0]["signature"]["kind"], "broken rules of Raft");
     let merged = run("merge runs/search runs/search-2", 1);
@@ -117,7 +118,7 @@ serve(on_disk())",
         system.node("start_limit = '5s'").replace("system.toml", "[test]", "[logs]\nviolations = ['ERROR']\n[test]");
     let system = system.file("known.toml", "[[accepted]]\nkind = 'forbidden-line'\nline = 'ERROR no *'\nnemeses = []");
     let options =
-        "--nemesis kill --workload register --time-limit 2s --recovery 500ms --jobs 1 --budget 5m --fail-fast";
+        "--nemesis kill --workload register --time-limit 2s --recovery 500ms --jobs 1 --real --budget 5m --fail-fast";
     let said = system.run(&format!("search --system system.toml --accept known.toml {options}"), 3);
     assert!(said.contains("outage under kill") && said.contains("GATE FAILED 1 finding"), "{said}");
 }
@@ -139,7 +140,8 @@ serve(compacting)",
     );
     // Seldom, a kill at a random time hits that moment first.
     let waits = |seed: &u32| {
-        let options = format!("--workload set --nemesis kill --seed {seed}000 --out {seed} --budget 5m --jobs 3");
+        let options =
+            format!("--workload set --nemesis kill --seed {seed}000 --out {seed} --real --budget 5m --jobs 3");
         system.run(&format!("search --system system.toml {options} --fail-fast"), 1);
         let saved = fs::read_to_string(system.folder().join(format!("{seed}/search/findings/1/test.toml")));
         let saved = saved.expect("a file");

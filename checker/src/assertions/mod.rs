@@ -6,7 +6,10 @@ mod tests;
 
 pub use crate::service::REACHED as GATE;
 
-use crate::{CheckResult, Situation, Violation, Witness, history::Fault};
+use crate::{
+    CheckResult, Situation, Violation, Witness,
+    history::{Fault, Occurrences},
+};
 use line::{Kind, Line, clipped};
 use std::collections::BTreeMap;
 
@@ -31,7 +34,7 @@ pub struct Source {
 #[derive(Default)]
 struct Row {
     /// How often each node has reached the assertion. A `sometimes` counts only if it was true.
-    reached: BTreeMap<Option<String>, u64>,
+    reached: BTreeMap<Option<String>, Occurrences>,
     /// The source, the time and the facts of the first failure.
     failure: Option<(String, u64, Vec<String>)>,
 }
@@ -91,7 +94,7 @@ impl Assertions {
         }
         let row = self.rows.entry(name).or_default();
         if result.is_some() {
-            *row.reached.entry(source.node.clone()).or_default() += 1;
+            row.reached.entry(source.node.clone()).or_default().note(time);
         }
         if result == Some(false) && row.failure.as_ref().is_none_or(|(_, first, _)| time < *first) {
             row.failure = Some((source.name.clone(), time, assertion.facts()));
@@ -105,10 +108,10 @@ impl Assertions {
     }
 
     /// Returns each message with how often it was reached on a node, or beside the nodes.
-    pub fn reached<'a>(&'a self, node: &'a str) -> impl Iterator<Item = (&'a str, u64)> {
+    pub fn reached<'a>(&'a self, node: &'a str) -> impl Iterator<Item = (&'a str, Occurrences)> {
         self.rows.iter().map(move |((message, _), row)| {
             let own = row.reached.iter().filter(|(place, _)| place.as_ref().is_none_or(|place| place == node));
-            (message.as_str(), own.map(|(_, count)| count).sum())
+            (message.as_str(), own.fold(Occurrences::default(), |all, (_, more)| all.and(*more)))
         })
     }
 
@@ -124,7 +127,7 @@ impl Assertions {
             Some(Situation {
                 name: format!("{SITUATION}{message}` ({word})"),
                 summary: summary.to_owned(),
-                count: row.reached.values().sum(),
+                count: row.reached.values().map(|it| it.count).sum(),
             })
         })
     }

@@ -17,6 +17,8 @@ pub enum Processes {
     MayEnd,
     /// The members change, so those that are hit and the spare nodes may end or start.
     Replaced,
+    /// Only a part of each stands still. The others may not notice that, so no service can be demanded of any node.
+    Held,
 }
 
 impl Fault {

@@ -18,7 +18,7 @@ mod verdict;
 
 pub use message::{Body, Change, Entry, Index, Message, Node, Nodes, Position, Term, Voters};
 
-use crate::history::trace::Role;
+use crate::history::{Occurrences, trace::Role};
 use requests::Requests;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -42,8 +42,8 @@ pub struct Cluster {
     pub has_disk_errors: bool,
     /// Whether the nodes record their messages themselves, and may do so too late.
     pub is_self_reported: bool,
-    /// Whether the nodes promise two things that the paper does not demand: a candidate stores its own vote before it asks
-    /// for others, and a leader commits an entry of its term before any change of the members.
+    /// Whether the nodes promise three things that the paper does not demand: a candidate stores its own vote before it asks
+    /// for others, a leader commits an entry of its term before any change of the members, and each change is a joint one.
     pub is_cautious: bool,
 }
 
@@ -80,6 +80,8 @@ struct Counts {
     unknown_changes: u64,
     /// The elections and commits whose voters follow from entries that no message has shown.
     assumed_quorums: u64,
+    /// The commits that only a change of the members can justify, which their leader has not sent yet.
+    unsent_changes: u64,
     /// The acknowledgements that only an unrecorded snapshot can justify.
     unfounded: u64,
 }
@@ -92,7 +94,7 @@ struct Peer {
     promise: Option<Message>,
     /// Whether it has lost data without a mistake of its own.
     is_excused: bool,
-    events: [u64; EVENTS.len()],
+    events: [Occurrences; EVENTS.len()],
     has_sent: bool,
     /// The least and greatest index that it was sent of each term. `None` stands for snapshots, and for entries of unknown terms.
     given: BTreeMap<Option<Term>, [Index; 2]>,
@@ -184,13 +186,27 @@ impl RaftMessages {
         (!self.terms.is_empty() && self.confusion.is_none()).then(|| (peer.role.unwrap_or(Role::Follower), peer.term))
     }
 
+    /// Returns the greatest commit index, and an index beyond which a node has surely acknowledged nothing. Returns `None` if
+    /// the messages do not show that, or if the node may be no member.
+    pub fn progress(&self, node: Node) -> Option<[Index; 2]> {
+        let is_followed = self.gap.is_none() && self.confusion.is_none() && self.counts.acknowledgements > 0;
+        let commit = self.terms.values().filter_map(|record| Some(record.commit?.0)).max()?;
+        let each = self.terms.values().filter_map(|record| match record.leader?.from == node {
+            true => record.commit,
+            false => record.followers.get(&node)?.claimed,
+        });
+        let is_member = self.electors >> node & 1 == 1 && !self.may_have_changed();
+        (is_followed && is_member).then(|| [commit, each.map(|(index, _)| index).max().unwrap_or(0)])
+    }
+
     /// Returns how often a node has sent each of [`EVENTS`].
-    pub fn events(&self, node: Node) -> impl Iterator<Item = (&'static str, u64)> + use<> {
+    pub fn events(&self, node: Node) -> impl Iterator<Item = (&'static str, Occurrences)> + use<> {
         EVENTS.into_iter().zip(self.peers[node].events)
     }
 
-    fn note_event(&mut self, node: Node, event: &str) {
-        self.peers[node].events[EVENTS.iter().position(|known| *known == event).expect("an event")] += 1;
+    fn note_event(&mut self, message: Message, event: &str) {
+        self.peers[message.from].events[EVENTS.iter().position(|known| *known == event).expect("an event")]
+            .note(message.time);
     }
 
     fn term(&mut self, term: Term) -> &mut TermRecord {

@@ -92,6 +92,12 @@ impl RaftMessages {
             (counts.commits == 0 && counts.acknowledgements > 0)
                 .then(|| "commits, because no `leader_commit` has risen".to_owned()),
             quorums,
+            (counts.unsent_changes > 0).then(|| {
+                format!(
+                    "{} commits by half of the voters, which are wrong unless the leader had removed one",
+                    counts.unsent_changes
+                )
+            }),
             (counts.unfounded > 0).then(|| {
                 format!(
                     "{} acknowledgements, which are false unless a snapshot is missing from the record",

@@ -1,7 +1,7 @@
 //! Determines when a majority of the nodes was up and connected.
 
 use super::standstill::standstills;
-use crate::Record;
+use crate::{Record, history::Processes};
 use std::collections::BTreeMap;
 
 /// The maximum number of nodes for which majorities are enumerated: each node doubles the number of sets.
@@ -74,7 +74,7 @@ fn peers(record: &Record, time: u64) -> Vec<u32> {
         // a slow disk, may have the same effect. While it is in force, no service is demanded of the nodes that it
         // names, or of any node if it names none.
         let is_vague = fault.nodes_down.is_empty() && fault.links_cut.is_empty() && fault.links.is_empty();
-        let down: Vec<usize> = match (is_vague, fault.nodes.is_empty()) {
+        let down: Vec<usize> = match (is_vague, fault.nodes.is_empty() || fault.processes() == Processes::Held) {
             (true, true) => (0..count).collect(),
             (true, false) => fault.nodes.iter().filter_map(position).collect(),
             (false, _) => fault.nodes_down.iter().filter_map(position).collect(),

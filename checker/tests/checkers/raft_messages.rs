@@ -152,3 +152,10 @@ fn a_success_needs_the_entry_before_and_the_same_term() {
         stale.append([1, 2, 1], (2, 1), &[], commit)
     });
 }
+
+/// hashicorp/raft does this after it has waited to reach a follower.
+#[test]
+fn a_late_append_may_have_the_commit_index_of_the_leaders_next_term() {
+    let again = begun().elect([1, 2, 2], (1, 1)).append([1, 2, 2], (1, 1), &[(2, "b")], 1).accepted();
+    assert_eq!(again.append([1, 3, 1], (0, 0), &[(1, "a")], 2).broken(), [""; 0]);
+}

@@ -129,7 +129,8 @@ impl Followed {
                     LINE_BYTES_MAX >> 20
                 ));
             } else if is_last || line.ends_with(b"\n") {
-                lock(assertions).add(&line, &self.source, time);
+                let exact = simulator::guest::grown_at(file.get_ref().get_ref(), *read + line.len() as u64);
+                lock(assertions).add(&line, &self.source, exact.unwrap_or(time));
             } else {
                 break;
             }

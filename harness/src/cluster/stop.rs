@@ -15,7 +15,14 @@ use std::{
     sync::MutexGuard,
     time::{Duration, Instant},
 };
+use tokio::{
+    signal::unix::{SignalKind, signal},
+    sync::Notify,
+    time::timeout,
+};
 
+/// The longest time between two looks at the processes of a simulation.
+const SIMULATED_POLL: Duration = Duration::from_millis(500);
 /// How long a node stays down after a stop that it has announced.
 const ANNOUNCED_PAUSE: Duration = Duration::from_millis(500);
 
@@ -105,18 +112,25 @@ impl Cluster {
     /// Starts nodes again that have stopped because of their disk or their files, for as long as it is polled.
     pub async fn restart_stopped(&self) -> Infallible {
         // Each look at the ends asks the kernel about every process, so the nodes share one.
+        let has_looked = Notify::new();
         let look = async {
+            // Each call of a simulation takes real time, and its signals are never late.
+            let mut ended = simulator::guest::is_inside().then(|| signal(SignalKind::child()).ok()).flatten();
             loop {
-                self.sleep(POLL).await;
-                drop(self.ends());
+                let has_stop = self.ends().stops.iter().any(|stop| stop.back.is_none());
+                has_looked.notify_waiters();
+                match ended.as_mut().filter(|_| !has_stop) {
+                    Some(ended) => drop(timeout(SIMULATED_POLL, ended.recv()).await),
+                    None => self.sleep(POLL).await,
+                }
             }
         };
-        tokio::join!(join_all(self.nodes().iter().map(|node| self.attend(node))), look).1
+        tokio::join!(join_all(self.nodes().iter().map(|node| self.attend(node, &has_looked))), look).1
     }
 
-    async fn attend(&self, node: &str) {
+    async fn attend(&self, node: &str, has_looked: &Notify) {
         loop {
-            self.sleep(POLL).await;
+            has_looked.notified().await;
             let is_new = |stop: &mut Stop| stop.is_announced && stop.exit.noticed + ANNOUNCED_PAUSE > self.now();
             let has_stopped = lock(&self.ends).open(node).next().is_some();
             if !has_stopped || self.ends().open(node).any(is_new) {

@@ -25,16 +25,24 @@ impl Tail {
 
     /// Returns the whole lines that are new since the last call. A file that cannot be read has none yet.
     pub fn lines(&mut self) -> String {
-        let more = |(path, read): &mut (PathBuf, u64)| -> io::Result<String> {
+        self.parts().iter().map(|(.., bytes)| String::from_utf8_lossy(bytes)).collect()
+    }
+
+    /// Returns the same lines by their file, with the offset of the first one.
+    pub fn parts(&mut self) -> Vec<(File, u64, Vec<u8>)> {
+        let more = |(path, read): &mut (PathBuf, u64)| -> io::Result<_> {
+            if path.metadata()?.len() == *read {
+                return Ok(None);
+            }
             let (mut file, mut bytes) = (File::open(path)?, Vec::new());
-            file.seek(SeekFrom::Start(*read))?;
-            file.take(BYTES_MAX as u64).read_to_end(&mut bytes)?;
+            let offset = file.seek(SeekFrom::Start(*read))?;
+            (&file).take(BYTES_MAX as u64).read_to_end(&mut bytes)?;
             let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|last| last + 1);
             bytes.truncate(whole.unwrap_or(if bytes.len() == BYTES_MAX { BYTES_MAX } else { 0 }));
             *read += bytes.len() as u64;
-            Ok(String::from_utf8_lossy(&bytes).into_owned())
+            Ok(Some((file, offset, bytes)))
         };
-        self.0.iter_mut().flat_map(more).collect()
+        self.0.iter_mut().flat_map(more).flatten().collect()
     }
 }
 

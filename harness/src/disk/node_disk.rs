@@ -235,7 +235,7 @@ impl NodeDisk {
     }
 
     /// Returns the operations since the last call, with the numbers in the names of their files masked.
-    pub(crate) fn take_seen(&self) -> BTreeSet<(DiskAction, String)> {
+    pub(crate) fn take_seen(&self) -> BTreeMap<(DiskAction, String), u64> {
         self.parts.volume.watch.take_seen()
     }
 

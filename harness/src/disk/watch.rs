@@ -1,9 +1,9 @@
 //! Reports the file operations of a node, and holds a chosen one until a fault has hit the node.
 
 use super::{DiskAction, is_meant, lock};
-use crate::pattern::masked;
+use crate::{machine::monotonic_ns, pattern::masked};
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
     fs, mem,
     path::{Path, PathBuf},
     sync::{Mutex, mpsc},
@@ -40,7 +40,7 @@ pub(super) struct Watch(Mutex<State>);
 struct State {
     traps: Vec<Trap>,
     /// The operations since the last request for them; `None` before the first request.
-    seen: Option<BTreeSet<(DiskAction, String)>>,
+    seen: Option<BTreeMap<(DiskAction, String), u64>>,
 }
 
 struct Trap {
@@ -66,8 +66,9 @@ impl Watch {
         held
     }
 
-    /// Returns the operations since the last call, with the numbers in their names masked.
-    pub fn take_seen(&self) -> BTreeSet<(DiskAction, String)> {
+    /// Returns the operations since the last call, with the numbers in their names masked. Each has the time of the
+    /// monotonic clock at which it first came.
+    pub fn take_seen(&self) -> BTreeMap<(DiskAction, String), u64> {
         mem::take(lock(&self.0).seen.get_or_insert_default())
     }
 
@@ -83,7 +84,8 @@ impl Watch {
         let path = path()?;
         let is_root = path.as_os_str().is_empty();
         if let Some(seen) = state.seen.as_mut().filter(|seen| seen.len() < SEEN_MAX) {
-            seen.insert((action, if is_root { ROOT.to_owned() } else { masked(&path.to_string_lossy(), "*") }));
+            seen.entry((action, if is_root { ROOT.to_owned() } else { masked(&path.to_string_lossy(), "*") }))
+                .or_insert_with(monotonic_ns);
         }
         let is_reached = |Trap { event, times, .. }: &mut Trap| {
             let is_file = if is_root { event.file == ROOT } else { is_meant(&event.file, &path) };

@@ -16,6 +16,9 @@ pub trait Generator: Send {
     /// Returns the next operation for `process`, which is idle at `now_ns` (since the start of the run).
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next;
 
+    /// Lets the next operation come at once, besides those of the rate.
+    fn hurry(&mut self) {}
+
     /// Informs the generator of a completion (`ok`, `fail` or `info`), so that later operations can depend on the
     /// result.
     fn complete(&mut self, _completion: &Event) {}

@@ -17,6 +17,7 @@ pub struct Stagger<G> {
     gap_ns_mean: f64,
     rng: Xoshiro256PlusPlus,
     next_ns: u64,
+    is_hurried: bool,
 }
 
 impl<G> Stagger<G> {
@@ -27,7 +28,7 @@ impl<G> Stagger<G> {
     /// If the rate is not a positive finite number.
     pub fn new(inner: G, rate: f64, seed: u64) -> Stagger<G> {
         assert!(rate > 0.0 && rate.is_finite(), "a rate of {rate} operations a second");
-        Stagger { inner, gap_ns_mean: 1e9 / rate, rng: rng(seed, "stagger"), next_ns: 0 }
+        Stagger { inner, gap_ns_mean: 1e9 / rate, rng: rng(seed, "stagger"), next_ns: 0, is_hurried: false }
     }
 
     fn gap_ns(&mut self) -> u64 {
@@ -39,7 +40,9 @@ impl<G> Stagger<G> {
 
 impl<G: Generator> Generator for Stagger<G> {
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
-        if now_ns < self.next_ns {
+        if std::mem::take(&mut self.is_hurried) {
+            return self.inner.next(now_ns, process);
+        } else if now_ns < self.next_ns {
             return Next::Wait(self.next_ns);
         }
         let next = self.inner.next(now_ns, process);
@@ -47,6 +50,10 @@ impl<G: Generator> Generator for Stagger<G> {
             self.next_ns = self.next_ns.max(now_ns.saturating_sub(CATCH_UP_NS)) + self.gap_ns();
         }
         next
+    }
+
+    fn hurry(&mut self) {
+        self.is_hurried = true;
     }
 
     fn complete(&mut self, completion: &Event) {
@@ -87,6 +94,10 @@ impl<G> TimeLimit<G> {
 }
 
 impl<G: Generator> Generator for TimeLimit<G> {
+    fn hurry(&mut self) {
+        self.inner.hurry();
+    }
+
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
         if now_ns >= self.end_ns {
             return Next::Done;
@@ -107,6 +118,10 @@ impl<G: Generator> Generator for TimeLimit<G> {
 }
 
 impl Generator for Box<dyn Generator> {
+    fn hurry(&mut self) {
+        (**self).hurry();
+    }
+
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
         (**self).next(now_ns, process)
     }

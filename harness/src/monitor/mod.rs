@@ -10,6 +10,7 @@ use crate::{
         decode::{Connection, JsonReader, Protocol},
     },
     client::Endpoint,
+    history::Occurrences,
     lock,
     machine::monotonic_ns,
     net::LinkTable,
@@ -25,6 +26,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 use streams::{Segment, Streams};
+use tokio::sync::Notify;
 
 type Shared = Arc<Mutex<RaftMessages>>;
 
@@ -33,6 +35,8 @@ pub struct Monitor {
     nodes: Arc<[Endpoint]>,
     printed: Option<Mutex<Printed>>,
     decoder: Option<Arc<Decoder>>,
+    /// Notified after each packet or message on a link.
+    pub has_seen: Arc<Notify>,
 }
 
 impl Monitor {
@@ -53,8 +57,13 @@ impl Monitor {
             is_cautious: settings.messages == MessageSource::Tcp(Protocol::Whitewater),
         });
         let (checker, mut reader) = (Arc::new(Mutex::new(checker)), JsonReader::new(&settings.names));
-        let mut monitor =
-            Monitor { checker: Arc::clone(&checker), nodes: Arc::clone(&nodes), printed: None, decoder: None };
+        let mut monitor = Monitor {
+            checker: Arc::clone(&checker),
+            nodes: Arc::clone(&nodes),
+            printed: None,
+            decoder: None,
+            has_seen: Arc::default(),
+        };
         let mut streams = Streams::new(settings.port.unwrap_or_default());
         match &settings.messages {
             MessageSource::Off => {}
@@ -99,7 +108,11 @@ impl Monitor {
         let see = Arc::new(Mutex::new(see));
         links.tap(|link| {
             let (see, ends) = (Arc::clone(&see), [&link.from, &link.to].map(|node| self.position(node)));
-            Box::new(move |bytes| lock(&see)(ends, bytes))
+            let has_seen = Arc::clone(&self.has_seen);
+            Box::new(move |bytes| {
+                lock(&see)(ends, bytes);
+                has_seen.notify_waiters();
+            })
         });
     }
 
@@ -120,7 +133,7 @@ impl Monitor {
     }
 
     /// Returns how often a node has sent each kind of rare message.
-    pub fn events(&self, node: &str) -> impl Iterator<Item = (&'static str, u64)> + use<> {
+    pub fn events(&self, node: &str) -> impl Iterator<Item = (&'static str, Occurrences)> + use<> {
         self.checker().events(self.position(node))
     }
 

@@ -18,9 +18,11 @@ pub struct Family {
 }
 
 /// Returns the families of `all`, from which `swarm` draws. Upgrades are not among them, because they need a program that
-/// only the user can name. Neither is damage that a correct system may not notice.
+/// only the user can name. Neither is damage that a correct system may not notice, nor a fault that only a simulation has, nor mere load.
 pub fn usual_families() -> impl Iterator<Item = &'static Family> {
-    FAMILIES.iter().filter(|family| !family.needs(Need::NewProgram) && !family.needs(Need::UnknownFiles))
+    FAMILIES.iter().filter(|family| {
+        ![Need::NewProgram, Need::UnknownFiles, Need::Simulator, Need::Rate].iter().any(|need| family.needs(*need))
+    })
 }
 
 /// Returns whether all [`usual_families`] are among these names. In that case, the user did not name each one, so it

@@ -26,12 +26,13 @@ pub(crate) use injection::turn::counted_events;
 pub(crate) use injection::{
     episode::EPISODE,
     paced::{PacedRun, run_paced},
+    run::run_cued,
 };
 pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
-pub(crate) use plan::schedule::earliest;
+pub(crate) use plan::{cue::Cue, schedule::earliest};
 pub use plan::{
     draw::{PlannedFault, plan, plan_for},
     event::{Event, Sighting},

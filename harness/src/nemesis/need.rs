@@ -28,6 +28,9 @@ pub enum Need {
     UnknownFiles,
     Transfer,
     Actions,
+    Simulator,
+    SimulatedTcp,
+    Rate,
 }
 
 impl Need {
@@ -43,6 +46,9 @@ impl Need {
             }
             Need::Transfer => "a system whose leader can hand over to a chosen node",
             Need::Actions => "a system with actions of an operator: `etcd`, or a file with [actions]",
+            Need::Simulator => "--deterministic, and nodes with a server",
+            Need::SimulatedTcp => "--deterministic, and nodes that are connected by TCP",
+            Need::Rate => "clients with a limited --rate, and no --commands",
             Need::Clock => "nodes whose clock can be made wrong: on x86-64 processors, all in the sandbox",
             Need::Disk => "nodes whose disk can be made to fail",
             Need::Power => "nodes that can lose what they have not synced",
@@ -57,7 +63,7 @@ impl Need {
         }
     }
 
-    pub(super) fn equipment(self) -> Option<Equipment> {
+    pub(crate) fn equipment(self) -> Option<Equipment> {
         match self {
             Need::Disk | Need::Power | Need::ServedDisk => Some(Equipment::Disks),
             Need::Clock => Some(Equipment::Clocks),
@@ -69,12 +75,18 @@ impl Need {
 
     /// Returns whether a system meets the requirement. In a sandbox, the harness changes the clocks and serves the
     /// disks of all systems that cannot inject their faults.
-    fn is_met(self, system: &dyn System, is_in_sandbox: bool, has_new_program: bool) -> bool {
+    fn is_met(self, system: &dyn System, test: &Test) -> bool {
+        let is_in_sandbox = test.network == NetworkKind::Sandbox;
         let has = |part| system.inner_faults().is_some_and(|faults: &dyn InnerFaults| faults.has(part));
         match self {
             Need::Processes => true,
             Need::ClientLinks => Profile::flags_of(system).has_server,
-            Need::NewProgram => has_new_program,
+            Need::NewProgram => !test.upgrade_to.is_empty(),
+            Need::Simulator => test.deterministic && Profile::flags_of(system).has_server,
+            Need::SimulatedTcp => {
+                test.deterministic && test.network != NetworkKind::Pipes && Need::Links.is_met(system, test)
+            }
+            Need::Rate => test.rate.is_some_and(|rate| rate > 0.0) && test.commands.is_none(),
             Need::Links => Profile::flags_of(system).has_links,
             Need::Members => system.membership().is_some(),
             Need::Transfer => system.membership().is_some_and(|members| members.can_transfer()),
@@ -91,8 +103,8 @@ impl Need {
 
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
-    let is_in_sandbox = Profile::flags_of(system).network == Some(NetworkKind::Sandbox);
-    let is_met = |kind: &&FaultKind| kind.needs.is_met(system, is_in_sandbox, false);
+    let test = Test { network: Profile::flags_of(system).network.unwrap_or_default(), ..Test::default() };
+    let is_met = |kind: &&FaultKind| kind.needs.is_met(system, &test);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
 }
 
@@ -104,11 +116,11 @@ pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
 
 /// Returns whether this system can have faults of a kind in this test.
 pub fn is_suitable(kind: &FaultKind, system: &dyn System, test: &Test) -> bool {
-    kind.needs.is_met(system, test.network == NetworkKind::Sandbox, !test.upgrade_to.is_empty())
+    kind.needs.is_met(system, test)
 }
 
 fn can_await_files(system: &dyn System, test: &Test) -> bool {
-    Need::ServedDisk.is_met(system, test.network == NetworkKind::Sandbox, false)
+    Need::ServedDisk.is_met(system, test)
 }
 
 /// Returns why this system cannot have all faults of a plan in this test, if there is a reason.

@@ -135,6 +135,10 @@ impl Parameters {
         self.0.insert(name, value);
     }
 
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
     pub(crate) fn set_name(&mut self, name: &'static str, value: &str) {
         self.0.insert(name, Value::Name(value.to_owned()));
     }

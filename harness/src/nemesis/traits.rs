@@ -24,6 +24,8 @@ pub enum Purpose {
     DiskError,
     /// The nodes get no requests, so their logs stay as they are.
     Silence,
+    /// The nodes get many requests.
+    Load,
     /// The action of an operator.
     Operation,
     /// The leader makes a node its successor.

@@ -8,6 +8,7 @@ use super::{
     seen::{SeenMessage, SeenMessages},
 };
 use crate::{history::Link, lock, seed};
+use simulator::guest::Direct;
 use std::{
     collections::BTreeMap,
     io,
@@ -31,13 +32,13 @@ pub(super) struct SharedLink {
 }
 
 /// A function that opens or closes a direct way for the messages of a link.
-pub(crate) type SetDirect = Box<dyn Fn(bool) -> io::Result<()> + Send>;
+pub(crate) type SetDirect = Box<dyn Fn(Direct) -> io::Result<()> + Send>;
 
 /// The way on which messages reach the receiver without being counted or disturbed. It is open while the link has no
 /// fault. Most links have none.
 #[derive(Default)]
 struct DirectWay {
-    is_open: bool,
+    takes: Direct,
     set: Option<SetDirect>,
 }
 
@@ -58,10 +59,14 @@ impl SharedLink {
     /// Opens or closes the direct way, as the current faults demand.
     fn follow(&self) {
         let mut direct = lock(&self.direct);
-        let shall_open = self.state.borrow().is_healthy() && self.tap.get().is_none();
+        let wanted = match (self.state.borrow().is_healthy(), self.tap.get()) {
+            (false, _) => Direct::Nothing,
+            (true, Some(_)) => Direct::Acknowledgements,
+            (true, None) => Direct::All,
+        };
         // If the way stays open by mistake, the counters show that the fault had no effect.
-        if shall_open != direct.is_open && direct.set.as_ref().is_some_and(|set| set(shall_open).is_ok()) {
-            direct.is_open = shall_open;
+        if wanted != direct.takes && direct.set.as_ref().is_some_and(|set| set(wanted).is_ok()) {
+            direct.takes = wanted;
         }
     }
 }
@@ -219,8 +224,8 @@ mod tests {
         let (table, link) = (LinkTable::between(&nodes, 0), Link { from: nodes[0].clone(), to: nodes[1].clone() });
         let changes = Arc::new(Mutex::new(Vec::new()));
         let seen = Arc::clone(&changes);
-        table.link(&link).add_direct_way(Box::new(move |is_open| {
-            seen.lock().expect("a list").push(is_open);
+        table.link(&link).add_direct_way(Box::new(move |direct| {
+            seen.lock().expect("a list").push(direct == Direct::All);
             Ok(())
         }));
         let mut expected = vec![true];

@@ -3,9 +3,10 @@
 //! A client leaves a node after an unknown outcome, and when the node is unavailable. So that no node is left without
 //! clients, one client stays at each node, if there are enough of them and the system does not redirect them anyway.
 
-use super::Clock;
+use super::{Clock, long_values};
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency},
+    cluster::activity::ExtraOperations,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
     lock,
@@ -116,20 +117,21 @@ impl Clients {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let clients = (first..first + self.concurrency).map(|process| self.client(process)).collect();
-        self.run_with(clients, generator, first, stop).await
+        self.run_with(clients, (generator, Arc::default()), first, stop).await
     }
 
     /// Runs processes as [`Clients::run`] does, given the clients of the first ones.
     pub(super) async fn run_with(
         self: &Arc<Self>,
         clients: Vec<Box<dyn Client>>,
-        generator: Box<dyn Generator>,
+        (generator, extra): (Box<dyn Generator>, Arc<ExtraOperations>),
         first: ProcessId,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let shift = Arc::new(PhaseContext {
             generator: Mutex::new(generator),
             turn: tokio::sync::Mutex::new(()),
+            extra,
             stop: stop.clone(),
         });
         let mut slots = JoinSet::new();
@@ -219,7 +221,10 @@ impl Clients {
         invocation: &Invocation,
         timeout: Duration,
     ) -> io::Result<(Event, bool)> {
-        let Answer { node, completion, is_unavailable } = client.call(invocation, timeout).await;
+        let Answer { node, completion, is_unavailable } = match self.workload.value_bytes() {
+            Some(most) => long_values::call(client, invocation, timeout, most).await,
+            None => client.call(invocation, timeout).await,
+        };
         self.counts.add(completion.outcome);
         if completion.outcome == Outcome::Ok {
             self.counts.are_nodes_assumed.fetch_or(!client.knows_node(), Ordering::Relaxed);
@@ -262,6 +267,7 @@ impl Clients {
                 }
                 Next::Wait(until) => tokio::select! {
                     () = tokio::time::sleep_until(self.clock.instant(until).into()) => {}
+                    () = shift.extra.take() => shift.generator().hurry(),
                     () = told(&shift.stop) => {}
                 },
                 Next::Done => return Ok(None),
@@ -274,6 +280,7 @@ impl Clients {
 struct PhaseContext {
     generator: Mutex<Box<dyn Generator>>,
     turn: tokio::sync::Mutex<()>,
+    extra: Arc<ExtraOperations>,
     stop: watch::Receiver<bool>,
 }
 

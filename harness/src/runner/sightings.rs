@@ -37,31 +37,45 @@ pub(super) async fn note(cluster: &Cluster, clock: Clock, log: &FaultLog<'_>, al
             noted.clear();
         }
         for (node, output, last_pid) in &mut nodes {
-            let files = cluster.disk(node).map(NodeDisk::take_seen).unwrap_or_default().into_iter();
-            let moments = |(action, file): (_, String)| {
-                [false, true].map(|is_done| Event::File(FileEvent { action, is_done, file: file.clone() }))
-            };
-            let mut events: Vec<Event> = files.flat_map(moments).collect();
-            let lines = output.lines();
-            // An indented line continues a message, as those of a stack trace do.
-            let messages = lines.lines().filter(|line| !line.starts_with(char::is_whitespace));
-            events.extend(messages.take(LINES_MAX).filter_map(constant_part).map(Event::Line));
-            for (event, count) in counted_events(cluster, node) {
-                events.extend((counts.insert((*node, event.clone()), count).unwrap_or(0) < count).then_some(event));
-            }
             let (pid, leads) = (cluster.pid(node), leader.as_ref() == Some(node));
-            events.extend((std::mem::replace(last_pid, pid) != pid && pid.is_some()).then_some(Event::Start));
-            match before.as_ref().map(|before| (before == *node, leads)) {
-                Some((false, true)) => events.push(Event::Role("leader")),
-                Some((true, false)) => events.push(Event::Role("follower")),
-                _ => {}
-            }
-            for event in events {
+            let mut note = |event: Event, exact: &dyn Fn() -> Option<u64>| {
                 if all.len() < SIGHTINGS_MAX && noted.insert((*node, event.clone())) {
-                    all.push(Sighting { time: clock.now(), node: (*node).clone(), leads, event });
+                    let time = exact().map_or_else(|| clock.now(), |time| time.saturating_sub(clock.epoch()));
+                    all.push(Sighting { time, node: (*node).clone(), leads, event });
+                }
+            };
+            for ((action, file), time) in cluster.disk(node).map(NodeDisk::take_seen).unwrap_or_default() {
+                for is_done in [false, true] {
+                    note(Event::File(FileEvent { action, is_done, file: file.clone() }), &|| Some(time));
                 }
             }
+            for (file, mut end, bytes) in output.parts() {
+                let lines = bytes.split_inclusive(|byte| *byte == b'\n').map(|line| {
+                    end += line.len() as u64;
+                    (String::from_utf8_lossy(line), end)
+                });
+                // An indented line continues a message, as those of a stack trace do.
+                for (line, end) in lines.filter(|(line, _)| !line.starts_with(char::is_whitespace)).take(LINES_MAX) {
+                    if let Some(pattern) = constant_part(line.trim_end_matches(['\r', '\n'])) {
+                        note(Event::Line(pattern), &|| simulator::guest::grown_at(&file, end));
+                    }
+                }
+            }
+            for (event, now) in counted_events(cluster, node) {
+                if counts.insert((*node, event.clone()), now).unwrap_or_default().count < now.count {
+                    note(event, &|| Some(now.last));
+                }
+            }
+            if std::mem::replace(last_pid, pid) != pid && pid.is_some() {
+                note(Event::Start, &|| None);
+            }
+            match before.as_ref().map(|before| (before == *node, leads)) {
+                Some((false, true)) => note(Event::Role("leader"), &|| None),
+                Some((true, false)) => note(Event::Role("follower"), &|| None),
+                _ => {}
+            }
         }
-        cluster.sleep(INTERVAL).await;
+        // A simulation tells the exact times of most events.
+        cluster.sleep(if cluster.test().deterministic { 3 * INTERVAL } else { INTERVAL }).await;
     }
 }

@@ -11,6 +11,8 @@ use super::{
     fail_over::Leaders,
     folder::{Folders, deleted},
     judging::{self, Facts, Progress, Sources},
+    laggards,
+    long_values::with_long_values,
     messages,
     offered::offered,
     raft_messages,
@@ -41,7 +43,7 @@ use futures_util::{FutureExt as _, future::OptionFuture};
 use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs, io,
     panic::AssertUnwindSafe,
     path::PathBuf,
@@ -121,6 +123,7 @@ pub async fn run(
     let profile = Profile::of(&*system, &test);
     test.adopt(profile.conventions);
     let workload = offered(workload, &*system).map_err(RunError::Refused)?;
+    let workload = with_long_values(workload, test.value_bytes).map_err(RunError::Refused)?;
     if let Some(refusal) = nemesis::refusal(&plan, &*system, &test) {
         return Err(RunError::Refused(refusal));
     }
@@ -136,7 +139,9 @@ pub async fn run(
     // A replay keeps what its run has observed, if the system's own time is only assumed.
     let observed = test.fail_over_ms.filter(|_| !profile.states_fail_over);
     test.fail_over_ms = observed.max(Some(profile.fail_over.as_millis() as u64));
-    test.equipment = nemesis::equipment(&test);
+    if !test.is_cued() {
+        test.equipment = nemesis::equipment(&test);
+    }
     test.awaits_files |= plan.iter().any(PlannedFault::awaits_file);
     machine::raise_open_files();
     let watchers = Watchers::new(observers);
@@ -381,7 +386,7 @@ impl TestRun<'_> {
             recorded: history.recorded(),
             checkers: judging::checkers(&*self.workload, self.test, (!profile.has_trace).then_some(self.run)),
             profile: profile.clone(),
-            are_scheduled: plan != nemesis::plan_for(&**self.system, self.test),
+            are_scheduled: self.test.is_cued() || plan != nemesis::plan_for(&**self.system, self.test),
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: (profile.names_leader || !leaders.0.is_empty()).then_some(leaders),
             exits,
@@ -457,6 +462,14 @@ impl TestRun<'_> {
                 progress.remarks = shortfalls.remarks;
             }
         }
+        let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
+        if failures.is_empty() && is_healed {
+            tokio::select! {
+                biased;
+                () = told(&self.interrupt) => {}
+                behind = laggards::find(self.cluster, self.workload.data()) => failures = behind,
+            }
+        }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         progress.aftermath = Some(self.aftermath(&worked.core, served.as_ref().ok()));
         if !self.test.demands_service() && !compares_nodes {
@@ -521,6 +534,11 @@ impl TestRun<'_> {
         let time = |instant| clients.clock.time(instant);
         let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
         let mut test = Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..self.test.clone() };
+        if test.is_cued() {
+            let nemeses = BTreeSet::from_iter(progress.faults.iter().map(|fault| fault.nemesis.clone()));
+            (test.nemesis, test.time_limit_ms) =
+                (Vec::from_iter(nemeses), progress.workload_end.unwrap_or(0) / 1_000_000);
+        }
         if test.pacing.is_none() {
             return test;
         }

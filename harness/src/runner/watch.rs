@@ -245,7 +245,9 @@ async fn ask(
 ) -> Infallible {
     let watchers = log.watchers;
     let mut roles = (!cluster.profile().has_trace).then(|| RoleRecord::new(log.run));
-    let pause = if roles.is_some() { ROLE_INTERVAL } else { STATUS_INTERVAL };
+    // The questions would take a large part of the real time of a deterministic trial.
+    let least = if cluster.test().is_cued() { cluster.test().fail_over() / 12 } else { Duration::ZERO };
+    let pause = if roles.is_some() { least.clamp(ROLE_INTERVAL, STATUS_INTERVAL) } else { STATUS_INTERVAL };
     let mut next_scan = Instant::now();
     loop {
         for exit in cluster.unexpected_exits() {

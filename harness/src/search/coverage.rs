@@ -4,10 +4,13 @@ use super::Moments;
 use crate::{
     checker::Results,
     history::{Effect, Fault},
-    nemesis::PlannedFault,
+    nemesis::{FaultKind, PlannedFault},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// A kind of faults comes before all others until it has had an effect, or so many tries.
+const FIRST_TRIES: u64 = 2;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Coverage {
@@ -84,6 +87,10 @@ impl Coverage {
         times.extend(self.moments.0.values().map(|row| row.first_s));
         times.sort_by(f64::total_cmp);
         times
+    }
+
+    pub(super) fn needs_try(&self, kind: &FaultKind) -> bool {
+        self.faults.get(&kind.full_name()).is_none_or(|tally| tally.worked == 0 && tally.tried < FIRST_TRIES)
     }
 
     /// Returns the nemeses of which no fault took effect.

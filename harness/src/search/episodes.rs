@@ -4,11 +4,13 @@
 //! can slow down the followers, and the next one kill the leader meanwhile.
 
 use super::{
-    Episodes, Moments, Rng, multiple,
-    story::{LONG, QUIET, SLOW, STORIES, Start, Step},
+    Episodes, Moments, Rng,
+    branches::beginning,
+    multiple,
+    story::{LONG, MIXED, QUIET, SLOW, STORIES, Start, Step},
     timeline::Timeline,
 };
-use crate::nemesis::{Need, PlannedFault, Purpose, Variation};
+use crate::nemesis::{FaultKind, Need, PlannedFault, Purpose, Sighting, Variation};
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
 
@@ -40,70 +42,111 @@ const UNTRACED: Shares = Shares { restart: 0.5, turns: 0.3 };
 /// Traces show most damage at once.
 const TRACED: Shares = Shares { restart: 0.25, turns: 0.1 };
 
+/// The share of the branches that strike at their moment. In the others, a story begins there.
+const STRIKING: f64 = 0.75;
+/// The shares of the branches and of the stories that begin with a burst of operations.
+const BRANCH_BURSTS: f64 = 0.5;
+const STORY_BURSTS: f64 = 0.2;
+
 impl Episodes<'_> {
     /// Returns the faults, and the time at which the cluster should have recovered from the last one.
     pub fn draw(&self, rng: &mut Rng, moments: &mut Moments) -> (Vec<PlannedFault>, Duration) {
-        self.draw_for(self.has_trace, rng, moments)
+        self.draw_for(self.has_trace, rng, moments, &mut Vec::new())
     }
 
-    /// The same for a caller that knows whether the nodes have crash points. `draw` assumes that those with traces do.
+    /// The same for a caller that knows whether the nodes have crash points. `draw` assumes that those with traces do. The
+    /// `untried` kinds come first, and leave that list.
     pub(super) fn draw_for(
         &self,
         has_crash_points: bool,
         rng: &mut Rng,
         moments: &mut Moments,
+        untried: &mut Vec<&'static FaultKind>,
     ) -> (Vec<PlannedFault>, Duration) {
         let mut timeline = Timeline::new(self, rng);
+        timeline.untried.extend(untried.extract_if(.., |kind| self.kinds.contains(kind)));
         let mut now = timeline.time(0.3, 1.0);
         if timeline.rng.random_bool(WARMED) {
             now += Duration::from_millis(self.test.time_limit_ms) / 4;
         }
-        // Each episode can cause an election, and the trial has to be able to exceed their limit.
-        let least = self.test.elections_max.map_or(1, |most| 2 * most + 2);
-        let is_quiet = self.test.elections_max.is_some();
-        let Shares { restart, turns } = if self.has_trace { TRACED } else { UNTRACED };
         let at_events = if has_crash_points { AT_EVENTS_BESIDE_CRASH_POINTS } else { AT_EVENTS };
         let at_events =
             at_events * self.age.div_duration_f64(TIME_PER_KIND * self.kinds.len().max(1) as u32).clamp(0.2, 1.0);
-        for episode in 1.. {
-            timeline.begin_episode();
-            let may_strike = !is_quiet && timeline.rng.random_bool(at_events);
-            let struck = may_strike.then(|| timeline.strike(moments, now)).flatten();
-            now = struck.unwrap_or_else(|| timeline.story(now)) + timeline.time(0.3, 0.8);
-            if now >= Duration::from_millis(self.test.time_limit_ms) && episode >= least {
-                break;
-            }
+        let end = timeline.fill(now, at_events, moments);
+        untried.append(&mut timeline.untried);
+        (PlannedFault::sorted(timeline.faults), end)
+    }
+
+    /// The same for a trial that repeats another one with these faults up to a moment.
+    pub(super) fn branch(
+        &self,
+        rng: &mut Rng,
+        faults: &[PlannedFault],
+        moment: &Sighting,
+    ) -> (Vec<PlannedFault>, Duration) {
+        let mut timeline = Timeline::new(self, rng).after(beginning(faults, moment.time));
+        timeline.begin_episode();
+        let struck = timeline.rng.random_bool(STRIKING).then(|| timeline.strike_exactly(moment)).flatten();
+        // The faults of stories begin at whole milliseconds.
+        let next = Duration::from_millis(moment.time / 1_000_000 + 1);
+        if timeline.rng.random_bool(BRANCH_BURSTS) {
+            let length = timeline.time(0.01, 0.5);
+            timeline.burst(next, length);
         }
-        if !is_quiet && timeline.rng.random_bool(restart) {
-            now = timeline.restart_all(now);
-        }
-        // Turns show nothing new if each node answers reads with its own data.
-        if !is_quiet && !self.test.reads_at_any_node() && timeline.rng.random_bool(turns) {
-            now = timeline.take_turns(now);
-        }
-        (PlannedFault::sorted(timeline.faults), now)
+        let now = struck.map_or(next, |end| end + timeline.time(0.2, 2.0));
+        let end = timeline.fill(now, 0.0, &mut Moments::default());
+        (PlannedFault::sorted(timeline.faults), end)
     }
 }
 
 impl Timeline<'_> {
+    /// Adds episodes from this time on, with this share of strikes, and the last faults. Returns their end.
+    fn fill(&mut self, mut now: Duration, at_events: f64, moments: &mut Moments) -> Duration {
+        let test = self.inputs.test;
+        // Each episode can cause an election, and the trial has to be able to exceed their limit.
+        let least = test.elections_max.map_or(1, |most| 2 * most + 2);
+        let is_quiet = test.elections_max.is_some();
+        let Shares { restart, turns } = if self.inputs.has_trace { TRACED } else { UNTRACED };
+        for episode in 1.. {
+            self.begin_episode();
+            let may_strike = !is_quiet && self.untried.is_empty() && self.rng.random_bool(at_events);
+            let struck = may_strike.then(|| self.strike(moments, now)).flatten();
+            now = struck.unwrap_or_else(|| self.story(now)) + self.time(0.3, 0.8);
+            if now >= Duration::from_millis(test.time_limit_ms) && episode >= least {
+                break;
+            }
+        }
+        if !is_quiet && self.rng.random_bool(restart) {
+            now = self.restart_all(now);
+        }
+        // Turns show nothing new if each node answers reads with its own data.
+        if !is_quiet && !test.reads_at_any_node() && self.untried.is_empty() && self.rng.random_bool(turns) {
+            now = self.take_turns(now);
+        }
+        now
+    }
+
     /// Adds the faults of a story that begins at this time, and returns its end.
     fn story(&mut self, begin: Duration) -> Duration {
         let is_quiet = self.inputs.test.elections_max.is_some();
         let steps = STORIES.choose_weighted(self.rng, |(_, weight)| *weight).map_or(QUIET, |(steps, _)| steps);
-        let is_long = !is_quiet && self.inputs.tests_availability && self.rng.random_bool(LONG_SHARE);
+        let is_new = !self.untried.is_empty();
+        let is_long = !is_quiet && !is_new && self.inputs.tests_availability && self.rng.random_bool(LONG_SHARE);
         let long = std::slice::from_ref(LONG.choose(self.rng).expect("there are long faults"));
         let steps = if is_quiet {
             QUIET
+        } else if is_new {
+            MIXED
         } else if is_long {
             long
         } else {
             steps
         };
-        let is_plain = is_quiet || is_long || steps[0].0 == Purpose::Lag;
+        let is_plain = is_quiet || is_new || is_long || steps[0].0 == Purpose::Lag;
         let slowing = if is_plain { 0 } else { *SLOWING.choose(self.rng).expect("there are numbers") };
         let faults: Vec<_> = steps.iter().map(|Step(purpose, groups, _)| self.draw(*purpose, groups)).collect();
         let power = faults.iter().flatten().find(|fault| fault.kind.needs == Need::Power);
-        let power = power.filter(|_| !is_long && self.rng.random_bool(UNSYNCED));
+        let power = power.filter(|_| !is_long && !is_new && self.rng.random_bool(UNSYNCED));
         let mut slow = Vec::from_iter(power.and_then(|power| self.slow_disks(&power.nodes)));
         for _ in slow.len()..slowing {
             slow.extend(self.draw(Purpose::Slowing, SLOW));
@@ -119,6 +162,10 @@ impl Timeline<'_> {
             false if self.rng.random_bool(steps[0].0.brief()) && !is_quiet => self.time(0.1, 1.0),
             false => multiple(self.rng, election, 1.1, 3.0),
         };
+        if !is_plain && self.rng.random_bool(STORY_BURSTS) {
+            let length = self.time(0.2, 1.5);
+            self.burst(first, length);
+        }
         let mut end = first;
         for (position, (Step(purpose, _, starts), fault)) in steps.iter().zip(faults).enumerate() {
             let Some(fault) = fault else { continue };
@@ -170,10 +217,14 @@ mod tests {
 
     fn drawn(test: &Test, seed: u64, moments: &mut Moments) -> (Vec<PlannedFault>, Duration) {
         let kinds: Vec<_> = usual_families().flat_map(|family| family.kinds).copied().collect();
+        episodes(test, &kinds).draw(&mut seed::rng(seed, "episodes"), moments)
+    }
+
+    fn episodes<'a>(test: &'a Test, kinds: &'a [&'static FaultKind]) -> Episodes<'a> {
         let (fail_over, start) = (Duration::from_millis(300), Duration::from_millis(100));
-        let episodes = Episodes {
+        Episodes {
             test,
-            kinds: &kinds,
+            kinds,
             fail_over,
             start,
             tests_availability: true,
@@ -181,8 +232,7 @@ mod tests {
             age: Duration::MAX,
             names_leader: true,
             has_trace: false,
-        };
-        episodes.draw(&mut seed::rng(seed, "episodes"), moments)
+        }
     }
 
     fn test() -> Test {
@@ -254,6 +304,18 @@ mod tests {
             }
         }
         assert_eq!(tried.len(), 3 * 6, "{tried:?}");
+    }
+
+    #[test]
+    fn each_kind_comes_once_before_any_comes_again() {
+        let test = Test { time_limit_ms: 100_000, ..test() };
+        let kinds = Vec::from_iter(usual_families().flat_map(|family| family.kinds).copied());
+        for seed in 0..20 {
+            let (mut untried, mut rng) = (kinds.clone(), seed::rng(seed, "episodes"));
+            let faults = episodes(&test, &kinds).draw_for(false, &mut rng, &mut table(&EVENTS), &mut untried).0;
+            let first = faults[..kinds.len().next_multiple_of(MIXED.len())].iter().map(|fault| fault.kind.name);
+            assert_eq!((BTreeSet::from_iter(first).len(), untried.len()), (kinds.len(), 0));
+        }
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use super::{
     Attempt, Case, Observed, Reduction, Search,
+    certainty::Halving,
     saved::{self, trial},
 };
 use crate::{exit::Failure, nemesis::Round, series::Proposal, test::Test};
@@ -80,7 +81,8 @@ impl Search<'_> {
         if !observed.symptom.is_safety() {
             return self.save_test((number, position), &test, (&round, 1));
         }
-        let reduction = Reduction::new(&round, observed.time);
+        let mut reduction = Reduction::new(&round, observed.time);
+        reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
         if position == 0 {
             self.shrinking.insert(number, Shrinking { test, reduction });
@@ -116,9 +118,13 @@ impl Search<'_> {
             // The replays need their time after the last candidate.
             let has_time =
                 |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= self.left();
-            let attempt = reduction.next(self.is_share_spent())?;
+            let attempt = reduction.next(self.is_share_spent() && (reduction.is_shrunk() || !reduction.is_exact))?;
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
-            let trial = trial(test, &attempt.round, attempt.rounds);
+            let mut trial = trial(test, &attempt.round, attempt.rounds);
+            // With the same seed, a simulation stays the same up to the first fault that it lacks.
+            if !reduction.is_exact {
+                trial.test.seed = self.next_seed();
+            }
             (self.cost(&trial.test) <= self.left()).then_some((finding.number, attempt, trial))
         });
         let (number, attempt, trial) = attempts.min_by_key(|(number, ..)| self.shrinking[number].reduction.begun())?;
@@ -151,6 +157,10 @@ impl Search<'_> {
             self.say(&line);
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        if is_replay && shrinking.test.is_cued() && reduction.replays.shown > 0 {
+            let folder = self.folder_of(number, 0);
+            self.halvings.insert(number, Halving::new(first.identity.to_string(), self.recorded(&folder)?));
+        }
         self.shrinking.insert(number, shrinking);
         self.join(number)?;
         self.save()?;
@@ -178,6 +188,7 @@ impl Search<'_> {
         for (gone, kept) in saved::join(&mut self.state, &self.folder, number)? {
             self.say(&format!("finding {gone} is the same as finding {kept}"));
             self.shrinking.remove(&gone);
+            self.halvings.remove(&gone);
         }
         Ok(())
     }

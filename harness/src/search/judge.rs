@@ -14,7 +14,7 @@ use crate::{
     shrink::Symptom,
     store::{RunDir, read_json},
 };
-use std::{fs, path::Path, time::Duration};
+use std::{fs, path::Path, rc::Rc, time::Duration};
 
 /// The time after which the statistics are saved again.
 const SAVING: Duration = Duration::from_secs(2);
@@ -22,7 +22,7 @@ const SAVING: Duration = Duration::from_secs(2);
 impl Search<'_> {
     /// Counts a trial, keeps its run where that is needed, and deletes the rest.
     pub(super) fn end_trial(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome) -> Result<End, Failure> {
-        let (is_drawn, out) = (matches!(task, Task::Explore { .. }), &proposal.test.out);
+        let (is_drawn, out) = (task.is_drawn(), &proposal.test.out);
         let run = saved::run_in(out);
         let end = self.judge(task, proposal, outcome, run.as_deref().unwrap_or(out))?;
         self.state.count(&end, is_drawn);
@@ -45,7 +45,11 @@ impl Search<'_> {
         let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
         let has_crash = violations.iter().any(Observed::is_crash);
-        self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty(), has_crash);
+        self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty());
+        // The last lines of a node that has crashed would lead later trials to the same crash.
+        if !has_crash {
+            self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty());
+        }
         self.add_findings(&violations, &mut shown);
         let has_missed = outcome.results.iter().any(|results| {
             results.obstacles.not_recovered.is_some() || Symptom::all(results).iter().any(|(it, _)| !it.is_safety())
@@ -65,6 +69,12 @@ impl Search<'_> {
             }
             Task::Attempt(number, attempt) if !self.is_ended() => {
                 self.end_attempt((number, attempt), violations, run)?
+            }
+            Task::Continuation(number) => {
+                let is_judged =
+                    outcome.results.is_some() && shown.obstacle.as_ref().is_none_or(|it| it.0 == Undecided::Nothing);
+                let others = self.end_continuation(number, violations, is_judged)?;
+                self.note(others, run)?;
             }
             Task::Replay { number, .. } => {
                 self.note(violations, run)?;
@@ -104,27 +114,48 @@ impl Search<'_> {
         self.write_test(&folder, reason, test, (&round, 1))
     }
 
-    /// Adds a trial to the statistics, and its events to the table of moments.
-    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool, has_crash: bool) {
+    /// Adds a trial to the statistics.
+    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool) {
         let (now_s, state) = (self.now_s(), &mut self.state);
         state.workloads_s += outcome.duration as f64 / 1e9;
         if let Some(variant) = &proposal.test.variant {
             let tally = state.variants.entry(variant.clone()).or_default();
             (tally.tried, tally.worked) = (tally.tried + 1, tally.worked + u64::from(is_judged));
         }
-        let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
-        if let Some(profile) = &mut state.profile {
+        let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
+        if let Some(profile) = state.profile.as_mut().filter(|_| !proposal.test.deterministic) {
             profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
         }
         state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
-        // The last lines of a node that has crashed would lead later trials to the same crash.
-        if has_crash {
-            return;
+        for kind in proposal.faults.iter().map(|fault| fault.kind) {
+            self.untried.retain(|other| *other != kind);
+            self.untried.extend(state.coverage.needs_try(kind).then_some(kind));
         }
+    }
+
+    /// Adds the events of a trial to the table of moments. Branches may begin at those of a clean one.
+    fn note_moments(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome, is_clean: bool) {
+        let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
+        let (now_s, state) = (self.now_s(), &mut self.state);
         // A cluster that never served has noted no events.
-        let sightings: Vec<Sighting> = read_json(&RunDir::new(run).events()).unwrap_or_default();
+        let mut sightings: Vec<Sighting> = read_json(&RunDir::new(run).events()).unwrap_or_default();
+        let moments = &mut state.coverage.moments;
+        let mut plan = proposal.faults.clone();
+        if let Task::Branch(point) = task {
+            let Sighting { time, event, .. } = &point.sighting;
+            moments.0.entry(event.clone()).and_modify(|row| (row.tried, row.hit) = (row.tried + 1, row.hit + 1));
+            // The origin has counted the events and the strikes before that.
+            sightings.retain(|sighting| sighting.time > *time);
+            plan.iter_mut().for_each(|fault| fault.when.clear());
+        }
         let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
-        let trial = Seen { plan: &proposal.faults, faults: &results.faults, nodes: proposal.test.nodes, recovery };
-        state.coverage.moments.add(&sightings, &trial, now_s);
+        let trial = Seen { plan: &plan, faults: &results.faults, nodes: proposal.test.nodes, recovery };
+        moments.add(&sightings, &trial, now_s);
+        if is_clean && task.is_drawn() && proposal.test.is_cued() {
+            // A branch lacks the end of its origin, and all that followed.
+            let end = proposal.test.time_limit_ms * 1_000_000;
+            let known = sightings.iter().filter(|it| it.time < end && moments.0.contains_key(&it.event));
+            self.branches.add(&Rc::new((proposal.clone(), task.is_bearable())), known, &trial);
+        }
     }
 }

@@ -4,6 +4,7 @@ use super::{
     Search,
     account::End,
     saved,
+    space::SIMULATED_RATE_MAX,
     trials::{SLOWER_MAX, Task},
 };
 use crate::{
@@ -32,6 +33,9 @@ pub struct Measurements {
     /// Whether the messages of the nodes have shown their leader.
     #[serde(default)]
     pub shows_leader: bool,
+    /// Whether the trials were deterministic.
+    #[serde(default)]
+    pub is_simulated: bool,
     /// The time from the restart of a node to its first answer.
     #[serde(default)]
     pub restart: Option<Span>,
@@ -44,7 +48,9 @@ pub struct Measurements {
 impl fmt::Display for Measurements {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (overhead, rate) = (duration_of(self.overhead.0), count(self.greatest_rate as u64));
-        write!(f, "a cluster starts and ends in {overhead}, and has served {rate} operations a second; ")?;
+        if !self.is_simulated {
+            write!(f, "a cluster starts and ends in {overhead}, and has served {rate} operations a second; ")?;
+        }
         match (self.is_measured, duration_of(self.fail_over.0)) {
             (true, time) => write!(f, "a fail-over took about {time}")?,
             (false, time) => {
@@ -56,7 +62,10 @@ impl fmt::Display for Measurements {
 }
 
 /// The speed of the system in one trial.
+#[derive(Clone, Copy)]
 pub(super) struct Measured {
+    /// The real time for a second of the workload.
+    slowness: f64,
     overhead: Duration,
     /// The longest time without a success.
     longest_gap: Duration,
@@ -89,7 +98,8 @@ impl Measured {
         let restart = restarts.map(|(_, ms)| Duration::from_millis(*ms)).max();
         let overhead = took.saturating_sub(Duration::from_nanos(outcome.duration));
         let shows_leader = outcome.results.iter().filter_map(|it| it.checkers.get(raft_messages::NAME)).any(is_judged);
-        Measured { shows_leader, overhead, longest_gap, restart, has_resumed, rate: rate_of(outcome) }
+        let slowness = took.as_secs_f64() / (outcome.duration as f64 / 1e9).max(1.0);
+        Measured { slowness, shows_leader, overhead, longest_gap, restart, has_resumed, rate: rate_of(outcome) }
     }
 }
 
@@ -99,9 +109,19 @@ impl Search<'_> {
     pub(super) fn learn(&mut self, series: &mut Series) -> Result<Option<Measurements>, Failure> {
         let space = self.variants.first();
         let trial = space.fail_over_trial(self.next_seed())?;
-        let Some(first) = self.measure(series, trial, true)? else { return Ok(None) };
-        let trial = space.rate_trial(self.next_seed())?;
-        let Some(second) = self.measure(series, trial, false)? else { return Ok(None) };
+        let first = match self.measured.take() {
+            None => self.measure(series, trial, true)?,
+            probed => probed,
+        };
+        let Some(first) = first else { return Ok(None) };
+        // Computing takes no virtual time, so a simulation has no greatest rate.
+        let second = if self.is_simulating() {
+            self.slowness = first.slowness;
+            Some(Measured { rate: SIMULATED_RATE_MAX, overhead: Duration::ZERO, ..first })
+        } else {
+            self.measure(series, space.rate_trial(self.next_seed())?, false)?
+        };
+        let Some(second) = second else { return Ok(None) };
         let limit = space.usual.fail_over();
         // Without a gap, the kill has hit no leader.
         let gap = Some(first.longest_gap).filter(|gap| *gap > limit / 25);
@@ -113,6 +133,7 @@ impl Search<'_> {
             fail_over: in_ms(fail_over),
             is_measured: space.measures_fail_over() && first.has_resumed && gap == Some(fail_over),
             shows_leader: first.shows_leader || second.shows_leader,
+            is_simulated: self.is_simulating(),
             restart: first.restart.map(Span),
             greatest_rate: second.rate.max(first.rate),
             jobs: series.jobs.unwrap_or(1),

@@ -7,6 +7,8 @@
 
 mod accepted;
 mod account;
+mod branches;
+mod certainty;
 mod controls;
 mod coverage;
 mod earlier;
@@ -38,6 +40,8 @@ mod timeline;
 #[allow(clippy::disallowed_methods)]
 mod trials;
 mod variants;
+#[allow(clippy::disallowed_methods)]
+mod worlds;
 
 pub use crate::nemesis::Purpose;
 pub use accepted::Accepted;
@@ -60,6 +64,7 @@ pub use space::Space;
 pub use state::State;
 pub use timeline::Episodes;
 pub use variants::Variants;
+pub use worlds::SIMULATING_MIN;
 
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use std::time::Duration;

@@ -5,11 +5,15 @@ use super::Rng;
 use crate::{
     history::{Fault, Processes},
     nemesis::{EPISODE, Event, PlannedFault, ScheduledFault, Sighting, Wait},
+    shrink::cut::cause_of,
     span::Span,
 };
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The greatest number of events in the table, and of contexts for each.
 const EVENTS_MAX: usize = 1000;
@@ -69,6 +73,16 @@ pub struct Seen<'a> {
     pub recovery: Duration,
 }
 
+/// Returns the weight of the sort of an event. Messages mark the steps of the protocol, and file operations those that last.
+pub(super) fn sort(event: &Event) -> u32 {
+    match event {
+        Event::Message(_) => 12,
+        Event::File(_) => 6,
+        Event::Line(_) | Event::Assertion(_) => 3,
+        Event::Role(_) | Event::Start => 1,
+    }
+}
+
 impl Moments {
     /// Adds the events of a trial that has ended at `now_s`, and counts its faults that have begun at an event.
     pub fn add(&mut self, sightings: &[Sighting], trial: &Seen<'_>, now_s: f64) {
@@ -89,13 +103,6 @@ impl Moments {
     /// Chooses the least tried event of a random sort, and its least tried context. Of equal events, the rarest comes
     /// first. Returns them with the number of earlier tries of the event.
     pub(super) fn take(&mut self, rng: &mut Rng) -> Option<(Event, Context, u64)> {
-        // Messages mark the steps of the protocol. Only file operations can be hit exactly.
-        let sort = |event: &Event| match event {
-            Event::Message(_) => 12,
-            Event::File(_) => 6,
-            Event::Line(_) | Event::Assertion(_) => 3,
-            Event::Role(_) | Event::Start => 1,
-        };
         let sorts: Vec<u32> =
             [12, 6, 3, 1].into_iter().filter(|it| self.0.keys().any(|event| sort(event) == *it)).collect();
         let chosen = *sorts.choose_weighted(rng, |weight| *weight).ok()?;
@@ -154,15 +161,27 @@ impl Seen<'_> {
         self.faults.iter().filter_map(|fault| Some((self.plan.iter().find(|planned| planned.id == fault.id)?, fault)))
     }
 
+    /// Returns the faults that are in force at a time, or were shortly before.
+    fn near(&self, time: u64) -> impl Iterator<Item = (&PlannedFault, &Fault)> {
+        self.pairs().filter(move |(_, fault)| {
+            fault.started.is_some_and(|started| started <= time)
+                && fault.healed.is_none_or(|healed| time <= healed + self.recovery.as_nanos() as u64)
+        })
+    }
+
+    /// Returns a text that differs between sightings whose nodes had other roles, or other faults around them.
+    pub(super) fn situation(&self, Sighting { time, node, leads, .. }: &Sighting) -> String {
+        let faults = self.near(*time).map(|(planned, fault)| {
+            (cause_of(planned), fault.nodes.contains(node), fault.healed.is_some_and(|healed| healed <= *time))
+        });
+        format!("{leads} {:?}", BTreeSet::from_iter(faults))
+    }
+
     /// Returns the context of a sighting, with its name.
     fn context(&self, Sighting { time, node, leads, .. }: &Sighting) -> (String, Context) {
-        let is_near = |(_, fault): &(&PlannedFault, &Fault)| {
-            fault.started.is_some_and(|started| started <= *time)
-                && fault.healed.is_none_or(|healed| *time <= healed + self.recovery.as_nanos() as u64)
-        };
         let rank =
             |(_, fault): &(_, &Fault)| (fault.nodes_down.contains(node), fault.nodes.contains(node), fault.started);
-        let Some((planned, fault)) = self.pairs().filter(is_near).max_by_key(rank) else {
+        let Some((planned, fault)) = self.near(*time).max_by_key(rank) else {
             let (name, node) = if *leads { (AT_LEADER, "n1") } else { (AT_FOLLOWER, "n2") };
             return (name.to_owned(), Context { seen: 1, node: Some(node.to_owned()), ..Context::default() });
         };

@@ -103,8 +103,17 @@ impl Search<'_> {
     pub(super) fn next_replay(&self) -> Option<Replay> {
         let waiting = self.replays.iter().filter(|(_, replays)| !replays.is_running);
         let replays = waiting.filter_map(|(number, Replays { test, rounds, shown, .. })| {
-            let trial = trial(test, rounds.last()?, 1);
-            (self.cost(&trial.test) <= self.left()).then_some(Replay { number: *number, trial, is_alone: *shown > 0 })
+            let mut trial = trial(test, rounds.last()?, 1);
+            // An outage may be the chance of one seed. A cluster that stays broken for a longer time is none.
+            let is_lasting = self.state.doubts.iter().any(|doubt| doubt.number == *number && doubt.is_after_load);
+            if !(test.deterministic && is_lasting) {
+                trial.test.seed = self.next_seed();
+            }
+            (self.cost(&trial.test) <= self.left()).then_some(Replay {
+                number: *number,
+                trial,
+                is_alone: *shown > 0 && !test.deterministic,
+            })
         });
         replays.min_by_key(|replay| !replay.is_alone).filter(|_| !(self.has_finding() && self.is_share_spent()))
     }

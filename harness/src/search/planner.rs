@@ -37,4 +37,5 @@ pub struct Settings {
     /// The least and the greatest timeout.
     pub election_timeout_ms: Option<(u64, u64)>,
     pub snapshot_bytes: Option<u64>,
+    pub value_bytes: Option<u64>,
 }

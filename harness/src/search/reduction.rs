@@ -47,6 +47,10 @@ pub struct Reduction {
     retried: BTreeSet<Vec<u64>>,
     running: u32,
     replays_begun: u32,
+    /// Whether the trials are deterministic. One replay is then enough, and says nothing about other seeds.
+    pub(super) is_exact: bool,
+    /// The attempt whose run shows the finding, with the faults after its violation.
+    shown_by: Attempt,
 }
 
 impl Reduction {
@@ -56,15 +60,30 @@ impl Reduction {
         let round = keeping(trial, |position| seen_ns.is_none_or(|seen| starts[position] <= seen));
         let (tried, ended, retried, replays) = Default::default();
         let best = Attempt { round, rounds: 1, is_replay: false };
-        Reduction { best, replays, trial: trial.clone(), tried, ended, retried, running: 0, replays_begun: 0 }
+        let shown_by = Attempt { round: trial.clone(), ..best };
+        Reduction {
+            is_exact: false,
+            shown_by,
+            best,
+            replays,
+            trial: trial.clone(),
+            tried,
+            ended,
+            retried,
+            running: 0,
+            replays_begun: 0,
+        }
     }
 
     /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more candidates are tried.
     pub fn next(&self, is_late: bool) -> Option<Attempt> {
-        let first = self.candidate().filter(|_| self.tried.len() < CANDIDATES_MAX);
+        let first = self.candidate().filter(|_| self.tried.len() < CANDIDATES_MAX).or_else(|| self.missing());
         let first = first.map(|round| Attempt { rounds: self.first_rounds(&round), round, is_replay: false });
         match first.or_else(|| self.retry()).filter(|_| !is_late && self.replays_begun == 0) {
             Some(attempt) if self.running < RUNNING_MAX => Some(attempt),
+            None if self.is_exact => {
+                (self.replays_begun + self.running == 0).then(|| Attempt { is_replay: true, ..self.shown_by.clone() })
+            }
             None if self.replays_begun < REPLAYS && self.running == self.replays_begun - self.replays.trials => {
                 Some(Attempt { is_replay: true, ..self.best.clone() })
             }
@@ -97,7 +116,7 @@ impl Reduction {
         let is_part = causes(&attempt.round.faults).is_subset(&causes(&self.best.round.faults));
         let is_better = has_shown && is_part && size(&attempt.round) < size(&self.best.round);
         if is_better {
-            self.best = attempt;
+            (self.shown_by, self.best) = (attempt.clone(), attempt);
         }
         is_better
     }
@@ -110,7 +129,7 @@ impl Reduction {
 
     /// Returns the number of rounds that the saved test needs, at the lowest rate that fits the replays so far.
     pub fn rounds_to_save(&self) -> u32 {
-        let chance = self.replays.interval().0.max(1e-3);
+        let chance = if self.is_exact { 0.0 } else { self.replays.interval().0 }.max(1e-3);
         let rounds = self.best.rounds * (MISS.ln() / (1.0 - chance).ln()).ceil() as u32;
         rounds.min(SAVED_MAX.div_duration_f64(self.best.round.length) as u32).max(self.best.rounds)
     }
@@ -145,6 +164,12 @@ impl Reduction {
         rest.into_iter().chain(parts).find(|round| !self.tried.contains(&key(round)))
     }
 
+    /// Returns an untried candidate without which a deterministic finding does not count as shrunk.
+    fn missing(&self) -> Option<Round> {
+        let mut rounds = without_one(&self.best.round.faults).map(|cut| self.applied(&cut));
+        rounds.find(|round| self.is_exact && !self.tried.contains(&key(round)))
+    }
+
     fn applied(&self, cut: &Cut) -> Round {
         keeping(&self.best.round, |position| cut.kept.contains(&position))
     }
@@ -170,9 +195,10 @@ fn key(round: &Round) -> Vec<u64> {
 /// Returns a round with some of the faults, and without the time of the episodes that have none left.
 fn keeping(round: &Round, is_kept: impl Fn(usize) -> bool) -> Round {
     let (episodes, starts) = (episodes(&round.faults), earliest(&round.faults));
+    // A fault that took the exact time of a strike would hit its event by chance, and only with this seed.
     let start_of = |episode| {
         let first = episodes.iter().position(|it| *it == episode);
-        first.map_or(round.length, |first| Duration::from_nanos(starts[first]).min(round.length))
+        first.map_or(round.length, |first| Duration::from_millis(starts[first] / 1_000_000).min(round.length))
     };
     let is_left = |episode| (0..episodes.len()).any(|position| episodes[position] == episode && is_kept(position));
     let saved_before = |episode| -> Duration {

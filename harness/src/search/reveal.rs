@@ -8,6 +8,9 @@ use std::time::Duration;
 
 /// The share of the turns that outlast the time that a fail-over may take, so that a node that is stuck shows as an outage.
 const LONG: f64 = 0.2;
+/// The share of the restarts around which all disks or links are slow. Requests then arrive in the middle of the steps with
+/// which nodes save and restore their state.
+const SLOW: f64 = 0.6;
 
 impl Timeline<'_> {
     /// Adds a restart of all nodes at this time, and returns its end.
@@ -17,8 +20,13 @@ impl Timeline<'_> {
             return begin;
         };
         let length = self.time(0.1, 0.3);
-        self.add(fault, begin, length);
-        begin + length + self.inputs.start + 2 * self.inputs.fail_over
+        let nodes = self.nodes.clone();
+        let slow = self.rng.random_bool(SLOW).then(|| self.brief_delay(&nodes)).flatten();
+        let start = begin + if slow.is_some() { self.inputs.fail_over / 2 } else { Duration::ZERO };
+        self.add(fault, start, length);
+        let end = start + length + self.inputs.start + 2 * self.inputs.fail_over;
+        slow.map(|slow| self.add(slow, begin, end - begin));
+        end
     }
 
     /// Adds turns in which each node is a part of a smallest majority, and leads if the system can hand over. Returns the

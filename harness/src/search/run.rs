@@ -2,6 +2,8 @@
 
 use super::{
     Accepted, State, Variants,
+    branches::Branches,
+    certainty::Halving,
     controls::Control,
     findings::Shrinking,
     learning::Measured,
@@ -12,6 +14,8 @@ use super::{
 };
 use crate::{
     exit::{Exit, Failure},
+    nemesis::FaultKind,
+    parallel::threads,
     series::{Headroom, Keep, Proposal, Series},
     test::Test,
 };
@@ -44,12 +48,16 @@ pub struct Search<'a> {
     /// The number of trials at a time, if the user has chosen it.
     pub(super) jobs: Option<usize>,
     pub(super) variants: &'a Variants,
+    /// The deterministic form of the variants, if the search may choose it.
+    pub(super) simulated: Option<&'a Variants>,
     pub(super) accepted: Accepted,
     pub state: State,
     pub folder: PathBuf,
     _lock: File,
     start: Instant,
     pub(super) budget: Duration,
+    /// The time for real trials, which the budget lacks while the trials are deterministic.
+    pub(super) reserved: Duration,
     /// The time of the searches that this one continues, in seconds.
     earlier_s: f64,
     /// The time that replays and shrinking have taken of the whole machine.
@@ -57,16 +65,20 @@ pub struct Search<'a> {
     /// The share of the jobs that run trials at present. It falls while the machine is too busy.
     pub(super) width: f64,
     pub(super) headroom: Headroom,
-    /// The factor by which the last simulations were slower than their virtual time, and at least 1.
+    /// The real time that the last simulations took for a second of their workloads.
     pub(super) slowness: f64,
-    /// The trials that run, by their seed, each with the time of its start.
-    pub(super) running: BTreeMap<u64, (Instant, Task)>,
+    /// The trials that run, by their folder, each with the time of its start.
+    pub(super) running: BTreeMap<PathBuf, (Instant, Task)>,
     /// The next trial that measures the system, and the result of the last one.
     pub(super) planned: Option<(Proposal, Task)>,
     pub(super) measured: Option<Measured>,
     pub(super) last_line: Instant,
     /// The findings by their numbers.
     pub(super) shrinking: BTreeMap<u32, Shrinking>,
+    pub(super) halvings: BTreeMap<u32, Halving>,
+    pub(super) branches: Branches,
+    /// The kinds of faults that the next trials draw before any other.
+    pub(super) untried: Vec<&'static FaultKind>,
     /// The doubts by their numbers.
     pub(super) replays: BTreeMap<u32, Replays>,
     /// The controls that have begun, or did not fit into the budget.
@@ -98,14 +110,16 @@ impl<'a> Search<'a> {
             listener,
             jobs,
             variants,
+            simulated: None,
             accepted,
             earlier_s: state.spent_s,
             state,
             folder,
             start: Instant::now(),
             budget,
+            reserved: Duration::ZERO,
             refining: Duration::ZERO,
-            width: if jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST },
+            width: 1.0,
             headroom: Headroom::default(),
             slowness: 1.0,
             running: BTreeMap::new(),
@@ -113,6 +127,9 @@ impl<'a> Search<'a> {
             measured: None,
             last_line: Instant::now(),
             shrinking: BTreeMap::new(),
+            halvings: BTreeMap::new(),
+            branches: Branches::default(),
+            untried: Vec::new(),
             replays: BTreeMap::new(),
             tried_controls: Vec::new(),
             drawn: 0,
@@ -128,11 +145,10 @@ impl<'a> Search<'a> {
     /// # Errors
     /// If a trial cannot be planned, or a file cannot be written.
     pub fn run(&mut self, series: &mut Series) -> Result<(), Failure> {
-        (series.keep, series.jobs, series.is_verbose) = (Keep::All, self.jobs, false);
+        (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
         self.state.is_finished = false;
         self.state.requires_assertions = self.variants.first().usual.requires_assertions;
-        self.list_choices();
         let _absent = fs::remove_dir_all(self.trials_folder());
         let searched = self.go(series);
         let _absent = fs::remove_dir_all(self.trials_folder());
@@ -157,10 +173,24 @@ impl<'a> Search<'a> {
             space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
         }
         self.variants.left_out.iter().for_each(|(name, _)| _ = state.variants.entry(name.clone()).or_default());
+        self.untried.clone_from(&self.variants.first().kinds);
+        self.untried.retain(|kind| state.coverage.needs_try(kind));
     }
 
     fn go(&mut self, series: &mut Series) -> Result<(), Failure> {
         self.take_up()?;
+        self.search_worlds(series)?;
+        self.state.is_finished = !self.listener.is_interrupted();
+        self.save()
+    }
+
+    /// Measures the system in the world of the present variants, and runs trials there until the budget is spent.
+    pub(super) fn explore(&mut self, series: &mut Series) -> Result<(), Failure> {
+        self.list_choices();
+        series.jobs = self.jobs.or(self.is_simulating().then(|| threads().min(JOBS_MAX)));
+        self.width = if series.jobs.is_some() { 1.0 } else { trials::WIDTH_FIRST };
+        let is_simulated = self.is_simulating();
+        let of_other_world = self.state.profile.take_if(|profile| profile.is_simulated != is_simulated);
         if self.state.profile.is_none() {
             self.state.profile = self.learn(series)?;
         }
@@ -175,8 +205,8 @@ impl<'a> Search<'a> {
         let has_run_out = self.drawn == 0 && !self.is_ended();
         let needed = learning + self.cheapest.unwrap_or(self.variants.shortest_trial() + learning / 2);
         self.state.needed = has_run_out.then(|| whole_seconds(needed.max(self.budget + Duration::from_secs(1))));
-        self.state.is_finished = !self.listener.is_interrupted();
-        self.save()
+        (self.state.profile, self.measured) = (self.state.profile.take().or(of_other_world), None);
+        Ok(())
     }
 
     /// Goes on with the findings and the doubts that an earlier search has left unfinished.
@@ -217,8 +247,11 @@ impl<'a> Search<'a> {
 
     /// Returns the time that a run of this test takes.
     pub(super) fn cost(&self, test: &Test) -> Duration {
+        if test.deterministic {
+            return Duration::from_millis(test.time_limit_ms).mul_f64(self.slowness);
+        }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
-        Duration::from_millis(test.time_limit_ms).mul_f64(self.slowness) + overhead + self.vain_recovery(test)
+        Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
     }
 
     pub(super) fn trials_folder(&self) -> PathBuf {

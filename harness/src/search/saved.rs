@@ -96,7 +96,9 @@ pub fn join(state: &mut State, search: &Path, number: u32) -> Result<Vec<(u32, u
 pub fn trial(test: &Test, round: &Round, rounds: u32) -> Proposal {
     let nemesis = PlannedFault::families(&round.faults);
     let time_limit_ms = (round.length * rounds).as_millis() as u64;
-    Proposal::new("trial", (Test { nemesis, time_limit_ms, fail_fast: true, ..test.clone() }, round.repeated(rounds)))
+    // A simulation would not begin as before with other checks.
+    let fail_fast = test.fail_fast || !test.deterministic;
+    Proposal::new("trial", (Test { nemesis, time_limit_ms, fail_fast, ..test.clone() }, round.repeated(rounds)))
 }
 
 impl State {
@@ -115,7 +117,7 @@ impl Search<'_> {
         test: &Test,
         rounds: (&Round, u32),
     ) -> Result<(), Failure> {
-        let test = trial(test, rounds.0, rounds.1).test;
+        let test = Test { fail_fast: true, ..trial(test, rounds.0, rounds.1).test };
         let text = self.variants.first().planner.test_file(head, &test, rounds).map_err(Failure::trouble)?;
         fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))
     }

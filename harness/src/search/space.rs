@@ -1,17 +1,19 @@
 //! Draws the trials for one variant of a system. A search never varies an option that the user has given, or that the
 //! variant sets.
 
-use super::{Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, cause, multiple};
+use super::{
+    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, branches::Point, cause, multiple, saved,
+};
 use crate::{
     disk,
     exit::Failure,
     history::Processes,
-    nemesis::{self, Family, FaultKind, Need, PlannedFault, suitable},
+    nemesis::{self, FAMILIES, Family, FaultKind, Need, PlannedFault, Round, suitable},
     seed,
     series::Proposal,
     shrink::cut::beginning_before,
     system::{NodePart, Profile, System},
-    test::{ANY_READS, Equipment, Test},
+    test::{ANY_READS, Equipment, Test, VALUE_BYTES},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::{fs::OpenOptions, sync::Arc, time::Duration};
@@ -33,7 +35,16 @@ const LEARNING: Duration = Duration::from_secs(1);
 const LONG: Duration = Duration::from_secs(12);
 /// The share of a time limit that the user has chosen in which episodes begin. The rest is for the last faults.
 const EPISODES_SHARE: f64 = 0.7;
-const SIMULATED_RATE_MAX: f64 = 400.0;
+pub(super) const SIMULATED_RATE_MAX: f64 = 200.0;
+/// The length of a deterministic trial in fail-overs, and the share of that for which a branch goes on after its moment.
+const SIMULATED_FAIL_OVERS: u32 = 8;
+const BRANCH_SHARE: f64 = 0.3;
+/// The share of the trials of registers that write long values, and the least length up to which they do.
+const LONG_VALUES: f64 = 0.3;
+const VALUE_BYTES_MIN: f64 = 256.0;
+/// The greatest product of that length and the rate, and the greatest length under which a system has to stay available.
+const VALUE_BYTES_PER_SECOND: f64 = 16e6;
+const BEARABLE_VALUE_BYTES: u64 = 4096;
 /// The greatest `--max-elections`. A trial has two episodes for each election.
 const ELECTIONS_MAX: u64 = 1000;
 /// The settings that episodes cannot follow.
@@ -65,7 +76,8 @@ impl Space {
         if workloads.is_empty() {
             return Err(format!("{} lacks operations for each workload", usual.system));
         }
-        let kinds = kinds(&usual, &*system, !planner.is_free("nemesis"))?;
+        let mut kinds = kinds(&usual, &*system, !planner.is_free("nemesis"))?;
+        kinds.retain(|kind| kind.needs != Need::Rate || planner.is_free("rate") || !planner.is_free("nemesis"));
         Ok(Space { profile: Profile::of(&*system, &usual), planner, usual, system, workloads, kinds })
     }
 
@@ -101,15 +113,18 @@ impl Space {
         self.at_least(LENGTH_MIN).max(self.usual.fail_over() / 10 * episodes as u32)
     }
 
-    /// Returns whether the first trial kills the leader.
+    /// Returns whether the first trial removes the leader.
     pub(super) fn measures_fail_over(&self) -> bool {
         self.measuring_kind().is_some()
     }
 
-    /// Returns the kind of fault with which the first trial kills the leader.
+    /// Returns the kind of fault with which the first trial removes the leader.
     fn measuring_kind(&self) -> Option<&'static FaultKind> {
         let is_aimed = self.usual.role.is_some() || self.usual.process.is_some();
-        let kind = self.kinds.iter().find(|kind| kind.traits.fails_over && kind.processes == Processes::Killed);
+        let with = |processes| self.kinds.iter().find(|kind| kind.traits.fails_over && kind.processes == processes);
+        // The longer trial costs a simulation little time.
+        let other = with(Processes::Stopped).or(with(Processes::Untouched)).filter(|_| self.usual.deterministic);
+        let kind = with(Processes::Killed).or(other);
         kind.copied().filter(|_| self.usual.first_nodes().len() > 1 && !is_aimed)
     }
 
@@ -137,9 +152,13 @@ impl Space {
     }
 
     /// Returns the rate of a trial, where 0 means no limit. A simulation bears any rate, but with a high one its real
-    /// time would exceed the budget.
+    /// time would exceed the budget. A burst needs a limit, too.
     fn limited(&self, rate: f64) -> f64 {
-        if rate == 0.0 && self.usual.deterministic { SIMULATED_RATE_MAX } else { rate }
+        if rate == 0.0 && (self.usual.deterministic || self.kinds.iter().any(|kind| kind.needs == Need::Rate)) {
+            SIMULATED_RATE_MAX
+        } else {
+            rate
+        }
     }
 
     /// Draws a trial for a search of this age, without the nemeses in `avoided`, unless no others are left. Its episodes
@@ -147,6 +166,19 @@ impl Space {
     /// available under its load and its settings.
     pub fn draw(
         &self,
+        trial: (u64, usize, Duration),
+        longest: Duration,
+        profile: &Measurements,
+        avoided: &[String],
+        moments: &mut Moments,
+    ) -> Result<(Proposal, bool), String> {
+        self.draw_first(&mut Vec::new(), trial, longest, profile, avoided, moments)
+    }
+
+    /// As [`Space::draw`]. The `untried` kinds come first, and leave that list.
+    pub(super) fn draw_first(
+        &self,
+        untried: &mut Vec<&'static FaultKind>,
         (seed, slice, age): (u64, usize, Duration),
         longest: Duration,
         profile: &Measurements,
@@ -154,10 +186,7 @@ impl Space {
         moments: &mut Moments,
     ) -> Result<(Proposal, bool), String> {
         let rng = &mut seed::rng(seed, "search");
-        let mut kinds = self.kinds.clone();
-        kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
-        let kinds = if kinds.is_empty() { &self.kinds } else { &kinds };
-
+        let kinds = &self.kinds_without(avoided);
         let mut drawn = self.draw_settings(rng, seed);
         let usual_timeouts = (self.usual.election_timeout_ms_min, self.usual.election_timeout_ms_max);
         let drawn_timeouts = drawn.election_timeout_ms.filter(|_| self.is_free("election_timeout"));
@@ -170,10 +199,13 @@ impl Space {
         let has_programs = self.profile.conventions.has_client_programs;
         let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
         (drawn.clients, drawn.rate) = (Some(load.clients), Some(self.limited(load.rate)));
-        let length = (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER);
-        let mut length = length.min(longest).max(LENGTH_MIN).max(Duration::from_millis(timeouts.0 + 1));
+        let value_bytes = drawn.value_bytes;
+        if let Some(most) = value_bytes.map(|bytes| (VALUE_BYTES_PER_SECOND / bytes as f64).ceil()) {
+            drawn.rate = drawn.rate.filter(|rate| *rate > 0.0 && *rate < most).or(Some(most.min(usual.rate)));
+        }
+        let mut length = self.length(profile).min(longest).max(LENGTH_MIN).max(Duration::from_millis(timeouts.0 + 1));
 
-        let is_drawn_so = rng.random_bool(INDEPENDENT) && self.usual.elections_max.is_none();
+        let is_drawn_so = rng.random_bool(INDEPENDENT) && self.usual.elections_max.is_none() && untried.is_empty();
         let is_independent = !kinds.is_empty() && (is_drawn_so || !OWN_RULES.iter().all(|it| self.is_free(it)));
         if is_independent {
             drawn.nemeses = (0..rng.random_range(1..=3))
@@ -181,6 +213,7 @@ impl Space {
                     Some(kinds.choose_weighted(rng, |kind| Purpose::Any.weight(kind)).ok()?.family().name.to_owned())
                 })
                 .collect();
+            drawn.nemeses.extend(untried.pop_if(|kind| kinds.contains(kind)).map(|it| it.family().name.to_owned()));
             let aiming = nemesis::aiming_at_processes().next().filter(|_| self.usual.process.is_some());
             drawn.nemeses.extend(aiming.map(|family| family.name.to_owned()));
             let interval = multiple(rng, fail_over, 2.0, 8.0);
@@ -197,36 +230,81 @@ impl Space {
             ..load
         };
         let is_bearable = in_force.is_bearable(Duration::from_millis(test.operation_timeout_ms))
+            && value_bytes.is_none_or(|bytes| bytes <= BEARABLE_VALUE_BYTES)
             && !(self.is_free("election_timeout") && are_close(timeouts));
         test.operation_timeout_ms = in_force.patience.map_or(test.operation_timeout_ms, |it| it.as_millis() as u64);
         if !is_independent {
             let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
             test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
-            let (names_leader, has_trace) = (self.profile.names_leader || profile.shows_leader, self.profile.has_trace);
             let has_crash_points = self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Steps));
-            // With longer election timeouts, such faults would take too much of the budget.
-            let tests_availability = is_bearable && test.fail_over() <= self.usual.fail_over();
-            // Beside other trials, a node starts more slowly.
-            let start = profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0);
-            let episodes = Episodes {
-                test: &test,
-                kinds,
-                fail_over,
-                start,
-                tests_availability,
-                slice,
-                age,
-                names_leader,
-                has_trace,
-            };
-            let (all, end) = episodes.draw_for(has_crash_points, rng, moments);
+            let episodes = Episodes { slice, age, ..self.episodes(&test, kinds, profile, is_bearable) };
+            let (all, end) = episodes.draw_for(has_crash_points, rng, moments, untried);
             let end = chosen.unwrap_or(end);
             faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
         test.awaits_files = can_serve_disks(&test) && rng.random_bool(WATCHED);
-        test.fail_fast |= Duration::from_millis(test.time_limit_ms) > LONG;
+        // A simulation would spend more time on these checks than it saves.
+        test.fail_fast = !test.deterministic && (test.fail_fast || Duration::from_millis(test.time_limit_ms) > LONG);
         Ok((Proposal::new("trial", (test, faults)), is_bearable))
+    }
+
+    /// Returns whether trials can go on from the moments of others.
+    pub(super) fn can_branch(&self) -> bool {
+        self.usual.deterministic
+            && self.usual.elections_max.is_none()
+            && OWN_RULES.iter().chain(&["time_limit", "end_after_faults"]).all(|it| self.is_free(it))
+    }
+
+    /// Draws a trial that is the same as an earlier one up to a moment.
+    pub(super) fn branch(&self, rng: &mut Rng, point: &Point, profile: &Measurements, avoided: &[String]) -> Proposal {
+        let (Proposal { test, faults, .. }, is_bearable) = &*point.origin;
+        let mut kinds = self.kinds_without(avoided);
+        // Other equipment would make another run.
+        kinds.retain(|kind| kind.needs.equipment().is_none_or(|needed| test.has(needed)));
+        let last_start = Duration::from_nanos(point.sighting.time) + self.length(profile).mul_f64(BRANCH_SHARE);
+        let test = Test { time_limit_ms: last_start.as_millis() as u64, ..test.clone() };
+        let (faults, end) = self.episodes(&test, &kinds, profile, *is_bearable).branch(rng, faults, &point.sighting);
+        saved::trial(&test, &Round { faults: beginning_before(&faults, end), length: end }, 1)
+    }
+
+    /// Returns the time in which the episodes of a trial begin, if the budget allows it.
+    pub(super) fn length(&self, profile: &Measurements) -> Duration {
+        let length = match self.usual.deterministic {
+            true => profile.fail_over.0 * SIMULATED_FAIL_OVERS,
+            false => (profile.overhead.0 * LENGTH_PER_OVERHEAD).min(self.usual.fail_over() * LENGTH_PER_FAIL_OVER),
+        };
+        length.max(LENGTH_MIN)
+    }
+
+    fn kinds_without(&self, avoided: &[String]) -> Vec<&'static FaultKind> {
+        let mut kinds = self.kinds.clone();
+        kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
+        if kinds.is_empty() { self.kinds.clone() } else { kinds }
+    }
+
+    fn episodes<'a>(
+        &self,
+        test: &'a Test,
+        kinds: &'a [&'static FaultKind],
+        profile: &Measurements,
+        is_bearable: bool,
+    ) -> Episodes<'a> {
+        let [drawn, usual] =
+            [test, &self.usual].map(|it| first_timeout((it.election_timeout_ms_min, it.election_timeout_ms_max)));
+        Episodes {
+            test,
+            kinds,
+            fail_over: profile.fail_over.0.mul_f64(drawn / usual),
+            // Beside other trials, a node starts more slowly.
+            start: profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0),
+            // With longer election timeouts, such faults would take too much of the budget.
+            tests_availability: is_bearable && test.fail_over() <= self.usual.fail_over(),
+            slice: 0,
+            age: Duration::ZERO,
+            names_leader: self.profile.names_leader || profile.shows_leader,
+            has_trace: self.profile.has_trace,
+        }
     }
 
     /// Draws the workload, and the settings of the cluster.
@@ -263,6 +341,13 @@ impl Space {
             drawn.snapshot_bytes =
                 [bytes / 16, bytes / 16, bytes, bytes, bytes.saturating_mul(128)].choose(rng).copied();
         }
+        let may_vary = self.is_free("value_bytes") && drawn.workload.as_deref() == Some("register");
+        if let Some(most) = self.profile.value_bytes_max.filter(|_| may_vary && rng.random_bool(LONG_VALUES)) {
+            // A fifth of these trials goes up to the limit.
+            let bytes =
+                VALUE_BYTES_MIN * (most.min(VALUE_BYTES.1) as f64 / VALUE_BYTES_MIN).powf(rng.random_range(0.0..1.25));
+            drawn.value_bytes = Some((bytes as u64).min(most).min(VALUE_BYTES.1)).filter(|it| *it >= VALUE_BYTES.0);
+        }
         drawn
     }
 }
@@ -289,6 +374,9 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
     }
     let mut families =
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
+    // Operations take most of the real time of a simulation, so its rate is low, and bursts raise it.
+    let of_simulations = FAMILIES.iter().filter(|family| family.needs(Need::Simulator) || family.needs(Need::Rate));
+    families.extend(of_simulations.filter(|_| !are_named && usual.deterministic));
     let has_disk_faults =
         system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks(usual);
     let has_peers = usual.nodes > 1;
@@ -300,7 +388,7 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
         are_named || !is_excluded
     });
     let is_possible = |kind: &&FaultKind| {
-        let needs_peers = matches!(kind.needs, Need::Links | Need::Members | Need::Transfer);
+        let needs_peers = matches!(kind.needs, Need::Links | Need::SimulatedTcp | Need::Members | Need::Transfer);
         nemesis::is_suitable(kind, system, usual)
             && !usual.skips(kind.name)
             && kind.needs != Need::NewProgram

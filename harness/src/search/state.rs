@@ -42,6 +42,14 @@ pub struct State {
     pub is_finished: bool,
     /// The number of trials that have begun.
     pub trials: u64,
+    /// Those of them that were deterministic, and those that went on from a moment of another one.
+    #[serde(default)]
+    pub deterministic_trials: u64,
+    #[serde(default)]
+    pub branches: u64,
+    /// The reason why the search has turned from deterministic trials to real ones before their time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_because: Option<String>,
     #[serde(default)]
     pub account: Account,
     /// The time of this search and of those that it continues, in seconds.
@@ -230,6 +238,9 @@ impl State {
         (self.trials, self.needed) = (self.trials + other.trials, self.needed.max(other.needed));
         (self.trials_s, self.workloads_s) = (self.trials_s + other.trials_s, self.workloads_s + other.workloads_s);
         (self.spent_s, self.is_finished) = (self.spent_s.max(other.spent_s), self.is_finished && other.is_finished);
+        self.deterministic_trials += other.deterministic_trials;
+        self.branches += other.branches;
+        self.real_because = self.real_because.take().or(other.real_because);
         self.profile = self.profile.take().or(other.profile);
         self.requires_assertions |= other.requires_assertions;
         self.coverage.merge(other.coverage);

@@ -75,6 +75,10 @@ const FAIL_OVER: Step = Step(Removal, LEADER, FIRST);
 /// The nodes that are slow during a whole story.
 pub const SLOW: &[Group] = &[Followers, Followers, Followers, All, All, FirstFollower, FirstFollower, Leader];
 
+/// The story in which each kind of fault can have its first try.
+pub const MIXED: &[Step] =
+    &[Step(Any, ANY_GROUP, FIRST), Step(Any, ANY_GROUP, ANY_START), Step(Any, ANY_GROUP, ANY_START)];
+
 /// The stories, each with how often it is drawn.
 pub const STORIES: &[(&[Step], u32)] = &[
     (&[FAIL_OVER], 4),
@@ -121,7 +125,7 @@ pub const STORIES: &[(&[Step], u32)] = &[
     (&[Step(PowerLoss, &[Majority], FIRST), Step(Removal, &[Laggards], &[AtHeal])], 2),
     // Nodes start from the files that an error has left.
     (&[Step(DiskError, &[Leader, Leader, Majority], FIRST), Step(Restart, &[Leader, Majority], &[InRecovery])], 2),
-    (&[Step(Any, ANY_GROUP, FIRST), Step(Any, ANY_GROUP, ANY_START), Step(Any, ANY_GROUP, ANY_START)], 4),
+    (MIXED, 4),
 ];
 
 /// The faults that last until availability is judged. A partial partition can leave a leader that cannot work.

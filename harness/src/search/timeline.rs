@@ -4,8 +4,8 @@ use super::{Rng, multiple, story::Group};
 use crate::{
     history::{Link, Processes},
     nemesis::{
-        Aim, Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Purpose, Schedule, ScheduledFault, Targets, Value,
-        Variation,
+        Aim, Aims, Domain, EPISODE, FaultKind, Need, PlannedFault, Purpose, Schedule, ScheduledFault, Target, Targets,
+        Value, Variation,
     },
     span::Span,
     test::Test,
@@ -50,11 +50,19 @@ pub(super) struct Timeline<'a> {
     /// The nodes of the first role. In the present episode, the first one stands for the leader.
     pub nodes: Vec<String>,
     episode: u32,
+    /// The kinds that are drawn before any other.
+    pub untried: Vec<&'static FaultKind>,
 }
 
 impl<'a> Timeline<'a> {
     pub fn new(inputs: &'a Episodes<'a>, rng: &'a mut Rng) -> Timeline<'a> {
-        Timeline { inputs, rng, faults: Vec::new(), nodes: inputs.test.first_nodes(), episode: 0 }
+        Timeline { inputs, rng, faults: Vec::new(), nodes: inputs.test.first_nodes(), episode: 0, untried: Vec::new() }
+    }
+
+    /// Begins with the first faults of another trial.
+    pub fn after(self, faults: Vec<PlannedFault>) -> Timeline<'a> {
+        let episodes = faults.iter().filter_map(|fault| fault.parameters.name(EPISODE.name)?.parse().ok());
+        Timeline { episode: episodes.max().unwrap_or(0), faults, ..self }
     }
 
     pub fn begin_episode(&mut self) {
@@ -82,8 +90,11 @@ impl<'a> Timeline<'a> {
 
     /// Draws a fault without times. Returns `None` if the test has none for this purpose.
     pub fn draw(&mut self, purpose: Purpose, groups: &[Group]) -> Option<PlannedFault> {
+        let first = self.untried.choose_weighted(self.rng, |kind| purpose.weight(kind)).ok().copied();
+        self.untried.retain(|kind| Some(*kind) != first);
         (0..ATTEMPTS).find_map(|_| {
-            let kind = *self.inputs.kinds.choose_weighted(self.rng, |kind| purpose.weight(kind)).ok()?;
+            let kind = first
+                .or_else(|| self.inputs.kinds.choose_weighted(self.rng, |kind| purpose.weight(kind)).ok().copied())?;
             let group = *groups.choose(self.rng)?;
             let mut nodes = self.nodes_of(group);
             if matches!(kind.needs, Need::Members | Need::Transfer) {
@@ -104,11 +115,32 @@ impl<'a> Timeline<'a> {
         })
     }
 
+    /// Adds a burst of operations, if the test has those.
+    pub fn burst(&mut self, start: Duration, length: Duration) {
+        let kind = self.best(Purpose::Load, |_| true);
+        if let Some(mut fault) = kind.and_then(|kind| self.fault(kind, Hit::Chosen(Aim::Nodes(Target::All)))) {
+            // Asking for the leader would take time.
+            fault.parameters.remove(EPISODE.name);
+            self.add(fault, start, length);
+        }
+    }
+
     /// Draws a fault without times that makes the disks of these nodes slow.
     pub fn slow_disks(&mut self, nodes: &[String]) -> Option<PlannedFault> {
         let kind = self.best(Purpose::Slowing, |kind| kind.needs == Need::Disk)?;
         let value = self.vary(kind);
         self.fault_with(kind, Hit::Nodes(nodes.to_vec()), value)
+    }
+
+    /// Draws a fault without times that delays each sync or message of these nodes, too briefly to disturb an election.
+    pub fn brief_delay(&mut self, nodes: &[String]) -> Option<PlannedFault> {
+        let kinds =
+            self.kinds(Purpose::Slowing).filter(|kind| matches!(kind.traits.varies, Some((_, Variation::Delay))));
+        let kind = *Vec::from_iter(kinds).choose_weighted(self.rng, |kind| Purpose::Slowing.weight(kind)).ok()?;
+        let hit =
+            if let Aims::Links(_) = kind.aims { Hit::Links(self.links(nodes)) } else { Hit::Nodes(nodes.to_vec()) };
+        let delay = self.time(0.01, 0.06);
+        self.fault_with(kind, hit, Some(Value::Time(delay)))
     }
 
     /// Returns a fault of the present episode that waits for no step of its nodes, unless the test cannot have it.

@@ -1,8 +1,9 @@
 //! The strategy of a search: which trial comes next, and how many run at a time.
 
-use super::{Attempt, Search, controls::Control, learning::Measured, outages::Replay};
+use super::{Attempt, Search, Space, branches::Point, controls::Control, learning::Measured, outages::Replay};
 use crate::{
     exit::Failure,
+    nemesis::{self, PlannedFault},
     seed,
     series::{Outcome, Proposal, Strategy},
     words::{count, duration_of, plural},
@@ -30,6 +31,10 @@ pub(super) const MEASURING: u64 = 6;
 const MEASURING_GROWTH: u64 = 4;
 /// A trial's episodes begin within this part of the rest of the budget, so that a short search has several trials.
 const PARTS_MIN: u32 = 4;
+/// The share of the deterministic trials that are branches, once each kind of faults has had its first try.
+const BRANCHES: f64 = 0.5;
+/// A simulation that outlasts the budget by this time is abandoned.
+const OVERTIME: Duration = Duration::from_secs(30);
 
 /// The purpose of a trial.
 pub(super) enum Task {
@@ -40,6 +45,10 @@ pub(super) enum Task {
     Explore {
         is_bearable: bool,
     },
+    /// To go on from a moment of another trial.
+    Branch(Box<Point>),
+    /// To see whether the finding with this number comes if its run goes on differently.
+    Continuation(u32),
     /// To shrink or to replay the finding with this number.
     Attempt(u32, Attempt),
     /// To replay an accepted symptom without the nemeses of its entries.
@@ -57,8 +66,18 @@ impl Task {
         match self {
             Task::Measure { is_bearable } | Task::Explore { is_bearable } => *is_bearable,
             Task::Control(control) => control.is_bearable(),
-            Task::Attempt(..) | Task::Replay { .. } => false,
+            Task::Branch(point) => point.origin.1,
+            Task::Attempt(..) | Task::Continuation(_) | Task::Replay { .. } => false,
         }
+    }
+
+    /// Returns whether the trial has new faults.
+    pub fn is_drawn(&self) -> bool {
+        matches!(self, Task::Explore { .. } | Task::Branch(_))
+    }
+
+    fn is_refining(&self) -> bool {
+        !self.is_drawn() && !matches!(self, Task::Measure { .. })
     }
 }
 
@@ -75,7 +94,7 @@ impl Search<'_> {
     /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
     /// On an idle machine, the cause is a slow recovery.
     fn adapt_width(&mut self, outcome: &Outcome, took: Duration) {
-        let is_fixed = self.jobs.is_some() || self.variants.first().usual.deterministic;
+        let is_fixed = self.jobs.is_some() || self.is_simulating();
         let Some(profile) = self.state.profile.as_ref().filter(|_| !is_fixed) else { return };
         let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
         let steps = match (self.headroom.has_room(), is_slow) {
@@ -107,34 +126,51 @@ impl Search<'_> {
 
     /// Draws a trial that fits into the rest of the budget. Returns `None` if there is none.
     fn draw(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
-        let Some(profile) = &self.state.profile else { return Ok(None) };
+        let Some(profile) = self.state.profile.clone() else { return Ok(None) };
         let slice = self.state.slice.map_or(0, |slice| slice.number - 1);
+        let left = if self.is_simulating() { self.left().div_f64(self.slowness) } else { self.left() };
         for attempt in 0..DRAWS_MAX {
             let seed = self.next_seed().wrapping_add(attempt << 32);
-            let mut moments = self.state.coverage.moments.clone();
+            let (mut moments, mut untried) = (self.state.coverage.moments.clone(), self.untried.clone());
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let (age, longest) =
-                (Duration::from_secs_f64(self.now_s()), self.left().div_f64(self.slowness) / PARTS_MIN);
-            let trial = space.draw((seed, slice, age), longest, profile, &self.avoided(seed), &mut moments);
-            let (trial, is_bearable) = trial.map_err(Failure::bad_input)?;
+            let (trial, task) = match self.draw_branch(space, seed) {
+                Some(branch) => branch,
+                None => {
+                    let (which, avoided) = ((seed, slice, Duration::from_secs_f64(self.now_s())), self.avoided(seed));
+                    let drawn =
+                        space.draw_first(&mut untried, which, left / PARTS_MIN, &profile, &avoided, &mut moments);
+                    drawn
+                        .map(|(trial, is_bearable)| (trial, Task::Explore { is_bearable }))
+                        .map_err(Failure::bad_input)?
+                }
+            };
             let cost = self.cost(&trial.test);
             if cost <= self.left() {
-                self.state.coverage.moments = moments;
+                (self.state.coverage.moments, self.untried) = (moments, untried);
                 self.drawn += 1;
                 space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
-                return Ok(Some((trial, Task::Explore { is_bearable })));
+                return Ok(Some((trial, task)));
             }
             self.cheapest = Some(self.cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
         }
         Ok(None)
     }
 
+    /// Draws a branch, if it is the turn of one.
+    fn draw_branch(&mut self, space: &Space, seed: u64) -> Option<(Proposal, Task)> {
+        let rng = &mut seed::rng(seed, "branch");
+        let is_due = space.can_branch() && self.untried.is_empty() && rng.random_bool(BRANCHES);
+        let profile = self.state.profile.as_ref().filter(|_| is_due)?;
+        let point = self.branches.take(&space.usual, &self.state.coverage.moments, space.length(profile), rng)?;
+        Some((space.branch(rng, &point, profile, &self.avoided(seed)), Task::Branch(Box::new(point))))
+    }
+
     /// Returns a trial that measures the rate again, if one is due.
     fn next_measurement(&mut self) -> Result<Option<Proposal>, Failure> {
         let space = self.variants.first();
-        if self.drawn < self.measuring || !space.varies_rate() {
+        if self.drawn < self.measuring || !space.varies_rate() || self.is_simulating() {
             return Ok(None);
         }
         self.measuring *= MEASURING_GROWTH;
@@ -143,7 +179,7 @@ impl Search<'_> {
     }
 
     fn next(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
-        if self.is_ended() || self.left().is_zero() {
+        if self.is_ended() || self.left().is_zero() || self.must_leave_simulator() {
             return Ok(None);
         }
         if self.state.profile.is_none() {
@@ -156,7 +192,7 @@ impl Search<'_> {
         if self.running.len() as f64 >= jobs || is_one_alone || is_due_alone && !self.running.is_empty() {
             return Ok(None);
         }
-        let refining = tasks().filter(|task| !matches!(task, Task::Measure { .. } | Task::Explore { .. })).count();
+        let refining = tasks().filter(|task| task.is_refining()).count();
         if (refining as f64) < jobs * REFINING_MAX {
             if !is_due_alone && let Some((mut trial, control)) = self.next_control()? {
                 trial.test.seed = self.next_seed();
@@ -168,9 +204,10 @@ impl Search<'_> {
                 self.begin_replay(number);
                 Some((trial, Task::Replay { number, is_alone }))
             });
-            if let Some((mut trial, task)) = next {
-                trial.test.seed = self.next_seed();
-                return Ok(Some((trial, task)));
+            let next =
+                next.or_else(|| self.next_continuation().map(|(number, trial)| (trial, Task::Continuation(number))));
+            if next.is_some() {
+                return Ok(next);
             }
         }
         if let Some(trial) = self.next_measurement()? {
@@ -179,9 +216,22 @@ impl Search<'_> {
         self.draw()
     }
 
+    /// Gives a test the settings that all trials have.
+    pub(super) fn prepare(&self, Proposal { test, faults, .. }: &mut Proposal) {
+        test.out = self.trials_folder().join(self.state.trials.to_string());
+        (test.notes_events, test.shares_machine, test.confirms_outages) = (true, true, true);
+        // This gate holds for the whole search.
+        test.requires_assertions = false;
+        // Trials that begin as this one does need its cluster, whatever their faults are.
+        if test.deterministic {
+            test.equipment.extend(nemesis::equipment(test));
+            test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
+        }
+    }
+
     fn show_progress(&mut self) {
         self.last_line = Instant::now();
-        let (state, left) = (&self.state, duration_of(Duration::from_secs(self.left().as_secs())));
+        let (state, left) = (&self.state, duration_of(Duration::from_secs((self.left() + self.reserved).as_secs())));
         let faults = count(state.coverage.faults.values().map(|tally| tally.worked).sum());
         let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
         let situations = state.coverage.discoveries().len();
@@ -195,30 +245,29 @@ impl Strategy for Search<'_> {
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
         let Some((mut trial, task)) = self.next()? else { return Ok(None) };
         self.state.trials += 1;
-        trial.test.out = self.trials_folder().join(self.state.trials.to_string());
-        trial.test.notes_events = true;
-        // This gate holds for the whole search.
-        trial.test.requires_assertions = false;
-        trial.test.shares_machine = true;
-        trial.test.confirms_outages = true;
-        self.running.insert(trial.test.seed, (Instant::now(), task));
+        self.state.deterministic_trials += u64::from(trial.test.deterministic);
+        self.state.branches += u64::from(matches!(task, Task::Branch(_)));
+        self.prepare(&mut trial);
+        self.running.insert(trial.test.out.clone(), (Instant::now(), task));
         Ok(Some(trial))
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
-        let (start, task) = self.running.remove(&outcome.seed).expect("it was proposed");
+        let (start, task) = self.running.remove(&proposal.test.out).expect("it was proposed");
         let took = start.elapsed();
         self.state.trials_s += took.as_secs_f64();
         self.adapt_width(outcome, took);
-        if proposal.test.deterministic && matches!(task, Task::Explore { .. }) {
+        if proposal.test.deterministic && task.is_drawn() {
             let slowness = took.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)));
-            self.slowness = slowness.max(self.slowness.midpoint(1.0));
+            self.slowness = slowness.midpoint(self.slowness);
         }
         self.refining += match task {
-            Task::Measure { .. } | Task::Explore { .. } => Duration::ZERO,
             Task::Replay { is_alone: true, .. } => took,
-            Task::Attempt(..) | Task::Control(_) | Task::Replay { .. } => took.div_f64(self.jobs().max(1.0)),
+            _ if task.is_refining() => took.div_f64(self.jobs().max(1.0)),
+            _ => Duration::ZERO,
         };
+        let excused = self.excused(proposal, outcome);
+        let outcome = excused.as_ref().unwrap_or(outcome);
         // The end of a trial deletes its history.
         self.measured = self.state.profile.is_none().then(|| Measured::of(outcome, took));
         let end = self.end_trial(task, proposal, outcome)?;
@@ -233,6 +282,10 @@ impl Strategy for Search<'_> {
             self.show_progress();
         }
         Ok(())
+    }
+
+    fn deadline(&self, proposal: &Proposal) -> Option<Instant> {
+        proposal.test.deterministic.then(|| Instant::now() + self.left() + OVERTIME)
     }
 
     fn is_done(&self) -> bool {

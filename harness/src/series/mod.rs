@@ -29,6 +29,7 @@ use tokio::{
     runtime::{Builder, Runtime},
     sync::watch,
     task::JoinSet,
+    time::sleep_until,
 };
 
 /// The results of a test, or the exit code and the reason if it could not be run.
@@ -114,7 +115,8 @@ impl Series {
                 let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), is_stopped);
                 let signals = Signals { interrupt: self.interrupt.clone(), is_done: is_done.clone(), stop };
                 let workers = threads().div_ceil(self.jobs.unwrap_or(1));
-                let run = move || (position, proposal, run_apart(run, workers, signals));
+                let deadline = strategy.deadline(&proposal);
+                let run = move || (position, proposal, run_apart(run, workers, signals, deadline));
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
@@ -187,7 +189,7 @@ impl Signals {
 
 /// Runs a test with threads of its own, until the series has ended. A test blocks its thread while it starts a process or a
 /// sandbox, which would delay the clients and the faults of the others.
-fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals) -> Ended {
+fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals, deadline: Option<Instant>) -> Ended {
     let runtime = match workers {
         1 => Builder::new_current_thread().enable_all().build(),
         _ => Builder::new_multi_thread().worker_threads(workers).enable_all().build(),
@@ -195,6 +197,9 @@ fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals) -
     runtime.map_err(|error| (Exit::Trouble, format!("the test gets no thread: {error}")))?.block_on(async {
         tokio::select! {
             ended = run => ended,
+            () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {
+                Err((Exit::Interrupted, "it took too much real time".to_owned()))
+            }
             () = signals.pass_on() => Err((Exit::Interrupted, "the series has ended".to_owned())),
         }
     })

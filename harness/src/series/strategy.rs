@@ -2,6 +2,7 @@
 
 use super::Outcome;
 use crate::{nemesis::PlannedFault, test::Test};
+use std::time::Instant;
 
 pub trait Strategy {
     type Error;
@@ -21,6 +22,11 @@ pub trait Strategy {
     /// Returns whether the tests that still run are of no more use. They are then interrupted, and observed as usual.
     fn is_done(&self) -> bool {
         false
+    }
+
+    /// Returns the time at which a test is abandoned. It is then observed as interrupted, without results.
+    fn deadline(&self, _proposal: &Proposal) -> Option<Instant> {
+        None
     }
 
     /// Returns the number of all tests, if it is known.

@@ -2,7 +2,7 @@
 
 use super::{PROGRAM, RUNS};
 use crate::{
-    nemesis::{PlannedFault, ScheduledFault},
+    nemesis::{self, PlannedFault, ScheduledFault},
     test::{Printed, Test},
 };
 use serde::{Deserialize, Serialize};
@@ -17,6 +17,8 @@ pub(super) struct Job {
     awaits_files: bool,
     notes_events: bool,
     printed: Printed,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    later_seed: Option<(u64, u64)>,
 }
 
 impl Job {
@@ -29,12 +31,21 @@ impl Job {
             awaits_files: test.awaits_files,
             notes_events: test.notes_events,
             printed: test.printed(),
+            later_seed: test.later_seed,
         }
     }
 
+    /// Returns the job without all that cues tell the runner later.
+    pub fn before_cues(test: &Test, faults: &[PlannedFault]) -> Job {
+        let equipment = &test.equipment | &nemesis::equipment(test);
+        let awaits_files = test.awaits_files || faults.iter().any(PlannedFault::awaits_file);
+        let (nemesis, time_limit_ms, later_seed) = Default::default();
+        Job::new(&Test { equipment, awaits_files, nemesis, time_limit_ms, later_seed, ..test.clone() }, &[])
+    }
+
     pub fn open(&self) -> Result<(Test, Vec<PlannedFault>), String> {
-        let Job { awaits_files, notes_events, .. } = *self;
-        let mut test = Test { awaits_files, notes_events, ..self.test.clone() };
+        let Job { awaits_files, notes_events, later_seed, .. } = *self;
+        let mut test = Test { awaits_files, notes_events, later_seed, ..self.test.clone() };
         test.system_file.iter_mut().for_each(|file| file.text.clone_from(&self.system_text));
         test.set_printed(self.printed);
         let faults = (1..).zip(&self.faults).map(|(number, fault)| fault.unchecked(&test, number));

@@ -7,7 +7,7 @@ use crate::{
     machine::Mend,
     nemesis::PlannedFault,
     program,
-    runner::{Observer, RunEvent},
+    runner::{self, Observer, RunEvent},
     store::{RunDir, read_json, save_json},
     test::Test,
 };
@@ -20,7 +20,7 @@ use std::{
     path::PathBuf,
     process::Stdio,
     sync::Arc,
-    time::{Instant, SystemTime},
+    time::{Duration, Instant, SystemTime},
 };
 use tokio::{
     io::{AsyncBufReadExt, BufReader},
@@ -42,7 +42,8 @@ pub async fn run(
     let mut simulated = Simulated::start(test, faults, None)?;
     let followed = simulated.follow(observers, interrupt).await;
     let run = simulated.run.clone();
-    if let Ok(observed) = read_json::<Test>(&run.test()) {
+    if let Ok(mut observed) = read_json::<Test>(&run.test()) {
+        observed.time_limit_ms = observed.time_limit_ms.max(simulated.test.time_limit_ms);
         save_json(&run.test(), &observed.placed_as(&simulated.test)).map_err(|error| unsaved(&run, &error))?;
     }
     if let Err(Failure { exit, text }) = followed {
@@ -131,7 +132,10 @@ impl Simulated {
     }
 
     fn pass_on(&mut self, mut event: RunEvent, observers: &[Arc<dyn Observer>]) {
-        if let RunEvent::Started { directory, .. } = &mut event {
+        if let RunEvent::Started { directory, summary, time_limit, .. } = &mut event {
+            if self.test.is_cued() {
+                (*summary, *time_limit) = (runner::summary(&self.test), Duration::from_millis(self.test.time_limit_ms));
+            }
             self.inside = Some(std::mem::replace(directory, self.run.path().to_owned()));
             if let Some(Err(error)) = self.test.replay_of.is_none().then(|| self.run.link_latest()) {
                 self.pass_on(RunEvent::Warning(format!("no link to the latest run was made: {error}")), observers);

@@ -1,10 +1,11 @@
 //! The process that runs the simulator.
 
-use super::{COMMAND, FOLDER, JOB, Message, PROGRAM, RUNS, Record};
+use super::{COMMAND, FOLDER, JOB, Message, PROGRAM, RUNS, Record, job::Job};
 use crate::{
     copy::{copy_file, copy_folder},
     exit::Exit,
     machine::Mend,
+    nemesis::Cue,
     program, seed,
     store::{RunDir, save_json},
     world::sandbox::{self, Obstacle},
@@ -68,8 +69,12 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
 }
 
 fn simulation_of(record: &Record) -> io::Result<Simulation> {
-    let (job, environment) = (serde_json::to_string(&record.job)?, record.environment.variables());
-    let test = &record.job.test;
+    let (test, faults) = record.job.open().map_err(io::Error::other)?;
+    let (job, (cues, cue_file)) = match test.is_cued() {
+        true => (Job::before_cues(&test, &faults), Cue::all(&test, &faults)?),
+        false => (record.job.clone(), Default::default()),
+    };
+    let (job, environment) = (serde_json::to_string(&job)?, record.environment.variables());
     let system = test.system_file.as_ref().and_then(|file| file.path.parent());
     let paths = test.binaries.values().chain(test.upgrade_to.values()).map(PathBuf::as_path).chain(system);
     let values =
@@ -82,7 +87,8 @@ fn simulation_of(record: &Record) -> io::Result<Simulation> {
         environment,
         folder: FOLDER.into(),
         mounts: named.chain([(program::path()?, PROGRAM.into())]).collect(),
-        files: vec![(JOB.into(), job.into_bytes())],
+        files: vec![(JOB.into(), job.into_bytes()), (Cue::FILE.into(), cue_file)],
+        cues,
         first_never_spins: true,
         appended: Some(crate::assertions::SUFFIX),
         ..Simulation::default()

@@ -32,6 +32,10 @@ pub struct Profile {
     pub has_links: bool,
     /// Whether a node's status says whether it leads. If not, faults cannot be aimed at the leader.
     pub names_leader: bool,
+    /// Whether a node's status has the index that it has applied, of a log that all nodes share.
+    pub reports_applied: bool,
+    /// The length of the longest text that a register is known to take, in bytes; `None` if it may take only numbers.
+    pub value_bytes_max: Option<u64>,
     /// Whether the nodes write a trace of their protocol (see [`crate::history::trace`]), which is then checked as well.
     pub has_trace: bool,
     /// Where the messages of Raft can be read. They are checked, and show the roles of nodes that do not name their leader.
@@ -100,6 +104,8 @@ impl Profile {
             nodes_max: None,
             has_links: true,
             names_leader: true,
+            reports_applied: false,
+            value_bytes_max: None,
             has_trace: false,
             raft: None,
             allows_tracing: true,

@@ -19,6 +19,7 @@ fn draw(space: &Space, seed: u64, avoided: &[String]) -> Trial {
     let fail_over = Span(Duration::from_millis(300));
     let measured = Measurements {
         shows_leader: false,
+        is_simulated: false,
         overhead,
         fail_over,
         is_measured: true,

@@ -44,7 +44,7 @@ use harness::{
         checker::{Violation, Witness},
         exit::Exit,
         history::Operation,
-        store::RunDir,
+        store::{Certainty, RunDir, read_json},
         test::Test,
     },
 };
@@ -80,6 +80,9 @@ pub struct Explanation {
     pub moment: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proof: Option<Proof>,
+    /// A sentence on the moment from which on the violation was certain, if a search has measured it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certain: Option<String>,
     /// The commands that show more.
     pub commands: Vec<NextCommand>,
 }
@@ -115,6 +118,7 @@ impl Explanation {
             violation: None,
             moment: None,
             proof: None,
+            certain: None,
             commands: Vec::new(),
         };
         if let Question::At(time) = *question {
@@ -141,6 +145,7 @@ impl Explanation {
             ExplainedViolation::new(records, checker, violation, outage)
         });
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
+        explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);
         Ok(explanation)
     }
@@ -201,6 +206,25 @@ pub fn with_records<T>(run: &Run, moments: &[u64], explain: impl FnOnce(&Records
 fn are_redirected(operations: &[Operation]) -> bool {
     let mut first = BTreeMap::new();
     operations.iter().filter(|it| it.node.is_some()).any(|it| *first.entry(it.process).or_insert(&it.node) != &it.node)
+}
+
+fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Option<String> {
+    let certain = (*certain)?;
+    let before = open.map(|open| {
+        let is_between = |time: Option<u64>| time.is_some_and(|time| (open..=certain).contains(&time));
+        let begun = run.faults.iter().filter(|fault| is_between(fault.started)).map(|fault| fault.summary.as_str());
+        let begun = Some(Vec::from_iter(begun).join(", ")).filter(|faults| !faults.is_empty());
+        format!(
+            "; one from {} did not{}",
+            at(open),
+            begun.map(|it| format!(". Begun between: {it}")).unwrap_or_default()
+        )
+    });
+    Some(format!(
+        "from {} on: {runs} of {runs} runs with other seeds and no new faults showed {kind}{}",
+        at(certain),
+        before.unwrap_or_default()
+    ))
 }
 
 /// Returns the commands that show more about a violation at this time.

@@ -23,7 +23,11 @@ impl Explanation {
     pub fn text(&self) -> String {
         let mut lines = Vec::new();
         match (&self.violation, &self.moment, &self.proof) {
-            (Some(violation), ..) => lines.extend(self::violation(violation)),
+            (Some(violation), ..) => {
+                let certain = Vec::from_iter(self.certain.iter().flat_map(|text| row("certain", text, 4)));
+                lines.extend(self::violation(violation, LINES_MAX - certain.len()));
+                lines.extend(certain);
+            }
             (_, Some(moment), _) => lines.extend(self::moment(moment)),
             (.., Some(proof)) => {
                 lines.extend(row(self.verdict, &self.reason, 2));
@@ -45,7 +49,7 @@ impl Explanation {
     }
 }
 
-fn violation(violation: &ExplainedViolation) -> Vec<String> {
+fn violation(violation: &ExplainedViolation, room: usize) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let node = violation.node.as_ref().map_or_else(|| "not recorded".to_owned(), describe);
@@ -55,7 +59,7 @@ fn violation(violation: &ExplainedViolation) -> Vec<String> {
     lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), |it| outage(it, 4)));
     let cause = row("likely cause", cause, 7);
     // Each fault takes two lines at most, and the number of the others takes one.
-    let most = (LINES_MAX.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
+    let most = (room.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
     lines.extend(faults(&violation.faults, no_faults(violation), most));
     lines.extend(cause);
     lines

@@ -17,6 +17,7 @@ const KEY: usize = 60;
 pub fn rows(explanation: &Explanation) -> Markup {
     html! {
         @if let Some(violation) = &explanation.violation { (self::violation(violation)) }
+        @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (certain) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
             dt { "Next" }

@@ -19,6 +19,18 @@ fn ends(Account { clean, with_finding, undecided, .. }: &Account) -> String {
     format!("{} clean, {} with a finding, {} undecided", count(*clean), count(*with_finding), count(*undecided))
 }
 
+/// Returns a sentence that says how many trials were deterministic.
+fn worlds(state: &State) -> String {
+    let (simulated, branches) = (state.deterministic_trials, count(state.branches));
+    let real = plural(state.trials.saturating_sub(simulated), "trial was", "trials were");
+    let simulated = match simulated {
+        0 => String::new(),
+        trials => format!(", and {} deterministic, of which {branches} went on from another one", count(trials)),
+    };
+    let reason = state.real_because.as_ref().map(|reason| format!("; the search chose real trials, because {reason}"));
+    format!("{real} real{simulated}{}", reason.unwrap_or_default())
+}
+
 /// Returns a sentence that says for how many events of the nodes a fault has waited.
 fn events(state: &State) -> String {
     let moments = state.coverage.moments.0.values();
@@ -79,6 +91,7 @@ pub fn text(state: &State, folder: &Path) -> String {
         (plural(state.trials, "trial", "trials"), duration_of(Duration::from_secs(state.spent_s as u64)));
     let mut text = beside("tried      ", &format!("{trials} with {} in {spent}", plural(worked, "fault", "faults")));
     text += &beside("trials     ", &ends(&state.account));
+    text += &beside("world      ", &worlds(state));
     text += &beside("seen       ", &trend(state));
     text += &beside("events     ", &events(state));
     let [faults, workloads, _] = state.coverage.unreached();

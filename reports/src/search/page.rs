@@ -39,6 +39,7 @@ pub fn page(state: &State, folder: &Path) -> String {
         h1 { "Search in " (state.system) ": " span class=(tone) { (reason) } }
         p.muted {
             "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
+            "; " (super::worlds(state))
             @if let Some(profile) = &state.profile { "; " (profile) } "."
         }
         p { "Trials: " (ends(&state.account)) "." }

@@ -178,6 +178,9 @@ impl Kernel {
                 return Ok(0);
             }
             self.call.done = bytes.len();
+            if flags & O_APPEND != 0 && !self.disks.has(device) {
+                self.note_append((device, file), offset + bytes.len() as u64);
+            }
             self.record_output(&bytes);
             self.note_change(device, &change);
             if self.disks.has(device) {

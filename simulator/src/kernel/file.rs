@@ -72,6 +72,12 @@ pub struct Files {
     pub in_flight: Vec<FileId>,
 }
 
+impl Files {
+    pub(super) fn is_open(&self, id: FileId) -> bool {
+        self.open.contains_key(&id)
+    }
+}
+
 impl Kernel {
     pub fn file(&mut self, id: FileId) -> &mut OpenFile {
         self.files.open.get_mut(&id).expect("a file exists while it has references")

@@ -1,6 +1,8 @@
 //! The state of a simulation, and its life from the first program to the last kill.
 
+mod cue;
 mod file;
+mod hold;
 mod inode;
 mod instruction;
 pub mod machine;
@@ -51,6 +53,8 @@ pub struct Kernel {
     first_never_spins: bool,
     pub appended: Option<&'static str>,
     schedule: schedule::Schedule,
+    pub cues: cue::Cues,
+    holds: BTreeMap<u64, hold::Hold>,
     pub files: file::Files,
     pub inodes: inode::Inodes,
     /// The threads that wait at futexes, in the order of their arrival.
@@ -94,6 +98,8 @@ pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
         first_never_spins: simulation.first_never_spins,
         appended: simulation.appended,
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
+        cues: cue::Cues::new(&simulation.cues),
+        holds: BTreeMap::new(),
         files: file::Files::default(),
         inodes: inode::Inodes::new()?,
         waiters: Vec::new(),

@@ -23,6 +23,8 @@ pub struct Process {
     /// The thread that has started the process, and the signal for the time when that thread ends.
     pub creator: Option<Tid>,
     pub death_signal: i32,
+    /// The process, after those from which it descends.
+    pub lineage: Vec<Tid>,
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
@@ -63,8 +65,20 @@ impl Kernel {
         descriptors.values().for_each(|file| self.retain(*file));
         let (handle, (threads, is_paused, next, death_signal, used)) =
             (descriptor::of_process(pid)?, Default::default());
-        let process =
-            Process { handle, threads, descriptors, is_paused, next, creator, death_signal, started: self.now, used };
+        let mut lineage = creator.map(|_| self.process().lineage.clone()).unwrap_or_default();
+        lineage.push(pid);
+        let process = Process {
+            handle,
+            threads,
+            descriptors,
+            is_paused,
+            next,
+            creator,
+            death_signal,
+            lineage,
+            started: self.now,
+            used,
+        };
         self.processes.insert(pid, process);
         Ok(())
     }

@@ -50,6 +50,7 @@ impl Kernel {
                     Alarm::WriteBack(watch) => self.write_back_regularly(watch),
                 }
             }
+            self.give_cues();
             self.deliver_packets();
             self.poll_streams();
             if let Some(tid) = self.choose() {
@@ -57,7 +58,7 @@ impl Kernel {
                 continue;
             }
             let alarm = self.schedule.alarms.first_key_value().map_or(NEVER, |((time, _), _)| *time);
-            match alarm.min(self.network.due()) {
+            match alarm.min(self.network.due()).min(self.cues.due()) {
                 NEVER.. => self.fail("all threads wait for each other".to_owned()),
                 next => self.now = next,
             }
@@ -73,6 +74,12 @@ impl Kernel {
 
     fn choose(&mut self) -> Option<Tid> {
         let ready = &mut self.schedule.ready;
+        if self.cues.is_alert {
+            match ready.iter().position(|tid| self.threads[tid].pid == self.first) {
+                Some(position) => return Some(ready.remove(position)),
+                None => self.cues.is_alert = false,
+            }
+        }
         while !ready.is_empty() {
             let drawn = self.rng.random_range(0..ready.len());
             let thread = self.threads.get_mut(&ready[drawn])?;

@@ -29,6 +29,10 @@ impl Kernel {
             self.call = Call::default();
             if let Some(call) = self.thread().call.take() {
                 self.call = call;
+                if !self.holds.is_empty() && !self.call.is_resumed && self.is_held() {
+                    self.thread().call = Some(mem::take(&mut self.call));
+                    return self.park(NEVER);
+                }
                 if !self.continue_call() {
                     return;
                 }
@@ -91,7 +95,7 @@ impl Kernel {
     }
 
     pub(super) fn draw_end_of_turn(&mut self) -> Option<i64> {
-        self.rng.random_ratio(1, CALLS_PER_TURN).then_some(0)
+        (self.rng.random_ratio(1, CALLS_PER_TURN) || self.cues.due() <= self.now).then_some(0)
     }
 
     /// Serves the call. Returns whether the turn goes on.

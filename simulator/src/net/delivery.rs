@@ -23,7 +23,28 @@ const DATAGRAM_OVERHEAD: usize = 576;
 const UNREAD_MAX: usize = 4096;
 
 impl Network {
+    /// Returns the ends of a connection that is not held yet, unless the host `outside` has opened it.
+    pub fn way_to_peer(&self, id: SocketId, outside: HostId) -> Option<[SocketAddr; 2]> {
+        let socket = self.sockets.get(&id).filter(|socket| socket.is_stream())?;
+        let ends @ [local, peer] = [socket.local, socket.peer().ok()?];
+        let is_opener = self.hosts[socket.host].ports.get(&local.port()).is_some_and(|bound| bound.contains(&id));
+        let is_among_others =
+            self.hosts.iter().position(|host| host.address() == Some(peer.ip())).is_some_and(|host| host != outside);
+        ((is_opener || is_among_others) && !self.held.contains_key(&ends)).then_some(ends)
+    }
+
+    pub fn hold(&mut self, ends: [SocketAddr; 2]) {
+        self.held.entry(ends).or_default();
+    }
+
+    pub fn release(&mut self, ends: [SocketAddr; 2]) {
+        self.held.remove(&ends).into_iter().flatten().for_each(|(from, packet)| self.transmit(from, packet));
+    }
+
     pub(super) fn transmit(&mut self, from: HostId, packet: Packet) {
+        if let Some(waiting) = self.held.get_mut(&[packet.from, packet.to]) {
+            return waiting.push((from, packet));
+        }
         let (host, ip) = (&mut self.hosts[from], packet.to.ip());
         if host.owns(ip) {
             return self.schedule(self.now, Event::Arrival(from, packet));
@@ -34,10 +55,13 @@ impl Network {
         self.schedule(time, Event::Passage(from, packet));
     }
 
-    pub(super) fn pass(&mut self, from: HostId, packet: Packet) {
+    pub(super) fn pass(&mut self, from: HostId, mut packet: Packet) {
         let host = &mut self.hosts[from];
-        if let Some(&to) = host.direct.get(&packet.to.ip()) {
-            self.arrive(to, packet);
+        let only_acknowledges = packet.data.is_empty() && packet.header.is_some_and(|header| header.flags == ACK);
+        if let Some(&way) = host.direct.get(&packet.to.ip()).filter(|way| way.takes_all || only_acknowledges) {
+            packet.from.set_ip(way.ends[0].into());
+            packet.to.set_ip(way.ends[1].into());
+            self.arrive(way.host, packet);
         } else if let Some((_, owner)) = host.device.filter(|_| host.outbox.len() < UNREAD_MAX) {
             host.outbox.push_back(packet.encode());
             self.news.push((owner, POLLIN));

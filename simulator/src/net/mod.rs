@@ -34,7 +34,9 @@ pub struct Network {
     events: BTreeMap<(i64, u64), Event>,
     /// The last number that a socket or an event was given.
     serial: u64,
-    rng: Xoshiro256PlusPlus,
+    pub rng: Xoshiro256PlusPlus,
+    /// The packets that wait for their release, by their source and their destination.
+    held: BTreeMap<[SocketAddr; 2], Vec<(HostId, Packet)>>,
 }
 
 #[derive(Default)]
@@ -44,7 +46,7 @@ pub struct Host {
     /// The packets that can be read from the device.
     pub outbox: VecDeque<Vec<u8>>,
     /// The hosts that this one reaches without its device.
-    pub direct: BTreeMap<IpAddr, HostId>,
+    pub direct: BTreeMap<IpAddr, Way>,
     pub checksum_errors: u64,
     /// The sockets that are bound to each port.
     ports: BTreeMap<u16, Vec<SocketId>>,
@@ -53,6 +55,15 @@ pub struct Host {
     connections: FxHashMap<[SocketAddr; 2], SocketId>,
     /// When the last packet to each address arrives. Later ones do not overtake it.
     busy_until: BTreeMap<IpAddr, i64>,
+}
+
+#[derive(Clone, Copy)]
+pub struct Way {
+    pub host: HostId,
+    /// If not, only mere acknowledgements take it.
+    pub takes_all: bool,
+    /// The source and the destination with which packets arrive.
+    pub ends: [Ipv4Addr; 2],
 }
 
 enum Event {
@@ -95,8 +106,8 @@ impl Host {
 
 impl Network {
     pub fn new(rng: Xoshiro256PlusPlus) -> Network {
-        let (hosts, news, sockets, events) = Default::default();
-        Network { now: 0, hosts, news, sockets, events, serial: 0, rng }
+        let (hosts, news, sockets, events, held) = Default::default();
+        Network { now: 0, hosts, news, sockets, events, serial: 0, rng, held }
     }
 
     pub fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {

@@ -92,7 +92,7 @@ impl RaftMessages {
         last: Option<Index>,
         request: Option<Request>,
     ) {
-        self.note_event(answer.from, "a refusal");
+        self.note_event(answer, "a refusal");
         let Some(Request { message: asked, held: Some((held, promise)), .. }) = request else { return };
         let Body::Append { prev, .. } = asked.body else { return };
         let node = answer.from;

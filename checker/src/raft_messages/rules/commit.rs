@@ -44,7 +44,9 @@ impl RaftMessages {
         // The leader may already use a change that it has not sent yet.
         let after_change = || match voters {
             None => true,
-            Some(Voters { new, old: 0 }) => 2 * (new & agreed).count_ones() >= new.count_ones(),
+            Some(Voters { new, old: 0 }) => {
+                !self.cluster.is_cautious && 2 * (new & agreed).count_ones() >= new.count_ones()
+            }
             Some(Voters { new, .. }) => {
                 let joint = record.changes.iter().rfind(|joint| **joint <= index);
                 Voters::of(new).has_quorum(agreed)
@@ -90,7 +92,7 @@ impl RaftMessages {
         }
         record.commit = Some((index, message));
         if (before.unwrap_or(Index::MIN) + 1..=index).contains(&record.first_own(term)) {
-            self.note_event(message.from, "a first commit");
+            self.note_event(message, "a first commit");
         }
         Vec::from_iter(self.terms.range(term + 1..).map(|(later, _)| *later))
             .into_iter()
@@ -107,6 +109,9 @@ impl RaftMessages {
         self.counts.commits += 1;
         self.counts.assumed_quorums += u64::from(voters.is_none());
         if self.may_commit_in(term, record, index) || self.may_be_committed(index) {
+            let is_last = index >= record.first_own(term) && record.changes.last().is_none_or(|last| *last <= index);
+            let is_single = voters.is_some_and(|voters| voters.old == 0) && self.may_have_changed();
+            self.counts.unsent_changes += u64::from(is_last && is_single && !self.is_quorum(voters, agreed));
             return;
         }
         let deed = format!("{} committed entry {index} in term {term}", self.name(message.from));
@@ -128,7 +133,7 @@ impl RaftMessages {
     }
 
     pub(super) fn add_change(&mut self, position: Position, message: Message) {
-        self.note_event(message.from, "a change of members");
+        self.note_event(message, "a change of members");
         self.counts.changes += 1;
         let changes = &mut self.term(position.term).changes;
         changes.insert(changes.partition_point(|earlier| *earlier < position.index), position.index);

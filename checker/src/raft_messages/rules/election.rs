@@ -13,7 +13,7 @@ impl RaftMessages {
 
     pub(in crate::raft_messages) fn add_vote_request(&mut self, message: Message, last: Position) {
         let Message { from, to, term, .. } = message;
-        self.note_event(from, "a vote request");
+        self.note_event(message, "a vote request");
         self.note_request(message, None);
         self.electors |= 1 << from | 1 << to;
         let new = Candidate { request: message, last: Some(last), supporters: 0 };
@@ -53,7 +53,7 @@ impl RaftMessages {
             return;
         }
         let vote = Message { body: Body::Vote { is_granted: true }, ..vote };
-        self.note_event(from, "a vote");
+        self.note_event(vote, "a vote");
         self.note_vote(vote, to);
         self.note_promise(vote, request);
         if let Some((last, (held, promise))) = last.map(|last| self.renumbered(last)).zip(self.held_before(from, term))

@@ -3,7 +3,7 @@
 use super::{APPEND_ONLY, COMPLETENESS, MATCHING};
 use crate::raft_messages::{
     Body, Change, Entry, Index, Message, Position, RaftMessages, Term, Voters,
-    term::{Follower, raise},
+    term::{Follower, TermRecord, raise},
 };
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ impl RaftMessages {
                 (prev, prev.index + count, commit.map(|it| it - self.numbering.unwrap_or_default().commit))
             }
             Body::Snapshot { last } => {
-                self.note_event(from, "a snapshot");
+                self.note_event(message, "a snapshot");
                 (last, last.index, None)
             }
             _ => return,
@@ -45,8 +45,10 @@ impl RaftMessages {
         raise(&mut follower.sent, end, message);
         let held = follower.held.into_iter().chain(follower.inherited).max_by_key(|(index, _)| *index);
         self.note_request(message, held.filter(|_| is_leader));
-        // A thread of a deposed leader may still send, and read a log that the next leader has changed.
-        if !is_leader || self.terms.range(term + 1..).any(|(_, later)| later.followers.contains_key(&from)) {
+        // A thread of a deposed leader may still send, and read a log that the next leader has changed. That may be itself.
+        let is_part =
+            |later: &TermRecord| later.followers.contains_key(&from) || later.leader.is_some_and(|it| it.from == from);
+        if !is_leader || self.terms.range(term + 1..).any(|(_, later)| is_part(later)) {
             self.counts.changes += entries.iter().filter(|entry| entry.change.is_some()).count() as u64;
             return;
         }

@@ -123,7 +123,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     for (node, start) in nodes.iter().zip(&starts) {
         if context.mends(node) && start.needs_its_data(damage) {
             let _ = cluster.kill(node).await;
-            match put_back(&cluster.spec(node).data) {
+            match mount(cluster, node).and_then(|()| put_back(&cluster.spec(node).data)) {
                 Ok(()) if start.is_spoilt => cluster.forget_damage(node),
                 Ok(()) => {}
                 Err(error) => notes.push(format!("{node}: its data cannot be put back: {error}")),
@@ -133,6 +133,11 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Makes the files of a dead node visible. A power failure may have unmounted its disk.
+fn mount(cluster: &Cluster, node: &str) -> io::Result<()> {
+    cluster.disk(node).map_or(Ok(()), NodeDisk::start)
 }
 
 /// Keeps a power failure from taking what the harness has written.
@@ -215,7 +220,7 @@ async fn try_to_spoil(
     let text = |error: io::Error| error.to_string();
     cluster.kill(node).await.map_err(|error| error.to_string())?;
     let data = cluster.spec(node).data.clone();
-    copy(&data, &copy_of(&data)).map_err(text)?;
+    mount(cluster, node).and_then(|()| copy(&data, &copy_of(&data))).map_err(text)?;
     start.has_copy = true;
     let random = seed::derive(planned.random, node);
     let what = match damage {

@@ -38,6 +38,8 @@ cfg_if! { if #[cfg(all())] {
     mod file_crash;
     mod file_damage;
     mod disk;
+    mod hold;
+    mod burst;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

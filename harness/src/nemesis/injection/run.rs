@@ -16,7 +16,7 @@ use crate::{
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::OnceLock,
+    sync::{OnceLock, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
 use tokio::sync::{Mutex, mpsc, watch};
@@ -54,6 +54,27 @@ pub async fn run(
 ) -> Vec<Fault> {
     let context = &NemesisContext::new(plan.len(), cluster, epoch, stop, sink);
     let faults = join_all(plan.iter().map(|planned| context.live(planned))).await;
+    if cluster.test().leave_broken {
+        context.core();
+    }
+    faults
+}
+
+/// As [`run`], for a plan whose faults arrive one by one, until their sender is dropped.
+pub(crate) async fn run_cued(
+    mut plan: mpsc::UnboundedReceiver<PlannedFault>,
+    cluster: &Cluster,
+    epoch: Instant,
+    stop: watch::Receiver<bool>,
+    sink: &dyn Sink,
+) -> Vec<Fault> {
+    let context = &NemesisContext::new(0, cluster, epoch, stop, sink);
+    let lives = stream::poll_fn(|task| plan.poll_recv(task)).map(|planned| {
+        context.stages.send_modify(|stages| stages.resize(stages.len().max(planned.id as usize + 1), Stage::Waiting));
+        async move { context.live(&planned).await }
+    });
+    let mut faults: Vec<Fault> = lives.buffer_unordered(usize::MAX).collect().await;
+    faults.sort_by_key(|fault| fault.id);
     if cluster.test().leave_broken {
         context.core();
     }
@@ -146,6 +167,9 @@ impl<'a> NemesisContext<'a> {
         match self.await_turn(planned).await {
             Ok(_) if *activity.is_quiet.borrow() => {
                 "a command had asked for a time without faults".clone_into(&mut fault.evidence.note);
+            }
+            Ok(_) if activity.has_other_seed.load(Relaxed) => {
+                "the run went on with another seed, and without new faults".clone_into(&mut fault.evidence.note);
             }
             Ok((mut planned, hold)) => {
                 activity.faults.send_modify(|faults| *faults += 1);

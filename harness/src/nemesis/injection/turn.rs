@@ -8,11 +8,15 @@ use super::{
 use crate::{
     cluster::{Cluster, Tail},
     disk::Hold,
-    history::trace::{TraceEvent, TraceEventKind},
+    history::{
+        Occurrences,
+        trace::{TraceEvent, TraceEventKind},
+    },
     pattern::occurs,
 };
-use futures_util::future::select_all;
+use futures_util::future::{OptionFuture, select_all};
 use std::{future::pending, time::Duration};
+use tokio::{io::AsyncReadExt, net::unix::pipe::Receiver, time::timeout};
 
 /// How often to look for a new line, role or process. The moment of such an event is soon over.
 const EVENT_POLL: Duration = Duration::from_millis(3);
@@ -26,7 +30,8 @@ impl NemesisContext<'_> {
     /// Returns the reason why the fault did not begin.
     pub(super) async fn await_turn(&self, planned: &PlannedFault) -> Result<(PlannedFault, Option<Hold>), String> {
         let (mut planned, mut hold) = (planned.clone(), None);
-        for wait in &planned.when {
+        let has_waited = self.cluster.test().is_cued() && matches!(planned.when.first(), Some(Wait::Time(_)));
+        for wait in &planned.when[usize::from(has_waited)..] {
             // The node goes on only when its next operation can be held, too.
             let next = async { tokio::join!(biased; self.await_condition(&planned, wait), async { drop(hold) }).0 };
             hold = tokio::select! {
@@ -40,7 +45,8 @@ impl NemesisContext<'_> {
             planned.start_ns += now;
             planned.end_ns += now;
         }
-        let has_come = self.sleep_until(planned.start_ns).await;
+        // A timer would wait for the next whole millisecond.
+        let has_come = self.now() >= planned.start_ns && !self.is_over() || self.sleep_until(planned.start_ns).await;
         if has_come && !self.cluster.profile().has_server && planned.when.iter().all(|wait| wait.event().is_none()) {
             self.cluster.activity.await_driver(planned.random).await;
             planned.end_ns += self.now().saturating_sub(planned.start_ns);
@@ -84,6 +90,26 @@ impl NemesisContext<'_> {
     }
 }
 
+/// Waits until there may be a new line. A simulation reports each at once, before its writer goes on.
+struct News<'a> {
+    cluster: &'a Cluster,
+    appends: Option<Receiver>,
+}
+
+impl News<'_> {
+    fn of(cluster: &Cluster) -> News<'_> {
+        News { cluster, appends: simulator::guest::open_appends().and_then(Receiver::from_file_unchecked).ok() }
+    }
+
+    async fn wait(&mut self) {
+        match &mut self.appends {
+            // A program may write its lines without appending, and a decoder takes its time.
+            Some(appends) => drop(timeout(POLL, appends.read_u64()).await),
+            None => self.cluster.sleep(EVENT_POLL).await,
+        }
+    }
+}
+
 /// Waits until an event has happened so many times from now on.
 async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -> Option<Hold> {
     let mut seen = 0;
@@ -97,9 +123,9 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
             return held.ok();
         }
         Event::Line(pattern) => {
-            let mut output = Tail::from_end(cluster.outputs(node));
+            let (mut news, mut output) = (News::of(cluster), Tail::from_end(cluster.outputs(node)));
             while seen < times {
-                cluster.sleep(EVENT_POLL).await;
+                news.wait().await;
                 seen += output.lines().lines().filter(|line| occurs(pattern, line)).count() as u64;
             }
         }
@@ -108,11 +134,24 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
                 (Event::Assertion(pattern), Event::Assertion(message)) => occurs(pattern, message),
                 _ => event == counted,
             };
-            let count =
-                || counted_events(cluster, node).iter().filter(|(it, _)| is_meant(it)).map(|it| it.1).sum::<u64>();
+            let count = || {
+                counted_events(cluster, node).iter().filter(|(it, _)| is_meant(it)).map(|it| it.1.count).sum::<u64>()
+            };
+            let (mut news, is_message) = (News::of(cluster), matches!(event, Event::Message(_)));
+            let is_exact = news.appends.is_some();
+            let (monitor, assertions) = (
+                cluster.monitor().filter(|_| is_exact && is_message),
+                cluster.assertions().filter(|_| is_exact && !is_message),
+            );
+            let catch_up = || OptionFuture::from(assertions.map(|all| all.catch_up(false)));
+            catch_up().await;
             let before = count();
             while count() - before < times {
-                cluster.sleep(EVENT_POLL).await;
+                tokio::select! {
+                    () = news.wait() => {}
+                    Some(()) = OptionFuture::from(monitor.map(|it| it.has_seen.notified())) => {}
+                }
+                catch_up().await;
             }
         }
         Event::Role(wanted) => {
@@ -142,8 +181,8 @@ async fn await_event(cluster: &Cluster, node: &str, event: &Event, times: u64) -
     None
 }
 
-/// Returns the assertions that a node has reached and the rare messages that it has sent, each with their number so far.
-pub(crate) fn counted_events(cluster: &Cluster, node: &str) -> Vec<(Event, u64)> {
+/// Returns the assertions that a node has reached and the rare messages that it has sent.
+pub(crate) fn counted_events(cluster: &Cluster, node: &str) -> Vec<(Event, Occurrences)> {
     let sent = cluster.monitor().into_iter().flat_map(|monitor| monitor.events(node));
     let mut events = Vec::from_iter(sent.map(|(kind, count)| (Event::Message(kind), count)));
     if let Some(all) = cluster.assertions().map(|all| all.so_far()) {

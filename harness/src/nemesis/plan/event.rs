@@ -90,7 +90,8 @@ serde_as_text!(Event, |text| Event::parse(text).ok_or_else(|| format!("`{text}` 
 /// An event that a run has seen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sighting {
-    /// In ns since the start of the workload; a little after the event.
+    /// In ns since the start of the workload. Roles and starts are seen a little late, and outside of a simulation, so are
+    /// lines and assertions.
     pub time: u64,
     pub node: String,
     /// Whether the node was the last known leader.

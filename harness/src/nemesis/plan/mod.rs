@@ -1,6 +1,7 @@
 //! The faults of a run as data: drawn from the seed, or read from a schedule. This module is pure.
 
 mod contract;
+pub(super) mod cue;
 pub(super) mod draw;
 pub(super) mod event;
 pub(super) mod role;

@@ -63,6 +63,11 @@ impl Subnet {
         Ipv4Addr::new(10, self.0, 1, position as u8 + 1)
     }
 
+    /// Returns the address at which a node sees the harness on that way.
+    pub(crate) fn controller(self) -> Ipv4Addr {
+        Ipv4Addr::new(10, self.0, 1, Subnet::CLIENTS)
+    }
+
     /// Returns whether an address is that of a multicast or a broadcast.
     fn is_group(self, address: Ipv4Addr) -> bool {
         address.is_multicast() || address.is_broadcast() || address == Ipv4Addr::new(10, self.0, 255, 255)
@@ -176,6 +181,8 @@ struct Carrier {
 impl Carrier {
     fn run(mut self, devices: &[File], stopped: &PipeReader) {
         let mut buffer = vec![0; PACKET_BYTES_MAX];
+        // In a simulation, packets come one by one, so a second read would be in vain.
+        let burst = if simulator::guest::is_inside() { 1 } else { BURST };
         let files = devices.iter().map(AsFd::as_fd).chain([stopped.as_fd()]);
         let mut polls: Vec<PollFd<'_>> = files.map(|file| PollFd::new(file, PollFlags::POLLIN)).collect();
         loop {
@@ -189,7 +196,7 @@ impl Carrier {
                 return;
             }
             for (from, device) in devices.iter().enumerate().filter(|(from, _)| is_ready(&polls[*from])) {
-                for _ in 0..BURST {
+                for _ in 0..burst {
                     let mut reader = device;
                     let Ok(length) = reader.read(&mut buffer) else { break };
                     if let Some(packet) = Packet::new(&mut buffer[..length]) {

@@ -4,7 +4,7 @@ use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked, save}
 use crate::{
     client::Client,
     generator::{Generator, Idle, Stagger, TimeLimit},
-    nemesis::{self, PacedRun, PlannedFault},
+    nemesis::{self, Cue, PacedRun, PlannedFault},
     runner::{
         Clients, Counts, Phase, assertions,
         clients::told,
@@ -21,7 +21,11 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::{sync::watch as flag, task::spawn_blocking, time::sleep};
+use tokio::{
+    sync::{mpsc, watch as flag},
+    task::spawn_blocking,
+    time::sleep,
+};
 
 /// The time limit of a workload that ends when its faults do, in ns.
 const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
@@ -69,7 +73,7 @@ impl TestRun<'_> {
     ) -> Result<Worked, RunError> {
         self.watchers.phase(Phase::Workload);
         let (clock, planned) = (clients.clock, self.test.time_limit_ms * 1_000_000);
-        let limit = if self.test.pacing == Some(Pacing::Open) { UNLIMITED_NS } else { planned };
+        let limit = if self.test.pacing == Some(Pacing::Open) || self.test.is_cued() { UNLIMITED_NS } else { planned };
         let mut generator = self.workload.generator(self.test);
         if self.test.is_idle() {
             generator = Box::new(Idle(generator));
@@ -96,7 +100,10 @@ impl TestRun<'_> {
                     .await;
                     worked.map(|next_process| (generator, next_process))
                 }
-                None => clients.run_with(first_clients, generator, 0, &ended_early).await,
+                None => {
+                    let extra = Arc::clone(&self.cluster.activity.extra_operations);
+                    clients.run_with(first_clients, (generator, extra), 0, &ended_early).await
+                }
             };
             // Stop the clients before the faults, so that all their operations take place under faults.
             if !*stop.borrow() {
@@ -138,11 +145,28 @@ impl TestRun<'_> {
             pending::<Infallible>().await
         };
         let (cluster, epoch) = (self.cluster, clock.instant(0));
+        let (cue, cues) = mpsc::unbounded_channel();
         let injected = async {
             match self.test.pacing {
                 Some(_) => nemesis::run_paced(plan, cluster, epoch, stopped, log, &pace).await,
+                None if self.test.is_cued() => nemesis::run_cued(cues, cluster, epoch, stopped, log).await,
                 None => nemesis::run(plan.to_vec(), cluster, epoch, stopped, log).await,
             }
+        };
+        let cued = async {
+            if !self.test.is_cued() {
+                return Ok(());
+            }
+            let each = move |fault| {
+                log.plan(&fault);
+                let _is_over = cue.send(fault);
+            };
+            let followed = tokio::select! {
+                followed = Cue::follow(cluster, clock.epoch(), each) => followed,
+                () = told(&over) => Ok(()),
+            };
+            pace.finish();
+            followed
         };
         let hurt = async {
             tokio::select! {
@@ -155,14 +179,15 @@ impl TestRun<'_> {
             }
         };
         let mut seen = Vec::new();
-        let ((worked, healing), faults, end) = tokio::select! {
-            all = async { tokio::join!(work, hurt, end) } => all,
+        let ((worked, healing), faults, end, cued) = tokio::select! {
+            all = async { tokio::join!(work, hurt, end, cued) } => all,
             never = watch(self.cluster, &clients.counts, clock, log) => match never {},
             never = sightings::note(cluster, clock, log, &mut seen) => match never {},
             never = progress.load.measure(clock) => match never {},
             never = early => match never {},
             gone = self.folders.gone() => return Err(gone),
         };
+        cued.map_err(|error| RunError::Io { path: Cue::FILE.into(), error })?;
         if self.test.notes_events {
             save(self.run.events(), &seen)?;
         }

@@ -174,6 +174,7 @@ impl Stored {
         let time = Span(Duration::from_millis(500));
         let measured = Measurements {
             shows_leader: false,
+            is_simulated: false,
             overhead: time,
             fail_over: time,
             is_measured: true,

@@ -98,6 +98,8 @@ pub struct ClusterDescription {
     pub check: Option<CommandLine>,
     /// Whether the workload waits until a program has reported that the set-up is complete.
     pub setup_complete: Option<bool>,
+    /// The length of the longest text that a register takes.
+    pub value_bytes_max: Option<u64>,
 }
 
 /// How the files of `--commands` run.

@@ -149,6 +149,7 @@ impl System for DescribedSystem {
             has_client: !matches!(self.description.client.access, Access::None),
             has_links: has_server,
             nodes_max: (!has_server).then_some(1),
+            value_bytes_max: self.description.cluster.value_bytes_max,
             awaits_setup: self.description.cluster.setup_complete,
             names_leader: self.description.has_leader_source() || raft.is_some() && test.first_nodes().len() > 1,
             raft: raft.map(|raft| RaftSettings { folder: self.folder.clone(), ..raft }),

@@ -44,6 +44,9 @@ impl System for EtcdSystem {
     fn profile(&self, test: &Test) -> Option<Profile> {
         Some(Profile {
             takes_tuning: true,
+            reports_applied: true,
+            // A request may have 1.5 MiB.
+            value_bytes_max: Some(1_500_000),
             reads_at_every_node: true,
             // A new member asks each other one whether the cluster exists already, and does not answer meanwhile. Two
             // members that ask each other wait until their time limit of a second is over.

@@ -36,7 +36,8 @@ impl System for NatsSystem {
     }
 
     fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile::sandboxed(test, FAIL_OVER))
+        // A message may have 1 MiB.
+        Some(Profile { value_bytes_max: Some(1_000_000), ..Profile::sandboxed(test, FAIL_OVER) })
     }
 
     fn programs(&self) -> &'static [Program] {

@@ -21,6 +21,7 @@ use crate::{
     future::within,
     program,
     test::Test,
+    test::VALUE_BYTES,
 };
 use client::RaftMapping;
 use std::{collections::BTreeSet, io, net::SocketAddr, process, sync::Arc, time::Duration};
@@ -39,6 +40,8 @@ fn of_server(usual: Profile) -> Profile {
     Profile {
         has_seeded_bugs: true,
         may_assert: false,
+        reports_applied: true,
+        value_bytes_max: Some(VALUE_BYTES.1),
         takes_tuning: true,
         redirects_clients: true,
         offers_any_reads: true,

@@ -13,7 +13,7 @@ use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
     client::{Client, ClientSpec, Endpoint, resp::RespMapping},
     future::within,
-    test::Test,
+    test::{Test, VALUE_BYTES},
 };
 use client::RedisClient;
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -43,7 +43,11 @@ impl System for RedisSentinelSystem {
     }
 
     fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile { redirects_clients: true, ..Profile::sandboxed(test, FAIL_OVER) })
+        Some(Profile {
+            redirects_clients: true,
+            value_bytes_max: Some(VALUE_BYTES.1),
+            ..Profile::sandboxed(test, FAIL_OVER)
+        })
     }
 
     fn programs(&self) -> &'static [Program] {

@@ -54,7 +54,12 @@ impl System for ZooKeeperSystem {
     }
 
     fn profile(&self, test: &Test) -> Option<Profile> {
-        Some(Profile { reads_at_every_node: true, ..Profile::sandboxed(test, FAIL_OVER) })
+        // A request may have 1 MiB.
+        Some(Profile {
+            reads_at_every_node: true,
+            value_bytes_max: Some(1_000_000),
+            ..Profile::sandboxed(test, FAIL_OVER)
+        })
     }
 
     fn programs(&self) -> &'static [Program] {

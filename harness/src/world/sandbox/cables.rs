@@ -9,6 +9,7 @@ use crate::{
 };
 use simulator::guest;
 use std::{
+    cell::Cell,
     io,
     net::Ipv4Addr,
     sync::{
@@ -35,8 +36,14 @@ pub(super) fn connect(subnet: Subnet, nodes: &[(String, Namespace)], switch: &Sw
     if guest::is_inside() {
         switch.add_direct_ways(&names, |ends| {
             let [from, to] = ends.map(|end| nodes.get(end).map_or(subnet.clients(), |(_, node)| node.address));
-            Box::new(move |is_open| guest::set_direct(from, to, is_open))
+            Box::new(move |direct| guest::set_direct(from, to, direct))
         });
+        // The switch would translate these addresses in the same way, with several calls for each packet.
+        for position in 0..nodes.len() {
+            let (node, control) = (subnet.node(position), subnet.control(position));
+            guest::add_alias([subnet.clients(), node], [subnet.controller(), control])?;
+            guest::add_alias([node, subnet.clients()], [control, subnet.controller()])?;
+        }
         return Ok(());
     }
     let mut places = Vec::new();
@@ -59,7 +66,16 @@ pub(super) fn connect(subnet: Subnet, nodes: &[(String, Namespace)], switch: &Sw
     switch.add_direct_ways(&names, |[from, to]| {
         let (source, target, index) = (places[from].address, places[to].address, cables[from][to]);
         let routes = Arc::clone(&places[from].routes);
-        Box::new(move |is_open| lock(&routes).set_route(source, target, index, is_open))
+        let has_route = Cell::new(false);
+        Box::new(move |direct| {
+            // A route takes all packets or none.
+            let is_open = direct == guest::Direct::All;
+            if is_open != has_route.get() {
+                lock(&routes).set_route(source, target, index, is_open)?;
+                has_route.set(is_open);
+            }
+            Ok(())
+        })
     });
     Ok(())
 }

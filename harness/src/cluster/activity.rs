@@ -1,12 +1,16 @@
-//! Commands use this state to pause the faults, and faults use it to wait for a command.
+//! The workload and the faults share this state. Commands pause the faults, and faults wait for a command or raise the load.
 
 use super::Cluster;
 use std::{
     io,
     process::{Child, Command},
+    sync::{Arc, atomic::AtomicBool},
     time::Duration,
 };
-use tokio::{sync::watch, time::timeout};
+use tokio::{
+    sync::{Mutex, Notify, watch},
+    time::timeout,
+};
 
 /// How long a fault waits for a command that it can hit.
 const WORK_WAIT: Duration = Duration::from_secs(1);
@@ -19,6 +23,32 @@ pub(crate) struct Activity {
     pub faults: watch::Sender<usize>,
     /// The number of drivers that run, and the time that the last one has needed.
     pub drivers: watch::Sender<(usize, Duration)>,
+    /// Whether the time of [`Test::later_seed`](crate::test::Test::later_seed) has come.
+    pub has_other_seed: AtomicBool,
+    pub extra_operations: Arc<ExtraOperations>,
+}
+
+/// Passes operations beyond the rate to clients that wait for their turn.
+#[derive(Default)]
+pub(crate) struct ExtraOperations {
+    turn: Mutex<()>,
+    offered: Notify,
+    taken: Notify,
+}
+
+impl ExtraOperations {
+    /// Waits until a client has taken one.
+    pub async fn offer(&self) {
+        let _turn = self.turn.lock().await;
+        let taken = self.taken.notified();
+        self.offered.notify_one();
+        taken.await;
+    }
+
+    pub async fn take(&self) {
+        self.offered.notified().await;
+        self.taken.notify_waiters();
+    }
 }
 
 impl Activity {

@@ -1,0 +1,139 @@
+//! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
+//! real ones have threads that run at the same time, and the real TCP.
+
+use super::{Observed, Search, Variants, learning::Measured, variants::whole_seconds};
+use crate::{
+    exit::{Exit, Failure},
+    series::{Outcome, Proposal, Series, Strategy},
+    simulation::Record,
+    store::RunDir,
+};
+use std::time::{Duration, Instant};
+
+/// A shorter search has no time to find out whether its system can be simulated.
+pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
+/// A system is too slow in a simulation if a short one takes more than this part of the budget, or more than this time.
+const PROBE_PARTS: u32 = 8;
+const PROBE_MAX: Duration = Duration::from_secs(40);
+/// From this budget on, the last of so many parts has real trials.
+const BOTH_MIN: Duration = Duration::from_secs(300);
+const PARTS: u32 = 5;
+
+/// Two simulations of one trial.
+struct Probe {
+    waiting: Vec<Proposal>,
+    limit: Duration,
+    start: Instant,
+    ended: Vec<(Outcome, Duration)>,
+}
+
+impl Strategy for Probe {
+    type Error = Failure;
+
+    fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        Ok(self.waiting.pop())
+    }
+
+    fn observe(&mut self, _: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        self.ended.push((outcome.clone(), self.start.elapsed()));
+        Ok(())
+    }
+
+    fn deadline(&self, _: &Proposal) -> Option<Instant> {
+        Some(self.start + self.limit)
+    }
+}
+
+impl Probe {
+    /// Returns why the system cannot be simulated, if there is a reason.
+    fn obstacle(&self) -> Option<String> {
+        let mut records = Vec::new();
+        for (outcome, _) in &self.ended {
+            let mut observed = outcome.results.iter().flat_map(|results| Observed::all(results, None));
+            if outcome.exit == Exit::Interrupted {
+                return Some(format!("a short simulation took more than {}", whole_seconds(self.limit)));
+            } else if outcome.operations == 0 || observed.any(|it| it.is_crash() || !it.symptom.is_safety()) {
+                // Only a real trial can show whether the simulator is the cause.
+                return Some(format!("a short simulation ended like this: {}", outcome.reason));
+            }
+            records.extend(record(outcome));
+        }
+        let are_same = matches!(&records[..], [one, other] if one.repeats(other, None).is_ok());
+        (!are_same).then(|| "two simulations of one seed differed; `doctor --deterministic` says why".to_owned())
+    }
+}
+
+fn record(outcome: &Outcome) -> Option<Record> {
+    Record::read(&RunDir::new(outcome.folder.as_ref()?)).ok()
+}
+
+impl<'a> Search<'a> {
+    /// Lets the search run the trials of these deterministic variants, if the system allows that.
+    pub fn may_simulate(&mut self, variants: &'a Variants) {
+        self.simulated = Some(variants);
+    }
+
+    /// Runs all trials.
+    pub(super) fn search_worlds(&mut self, series: &mut Series) -> Result<(), Failure> {
+        let (given, budget) = (self.variants, self.budget);
+        let Some(simulated) = self.simulated else {
+            self.say(if self.is_simulating() { "the trials are deterministic" } else { "the trials are real" });
+            return self.explore(series);
+        };
+        self.state.real_because = self.probe(simulated, series)?;
+        if self.state.real_because.is_none() {
+            let real = if budget >= BOTH_MIN { budget / PARTS } else { Duration::ZERO };
+            let last =
+                if real.is_zero() { String::new() } else { format!(", except in the last {}", whole_seconds(real)) };
+            self.say(&format!("the trials are deterministic{last}; --real changes that"));
+            (self.variants, self.budget, self.reserved) = (simulated, budget - real, real);
+            self.explore(series)?;
+            (self.variants, self.budget, self.reserved) = (given, budget, Duration::ZERO);
+            if self.is_ended() || real.is_zero() && self.state.real_because.is_none() {
+                return Ok(());
+            }
+        }
+        let reason = self.state.real_because.as_ref().map(|reason| format!(", because {reason}"));
+        self.say(&format!("the trials are real{}", reason.as_deref().unwrap_or(" from now on")));
+        self.explore(series)
+    }
+
+    fn probe(&mut self, simulated: &Variants, series: &mut Series) -> Result<Option<String>, Failure> {
+        let mut trial = simulated.first().fail_over_trial(self.next_seed())?;
+        self.prepare(&mut trial);
+        let waiting = Vec::from(["one", "other"].map(|name| {
+            trial.test.out = self.trials_folder().join(name);
+            trial.clone()
+        }));
+        let limit = PROBE_MAX.min(self.budget / PROBE_PARTS);
+        let mut probe = Probe { waiting, limit, start: Instant::now(), ended: Vec::new() };
+        series.jobs = Some(self.jobs.unwrap_or(2));
+        series.run(&mut probe)?;
+        let obstacle = probe.obstacle();
+        // A violation comes again in the trial that measures the system, where it counts.
+        let clean = probe.ended.first().filter(|(outcome, _)| obstacle.is_none() && outcome.exit == Exit::Valid);
+        self.measured = clean.map(|(outcome, took)| Measured::of(outcome, *took));
+        self.has_served |= clean.is_some();
+        Ok(obstacle)
+    }
+
+    pub(super) fn is_simulating(&self) -> bool {
+        self.variants.first().usual.deterministic
+    }
+
+    /// Returns whether the search has chosen deterministic trials, and has to turn to real ones.
+    pub(super) fn must_leave_simulator(&self) -> bool {
+        self.simulated.is_some() && self.is_simulating() && self.state.real_because.is_some()
+    }
+
+    /// Notes a deterministic trial that the simulator could not serve, or cannot repeat. The user has not asked for a
+    /// simulation, so its failure only proves nothing.
+    pub(super) fn excused(&mut self, proposal: &Proposal, outcome: &Outcome) -> Option<Outcome> {
+        self.simulated.filter(|_| proposal.test.deterministic && !self.is_ended())?;
+        let failure = (outcome.exit == Exit::Trouble && outcome.results.is_none()).then(|| outcome.reason.clone());
+        let excused = failure.as_ref().map(|_| Outcome { exit: Exit::Nothing, ..outcome.clone() });
+        let inexact = || Some(format!("a simulation was not exact: {}", record(outcome)?.fingerprint?.inexact?));
+        self.state.real_because = self.state.real_because.take().or(failure).or_else(inexact);
+        excused
+    }
+}

@@ -1,0 +1,101 @@
+//! Holds one thread before a call, or the packets that one end of a connection sends. On Linux, a busy processor, a slow disk
+//! or a congested path can do the same.
+
+use super::{Kernel, Kind};
+use crate::{calls, guest::Sort, linux::Tid};
+use nix::libc::*;
+use std::{fs, net::SocketAddr};
+
+pub struct Hold {
+    /// The process whose threads and descendants may be held.
+    root: Tid,
+    sort: Sort,
+    /// The number of fitting calls that still pass.
+    passing: u64,
+    /// The thing that is held, the true time since which it is, and the words for it.
+    held: Option<(Held, i64, String)>,
+}
+
+#[derive(PartialEq)]
+enum Held {
+    Thread(Tid),
+    Packets([SocketAddr; 2]),
+}
+
+impl Kernel {
+    /// Returns the number of a new hold.
+    pub fn add_hold(&mut self, root: Tid, sort: Sort, passing: u64) -> u64 {
+        let number = self.holds.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.holds.insert(number, Hold { root, sort, passing, held: None });
+        number
+    }
+
+    /// Returns for how many ns something was held, and the words for it.
+    pub fn end_hold(&mut self, number: u64) -> Option<(i64, String)> {
+        let (held, since, words) = self.holds.remove(&number)?.held?;
+        match held {
+            Held::Thread(tid) => self.wake(tid),
+            Held::Packets(ends) => self.network().release(ends),
+        }
+        Some((self.now - since, words))
+    }
+
+    /// Returns whether the current thread has to wait before its new call.
+    pub(super) fn is_held(&mut self) -> bool {
+        let own = Held::Thread(self.current);
+        if self.holds.values().any(|hold| hold.held.as_ref().is_some_and(|(held, ..)| *held == own)) {
+            return true;
+        }
+        let mut holds = std::mem::take(&mut self.holds);
+        let is_held = holds.values_mut().filter(|hold| hold.held.is_none()).any(|hold| {
+            let Some((held, words)) = self.candidate(hold) else { return false };
+            if hold.passing > 0 {
+                hold.passing -= 1;
+                return false;
+            }
+            if let Held::Packets(ends) = held {
+                self.network().hold(ends);
+            }
+            hold.held.insert((held, self.now, words)).0 == own
+        });
+        self.holds = holds;
+        is_held
+    }
+
+    /// Returns what a hold would take at the current call, if that fits.
+    #[allow(non_upper_case_globals)]
+    fn candidate(&mut self, hold: &Hold) -> Option<(Held, String)> {
+        let (number, descriptor) = (self.call.number, self.call.arguments[0]);
+        self.process().lineage.contains(&hold.root).then_some(())?;
+        let sort = match number {
+            SYS_fsync | SYS_fdatasync | SYS_msync | SYS_sync_file_range => Sort::Sync,
+            SYS_open | SYS_openat | SYS_creat | SYS_mkdir | SYS_mkdirat => Sort::Open,
+            SYS_rename | SYS_renameat | SYS_renameat2 => Sort::Rename,
+            SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_pwritev2 | SYS_sendto | SYS_sendmsg => {
+                match self.find(descriptor).ok()?.1 {
+                    Kind::Socket(socket) if hold.sort == Sort::Connection => {
+                        let ends @ [from, to] =
+                            self.network.way_to_peer(socket, self.threads.get(&self.first)?.host)?;
+                        return Some((Held::Packets(ends), format!("the packets from {from} to {to}")));
+                    }
+                    Kind::Socket(_) | Kind::Stream => Sort::Send,
+                    Kind::Private(_) => Sort::Write,
+                    _ => Sort::Any,
+                }
+            }
+            SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg
+                if matches!(self.find(descriptor), Ok((_, Kind::Socket(_) | Kind::Stream))) =>
+            {
+                Sort::Receive
+            }
+            // A thread that only sleeps longer is seldom missed.
+            SYS_nanosleep | SYS_clock_nanosleep | SYS_sched_yield => return None,
+            _ => Sort::Any,
+        };
+        [Sort::Any, sort].contains(&hold.sort).then_some(())?;
+        let path = [Sort::Sync, Sort::Write].contains(&sort).then(|| format!("/proc/{}/fd/{descriptor}", self.current));
+        let file = path.and_then(|path| Some(format!(" of {}", fs::read_link(path).ok()?.file_name()?.display())));
+        let words = format!("thread {} before {}{}", self.current, calls::name(number), file.unwrap_or_default());
+        Some((Held::Thread(self.current), words))
+    }
+}

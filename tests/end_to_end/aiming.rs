@@ -1,0 +1,138 @@
+//! Deterministic searches, and the faults and checks that they use: holds, bursts, long values, and nodes that stay behind.
+
+use super::{
+    commands::assert_says,
+    endings::signal,
+    search::{single, state},
+    small_system::SmallSystem,
+};
+use nix::sys::signal::Signal;
+use serde_json::Value;
+use std::{fs, process::Stdio, thread::sleep, time::Duration};
+
+/// The log is gone for three calls, outside of the disk that the harness watches.
+const MOVES_ITS_LOG: &str = "import itertools
+answer, count = on_disk(folder='/tmp'), itertools.count(1)
+def moving(request):
+    if next(count) % 10 == 0:
+        os.rename('/tmp/log', '/tmp/away'); print('the log is away', flush=True); os.rename('/tmp/away', '/tmp/log')
+    return answer(request)
+serve(moving)";
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
+    let system = single(MOVES_ITS_LOG);
+    let search =
+        "search --system system.toml --workload set --nemesis kill --rate 20 --concurrency 1 --operation-timeout 1s";
+    let mut search = system.command(&format!("{search} --seed 1")).stdout(Stdio::null()).spawn().unwrap();
+    let period = || {
+        let text = fs::read(system.folder().join("runs/search/findings/1/run/certainty.json")).ok()?;
+        let found: Value = serde_json::from_slice(&text).ok()?;
+        Some(found["certain"].as_u64()? - found["open"].as_u64()?)
+    };
+    while period().is_none() {
+        assert!(search.try_wait().unwrap().is_none(), "{}", state(system.folder()));
+        sleep(Duration::from_millis(100));
+    }
+    signal(&search, Signal::SIGINT);
+    assert_eq!(search.wait().unwrap().code(), Some(1));
+    let finding = &state(system.folder())["findings"][0];
+    assert!(finding["is_shrunk"] == true && finding["faults"] == 1 && finding["replays"]["shown"] == 1, "{finding}");
+    assert!(system.run("replay runs/search/findings/1/run", 1).contains("exact: the same fingerprint"));
+    assert!(system.run("explain runs/search/findings/1/run", 0).contains("Begun between: kill n1"));
+    system.run("test --schedule runs/search/findings/1/test.toml --seed 99", 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_search_has_real_trials_if_the_simulator_lacks_a_call() {
+    let system = single("import ctypes\nctypes.CDLL(None).chroot(b'/nowhere')\nserve(lambda request: {'value': -1})");
+    let said = system.run("search --system system.toml --fail-fast", 1);
+    assert!(said.contains("the trials are real, because") && said.contains("made the call chroot"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn only_a_held_call_shows_a_race_between_two_threads() {
+    let server = "answer, saving = in_memory(), threading.Event()
+def save():
+    while not time.sleep(0.1):
+        saving.set(); os.fsync(os.open(DATA, os.O_RDONLY)); saving.clear()
+def impatient(request):
+    is_stuck = all(saving.is_set() and not time.sleep(0.01) for _ in range(3))
+    return {'value': -1} if is_stuck else answer(request)
+threading.Thread(target=save).start()
+serve(impatient)";
+    let under = |fault: &str| {
+        SmallSystem::new(server).faults(&[&format!("{fault}, nodes = ['n1'], start = '1s', duration = '2s'")])
+    };
+    assert_says(&under("nemesis = 'pause'"), "--schedule faults.toml", 0, &[]);
+    let held = under("nemesis = 'hold', kind = 'call', call = 'sync'");
+    assert_says(&held, "--schedule faults.toml", 1, &["before fsync of data"]);
+    assert!(held.test("--schedule faults.toml", 254).contains("needs --deterministic"));
+    assert_says(
+        &under("nemesis = 'hold', kind = 'call', call = 'rename'"),
+        "--schedule faults.toml",
+        4,
+        &["no such call"],
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_held_connection_stops_a_cluster_of_two_and_a_burst_adds_operations() {
+    let system = SmallSystem::new("").faults(&[
+        "nemesis = 'burst', target = 'all', operations = 300, start = '100ms', duration = '500ms'",
+        "nemesis = 'hold', kind = 'connection', target = 'leader', start = '1s', duration = '4s'",
+    ]);
+    for name in ["raft", "raft-wire"] {
+        let options = "--nodes 2 --deterministic --rate 20 --time-limit 9s --schedule faults.toml --seed 1";
+        system.run(&format!("test --system {name} {options}"), 0);
+        let results = system.results();
+        let gap = ["start", "end"].map(|edge| results["availability"]["gaps"][0][edge].as_f64().unwrap() / 1e9);
+        assert!(gap[0] < 1.5 && gap[1] > 2.0 && results["stats"]["rate"].as_f64() > Some(40.0), "{results}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_value_that_comes_back_shorter_is_a_violation() {
+    let system = SmallSystem::new(
+        "answer = in_memory()
+serve(lambda request: answer({name: it[:500] if isinstance(it, str) else it for name, it in request.items()}))",
+    );
+    let options = "--deterministic --nemesis none --time-limit 5s --value-bytes";
+    system.test(&format!("{options} 500"), 0);
+    assert!(system.test(&format!("{options} 64KiB"), 1).contains("changed after byte 500"));
+    assert!(system.test(&format!("{options} 1KiB --workload set"), 254).contains("single registers"));
+    assert!(system.test(&format!("{options} 1GiB"), 254).contains("between 16 and 4MiB"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_follower_may_be_slow_but_has_to_catch_up() {
+    // n1 prints the messages of all nodes. It turns to n3 only after some seconds.
+    let server = |seconds: u32| {
+        format!(
+            "answer, log, start = in_memory(), [], time.time()
+def say(src, dest, **fields):
+    open(os.environ['WHITEWATER_RAFT_MESSAGES'], 'a').write(json.dumps(dict(src=src, dest=dest, term=1, **fields)) + '\\n')
+def replicate():
+    log.append(dict(term=1, op=1))
+    for peer in ['n2'] + ['n3'] * (time.time() > start + {seconds}):
+        say('n1', peer, prev_log_index=0, prev_log_term=0, entries=log, leader_commit=len(log) - 1)
+        say(peer, 'n1', success=True, match_index=len(log))
+if NAME == 'n1':
+    for peer in ['n2', 'n3']:
+        say('n1', peer, last_log_index=0, last_log_term=0); say(peer, 'n1', vote_granted=True)
+    replicate()
+serve(through_n1(lambda request: replicate() or answer(request)))"
+        )
+    };
+    let system = |seconds| {
+        SmallSystem::new(&server(seconds)).replace("system.toml", "[client]", "raft.messages = 'printed'\n[client]")
+    };
+    assert_says(&system(20), "--nodes 3 --nemesis none", 0, &[]);
+    assert_says(&system(999), "--nodes 3 --nemesis none", 3, &["n3 did not catch up"]);
+}
