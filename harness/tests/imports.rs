@@ -397,6 +397,11 @@ const NEMESIS_CONSTANTS: [&str; 2] = ["UPGRADE", "NEMESES"];
 
 /// Other files, each with the names that it may contain.
 const NAMES_ALLOWED: &[(&str, &str)] = &[
+    // These words have another meaning here.
+    ("checker/src/linearizability/specification.rs", "call"),
+    ("checker/src/objects/multi_register.rs", "hold"),
+    ("harness/src/monitor/decoder.rs", "connection"),
+    ("harness/src/client/http/response.rs", "connection"),
     // Stored runs and programs of others may lack the fields that replace these names.
     ("checker/src/history/processes.rs", "disk membership pause restart transfer upgrade"),
     ("harness/src/test/equipment.rs", "NEMESES clients clock membership"),

@@ -341,7 +341,9 @@ impl Space {
             drawn.snapshot_bytes =
                 [bytes / 16, bytes / 16, bytes, bytes, bytes.saturating_mul(128)].choose(rng).copied();
         }
-        let may_vary = self.is_free("value_bytes") && drawn.workload.as_deref() == Some("register");
+        // Long values need a low rate.
+        let may_vary =
+            self.is_free("value_bytes") && self.varies_rate() && drawn.workload.as_deref() == Some("register");
         if let Some(most) = self.profile.value_bytes_max.filter(|_| may_vary && rng.random_bool(LONG_VALUES)) {
             // A fifth of these trials goes up to the limit.
             let bytes =

@@ -52,7 +52,7 @@ impl Probe {
             let mut observed = outcome.results.iter().flat_map(|results| Observed::all(results, None));
             if outcome.exit == Exit::Interrupted {
                 return Some(format!("a short simulation took more than {}", whole_seconds(self.limit)));
-            } else if outcome.operations == 0 || observed.any(|it| it.is_crash() || !it.symptom.is_safety()) {
+            } else if outcome.operations == 0 || observed.next().is_some() {
                 // Only a real trial can show whether the simulator is the cause.
                 return Some(format!("a short simulation ended like this: {}", outcome.reason));
             }
@@ -110,7 +110,6 @@ impl<'a> Search<'a> {
         series.jobs = Some(self.jobs.unwrap_or(2));
         series.run(&mut probe)?;
         let obstacle = probe.obstacle();
-        // A violation comes again in the trial that measures the system, where it counts.
         let clean = probe.ended.first().filter(|(outcome, _)| obstacle.is_none() && outcome.exit == Exit::Valid);
         self.measured = clean.map(|(outcome, took)| Measured::of(outcome, *took));
         self.has_served |= clean.is_some();
