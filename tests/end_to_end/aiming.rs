@@ -50,6 +50,7 @@ fn a_search_has_real_trials_if_the_simulator_lacks_a_call() {
     let system = single("import ctypes\nctypes.CDLL(None).chroot(b'/nowhere')\nserve(lambda request: {'value': -1})");
     let said = system.run("search --system system.toml --fail-fast", 1);
     assert!(said.contains("the trials are real, because") && said.contains("made the call chroot"), "{said}");
+    assert!(said.rsplit("INVALID").next().is_some_and(|verdict| verdict.contains("chroot")), "{said}");
 }
 
 #[test]

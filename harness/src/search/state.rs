@@ -324,6 +324,8 @@ impl State {
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
+        // The reason may be a violation that only a simulation has shown.
+        gaps.extend(self.real_because.iter().map(|reason| format!("; --deterministic was given up, because {reason}")));
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
