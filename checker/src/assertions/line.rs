@@ -82,6 +82,15 @@ impl Assertion<'_> {
     }
 }
 
+/// Returns whether an incomplete line has a field of a failed assertion, and none that rules a failure out.
+pub fn begins_as_failure(part: &str) -> bool {
+    let part = String::from_iter(part.split_whitespace());
+    let has = |field: &str| part.contains(field);
+    let is_unreachable = has(r#"_type":"Unreachable"#) || has(r#"_type":"reachability"#) && has(r#""must_hit":f"#);
+    let is_harmless = [r#""hit":f"#, r#"_type":"sometimes"#, r#"_type":"Sometimes"#].into_iter().any(has);
+    (has(r#""condition":f"#) || is_unreachable) && !is_harmless
+}
+
 /// Puts `NaN` and `Infinity` in quotes. Python writes them, although JSON lacks them.
 pub fn with_finite_numbers(line: &str) -> String {
     let (mut is_in_text, mut result) = (false, String::new());

@@ -69,6 +69,13 @@ impl Assertions {
             let (part, may_be_cut) = (&text[start..end], end < text.len() || !is_whole);
             if may_be_cut && part.parse::<serde_json::Value>().is_err_and(|error| error.is_eof()) {
                 self.cut += 1;
+                if line::begins_as_failure(part) {
+                    self.doubt(format!(
+                        "{} did not finish a line that may report a failure: {}",
+                        source.name,
+                        clipped(part)
+                    ));
+                }
             } else if self.add_object(part, source, time).is_err() {
                 self.doubt(format!("{} wrote a line that cannot be read ({error}): {}", source.name, clipped(&text)));
             }
@@ -171,11 +178,12 @@ impl Assertions {
 pub fn gap<'a>(unreached: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let names = Vec::from_iter(unreached.into_iter().filter_map(|name| name.strip_prefix(SITUATION)));
     let first = names[..names.len().min(NAMED_MAX)].join(", `");
+    let or_true = if names.iter().any(|name| name.ends_with("(sometimes)")) { ", or never true" } else { "" };
     match names.len() {
         0 => None,
-        1 => Some(format!("an assertion was never reached: `{first}")),
-        count @ ..=NAMED_MAX => Some(format!("{count} assertions were never reached: `{first}")),
-        count => Some(format!("{count} assertions were never reached, such as `{first}")),
+        1 => Some(format!("an assertion was never reached{or_true}: `{first}")),
+        count @ ..=NAMED_MAX => Some(format!("{count} assertions were never reached{or_true}: `{first}")),
+        count => Some(format!("{count} assertions were never reached{or_true}, such as `{first}")),
     }
 }
 

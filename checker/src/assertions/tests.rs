@@ -40,6 +40,19 @@ fn each_kind_has_its_verdict_and_its_gap() {
 }
 
 #[test]
+fn a_cut_line_that_may_be_a_failure_is_never_valid() {
+    for (fields, expected) in [
+        (r#""condition": false"#, Unknown),
+        (r#""assert_type": "reachability", "must_hit": false"#, Unknown),
+        (r#""condition": true"#, Valid),
+        (r#""hit": false, "condition": false"#, Valid),
+        (r#""assert_type": "sometimes", "condition": false"#, Valid),
+    ] {
+        assert_eq!(verdict(&read(line(fields).trim_end_matches("}\n").as_bytes())), Some(expected), "{fields}");
+    }
+}
+
+#[test]
 fn a_failure_counts_beyond_the_limit_of_messages() {
     let holding =
         (0..=ASSERTIONS_MAX).map(|number| line("\"condition\": true").replace("\"m\"", &format!("\"{number}\"")));

@@ -12,7 +12,8 @@ pub use reader::Followed;
 use crate::{lock, store::RunDir};
 use reader::Reader;
 use std::{
-    fs, io,
+    fs,
+    io::{self, Read},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
@@ -30,6 +31,8 @@ const MARK: &[u8; 3] = b" \t\n";
 const MOUNT: &str = "appended";
 /// The name that stands for a node if a program runs beside the nodes.
 const BESIDE: &str = "beside";
+/// The part of any other output file that is searched for assertions.
+const SCANNED_BYTES: u64 = 16 << 20;
 
 /// The two places to which a program may write.
 #[derive(Clone)]
@@ -113,10 +116,32 @@ impl Collector {
         if let Err(error) = tokio::task::spawn_blocking(move || reader.read(is_last)).await {
             self.so_far().doubt(format!("they were not read: {error}"));
         }
+        if let Some(file) = is_last.then(|| self.misplaced()).flatten() {
+            let file = file.strip_prefix(&self.folder).unwrap_or(&file).display();
+            self.so_far().doubt(format!(
+                "the assertions in {file} were not read; append them to $ANTITHESIS_OUTPUT_DIR/{SUFFIX}"
+            ));
+        }
+    }
+
+    /// Returns a file with assertions that a program has made beside the one that is read.
+    fn misplaced(&self) -> Option<PathBuf> {
+        let places = entries(&self.folder).filter(|place| !place.ends_with(MOUNT));
+        places.flat_map(|place| entries(&place)).filter(|path| !path.ends_with(SUFFIX)).find_map(with_assertions)
     }
 }
 
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
+/// Returns this file, or one in this folder, if its beginning has an assertion.
+fn with_assertions(path: PathBuf) -> Option<PathBuf> {
+    let (kind, mut start) = (path.symlink_metadata().ok()?, Vec::new());
+    if kind.is_dir() {
+        return entries(&path).find_map(with_assertions);
+    }
+    kind.is_file().then(|| fs::File::open(&path)?.take(SCANNED_BYTES).read_to_end(&mut start))?.ok()?;
+    String::from_utf8_lossy(&start).contains("\"antithesis_assert\"").then_some(path)
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
