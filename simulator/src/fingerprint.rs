@@ -26,6 +26,10 @@ pub struct Fingerprint {
     pub inputs: BTreeMap<String, String>,
     /// The calls that have failed as on a kernel without them.
     pub missing_calls: BTreeSet<String>,
+    /// The files of `/proc` and `/sys` that programs have missed, each with whether a child of the first process failed
+    /// right after that.
+    #[serde(default)]
+    pub missing_files: BTreeMap<String, bool>,
     /// Whether the processor lets the simulator answer `cpuid`, and so hide `rdrand` from programs.
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.

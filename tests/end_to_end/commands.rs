@@ -169,3 +169,37 @@ fn a_simulation_hides_its_own_arguments_and_syncs_no_mere_path() {
     let system = machine("", &[("singleton_driver_a", sync), ("finally_a", "! grep runs/ /proc/1/cmdline")]);
     assert_says(&system, "--nemesis none", 0, &["VALID"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn assertions_in_another_file_make_the_verdict_unknown() {
+    let writing = |text: &str| {
+        let script = format!("cd $ANTITHESIS_OUTPUT_DIR; mkdir x; mkfifo pipe; echo '{text}' >x/sdk.jsonl");
+        machine("", &[("singleton_driver_a", &script)])
+    };
+    assert_says(&writing(r#"{"antithesis_assert": {}}"#), "--nemesis none", 2, &["x/sdk.jsonl"]);
+    assert_says(&writing("a log"), "--nemesis none", 0, &[]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_long_lines_of_two_shells_do_not_mix_in_a_simulation() {
+    let line = r#"{\"antithesis_assert\": {\"message\": \"m\", \"condition\": true, \"details\": \"%020000d\"}}\n"#;
+    let writer = format!("bash -c 'for i in {{1..50}}; do printf \"{line}\" >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl; done'");
+    let system = machine("", &[("singleton_driver_a", &format!("{writer} & {writer}; wait"))]);
+    assert_says(&system, "--nemesis none", 0, &["1 of 1 were reached"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_file_that_the_simulator_lacks_accuses_no_program() {
+    for (script, code, sentence) in [
+        ("grep pgfault /proc/vmstat", 0, "VALID"),
+        ("cat /proc/devices || exit 1", 255, "/proc/devices, which the simulator lacks"),
+        ("exec cat /proc/devices 2>/dev/null", 255, "/proc/devices, which the simulator lacks"),
+        ("cat /proc/devices 2>/dev/null; exit 1", 1, "the simulator lacks /proc/devices"),
+        ("exec cat /proc/nothing", 1, "INVALID"),
+    ] {
+        assert_says(&machine("", &[("singleton_driver_a", script)]), "--nemesis none", code, &[sentence]);
+    }
+}

@@ -7,6 +7,7 @@
 mod environment;
 mod inside;
 mod job;
+mod lack;
 mod outside;
 mod record;
 mod stopped;

@@ -1,6 +1,6 @@
 //! Starts the simulation of a test, follows it, and completes the run's folder.
 
-use super::{COMMAND, Message, Record, StoppedNode, stopped};
+use super::{COMMAND, Message, Record, StoppedNode, lack, stopped};
 use crate::{
     checker::Results,
     exit::{Exit, Failure},
@@ -54,6 +54,10 @@ pub async fn run(
         return Err(Failure { exit, text: simulated.with_real_paths(&text, str::to_owned) });
     }
     let results = simulated.results().map_err(|error| unsaved(&run, &error))?;
+    if let Some(error) = lack::error(&simulated.fingerprint(), &results) {
+        let _missing = fs::remove_file(run.results());
+        return Err(Failure::trouble(error));
+    }
     let finished = RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_owned() };
     observers.iter().for_each(|observer| observer.observe(&finished));
     Ok((results, run))
@@ -149,9 +153,13 @@ impl Simulated {
         text.replace(&escape(&inside.to_string_lossy()), &escape(&self.run.path().to_string_lossy()))
     }
 
+    fn fingerprint(&self) -> simulator::Fingerprint {
+        Record::read(&self.run).ok().and_then(|record| record.fingerprint).unwrap_or_default()
+    }
+
     /// Returns what the user should know about a simulation with this exit code.
     fn warnings(&self, exit: Exit) -> impl Iterator<Item = String> + use<> {
-        let run = Record::read(&self.run).ok().and_then(|record| record.fingerprint).unwrap_or_default();
+        let run = self.fingerprint();
         let missing =
             Some(Vec::from_iter(run.missing_calls).join(", ")).filter(|calls| !calls.is_empty() && exit != Exit::Valid);
         let missing = missing.map(|calls| format!("the simulator lacks {calls}, as some kernels do; a program that needs that fails only with --deterministic"));
@@ -167,6 +175,7 @@ impl Simulated {
         let text = self.with_real_paths(&fs::read_to_string(self.run.results())?, as_json);
         let mut results = Results { reproduce: self.test.reproduce.clone(), ..serde_json::from_str(&text)? };
         results.warnings.extend(self.warnings(Exit::of(&results)));
+        results.warnings.extend(lack::warning(&self.fingerprint(), &results));
         save_json(&self.run.results(), &results).map(|()| results)
     }
 }

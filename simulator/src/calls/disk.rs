@@ -26,6 +26,8 @@ use std::{
 
 /// The time of a sync, as on a fast disk.
 const SYNC_TIME: Range<i64> = 100 * MICROSECOND..1000 * MICROSECOND;
+/// Libraries write a long line in parts of at least this length.
+const BUFFER_BYTES_MIN: usize = 1024;
 
 /// The watched file systems, by their device.
 #[derive(Default)]
@@ -179,7 +181,12 @@ impl Kernel {
             }
             self.call.done = bytes.len();
             if flags & O_APPEND != 0 && !self.disks.has(device) {
-                self.note_append((device, file), offset + bytes.len() as u64);
+                if bytes.len() >= BUFFER_BYTES_MIN && !bytes.ends_with(b"\n") && self.has_appended(transfer.descriptor)
+                {
+                    self.call.keeps_turn = true;
+                } else {
+                    self.note_append((device, file), offset + bytes.len() as u64);
+                }
             }
             self.record_output(&bytes);
             self.note_change(device, &change);
@@ -200,9 +207,14 @@ impl Kernel {
         }
     }
 
+    /// Returns whether a descriptor stands for a file to which programs can only append.
+    fn has_appended(&self, descriptor: u64) -> bool {
+        let path = std::fs::read_link(format!("/proc/{}/fd/{descriptor}", self.current)).unwrap_or_default();
+        self.is_appended(path.as_os_str().as_encoded_bytes())
+    }
+
     pub(super) fn set_length(&mut self, place: Place, length: u64) -> Reply {
-        let path = std::fs::read_link(format!("/proc/{}/fd/{}", self.current, place.0)).unwrap_or_default();
-        if self.is_appended(path.as_os_str().as_encoded_bytes()) {
+        if self.has_appended(place.0) {
             return Ok(0);
         }
         let (device, file) = self.look_up(place, 0)?.inode;

@@ -23,9 +23,17 @@ impl Kernel {
         }
         let path = self.memory.path(place.1)?;
         self.log_path(&path);
-        let flags = if self.is_appended(&path) { flags & !O_TRUNC | O_APPEND } else { flags };
+        let reply = self.open_path(place, &path, flags, mode);
+        if reply == error(ENOENT) {
+            self.note_missing(&path);
+        }
+        reply
+    }
+
+    fn open_path(&mut self, place: Place, path: &[u8], flags: i32, mode: u64) -> Reply {
+        let flags = if self.is_appended(path) { flags & !O_TRUNC | O_APPEND } else { flags };
         if flags & (O_ACCMODE | O_DIRECTORY | O_PATH) == O_RDONLY
-            && let Some(text) = self.made_up_file(place.0, &path)?
+            && let Some(text) = self.made_up_file(place.0, path)?
         {
             fs::write(MADE_UP, text)?;
             let reply = self.execute(SYS_open, &[self.lend_path(MADE_UP.as_bytes())?, flags as u64]);

@@ -40,6 +40,7 @@ const OF_STATUS: [&str; 14] = [
     "Name", "Umask", "Tgid", "Pid", "PPid", "Uid", "Gid", "Groups", "Threads", "SigPnd", "ShdPnd", "SigBlk", "SigIgn",
     "SigCgt",
 ];
+const MISSING_MAX: usize = 1000;
 
 impl Kernel {
     /// Returns the text of a made-up file, or `None` if the real file is opened.
@@ -73,6 +74,20 @@ impl Kernel {
             (_, [name, ..]) if OF_PROCESS.contains(name) => Ok(None),
             (Some(pid), ["peers"]) => Ok(Some(self.peers(pid))),
             (Some(tid), [name, ..]) => Ok(Some(self.file_of_thread(tid, name).ok_or(Errno::ENOENT)?)),
+        }
+    }
+
+    /// Notes a file that was not found, if the simulator may be the cause.
+    pub(super) fn note_missing(&mut self, path: &[u8]) {
+        let path = String::from_utf8_lossy(path);
+        let pid = path.strip_prefix("/proc/").and_then(|rest| rest.split('/').next()?.parse().ok());
+        let is_withheld = ["/proc/", "/sys/"].iter().any(|folder| path.starts_with(folder))
+            && pid.is_none_or(|pid| self.threads.contains_key(&pid));
+        let missing = &mut self.recorder.so_far.missing_files;
+        if is_withheld && missing.len() < MISSING_MAX {
+            missing.entry(path.to_string()).or_default();
+            let process = self.process();
+            process.missed = Some((path.into_owned(), process.used));
         }
     }
 
@@ -113,6 +128,8 @@ impl Kernel {
                 let processors = each_processor(&|number| line(number.to_string(), 1));
                 format!("{}{processors}ctxt 0\nbtime {}\n", line(" ".to_owned(), PROCESSORS), WALL_LEAD / SECOND)
             }
+            ["vmstat"] => zeroed(&fs::read_to_string("/proc/vmstat")?),
+            ["diskstats"] => String::new(),
             ["loadavg"] => "0.00 0.00 0.00 1/1 1\n".to_owned(),
             ["uptime"] => format!("{0:.2} {0:.2}\n", uptime as f64 / 1e9),
             ["sys", "kernel", "random", "boot_id"] => format!("00000000-0000-4000-8000-{:012x}\n", self.thread().host),
@@ -160,6 +177,7 @@ impl Kernel {
                 )
             }
             "statm" => format!("{0} {0} 0 0 0 {0} 0\n", RESIDENT_KIB / 4),
+            "io" => zeroed(&fs::read_to_string("/proc/self/io").ok()?),
             "cgroup" => "0::/\n".to_owned(),
             "oom_score_adj" => "0\n".to_owned(),
             "mounts" => "/dev/root / ext4 rw 0 0\n".to_owned(),
@@ -167,4 +185,9 @@ impl Kernel {
             _ => return None,
         })
     }
+}
+
+/// Returns a list of named counters with 0 for each.
+fn zeroed(counters: &str) -> String {
+    counters.lines().filter_map(|line| Some(format!("{} 0\n", line.split_once(' ')?.0))).collect()
 }

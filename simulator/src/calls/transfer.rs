@@ -14,7 +14,7 @@ const STREAM_BYTES_MAX: usize = 256 << 10;
 
 /// The arguments of any call that reads or writes.
 pub struct Transfer {
-    descriptor: u64,
+    pub descriptor: u64,
     buffers: Buffers,
     /// The bytes to write, if they are not in the memory of the program.
     bytes: Option<Vec<u8>>,

@@ -1,6 +1,6 @@
 //! The beginning and the end of processes and threads.
 
-use super::{FileId, Host, Kernel, machine::SHARED_MEMORY};
+use super::{FileId, Host, Kernel, machine::SHARED_MEMORY, turn::CALL_TIME};
 use crate::{
     End,
     clock::{Clocks, NEVER},
@@ -9,6 +9,9 @@ use crate::{
 };
 use nix::libc::*;
 use std::{collections::BTreeMap, fs, fs::File, io, os::unix::fs::MetadataExt};
+
+/// The processor time in which a program reports an error and ends.
+const LAST_STEPS: i64 = 30 * CALL_TIME;
 
 pub struct Process {
     pub handle: File,
@@ -28,6 +31,8 @@ pub struct Process {
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
+    /// The last file of the machine that it has missed, and its processor time by then.
+    pub missed: Option<(String, i64)>,
 }
 
 /// Returns the fields of `/proc/TID/stat`, with their numbers in proc(5) as indices.
@@ -78,6 +83,7 @@ impl Kernel {
             lineage,
             started: self.now,
             used,
+            missed: None,
         };
         self.processes.insert(pid, process);
         Ok(())
@@ -195,6 +201,10 @@ impl Kernel {
         }
         self.leave_program(pid, true);
         let Some(process) = self.processes.remove(&pid) else { return };
+        let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code) && process.lineage.len() == 2;
+        if let Some((path, _)) = process.missed.filter(|(_, then)| has_failed && process.used - then < LAST_STEPS) {
+            self.recorder.so_far.missing_files.insert(path, true);
+        }
         process.descriptors.into_values().for_each(|file| self.release(file));
         threads.into_iter().for_each(|tid| self.remove_thread(tid));
         // There is no status if the parent ignores SIGCHLD, but that parent may wait for the end of all its children.

@@ -65,6 +65,8 @@ pub struct Call {
     pub result: Option<Result<i64, Errno>>,
     /// Whether the turn ends after the call.
     pub ends_turn: bool,
+    /// Whether the thread makes its next call before any other one does, so that their lines do not mix.
+    pub keeps_turn: bool,
 }
 
 pub type Reply<T = i64> = Result<T, Stop>;

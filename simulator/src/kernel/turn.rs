@@ -95,7 +95,8 @@ impl Kernel {
     }
 
     pub(super) fn draw_end_of_turn(&mut self) -> Option<i64> {
-        (self.rng.random_ratio(1, CALLS_PER_TURN) || self.cues.due() <= self.now).then_some(0)
+        let is_due = self.rng.random_ratio(1, CALLS_PER_TURN) || self.cues.due() <= self.now;
+        (is_due && !self.call.keeps_turn).then_some(0)
     }
 
     /// Serves the call. Returns whether the turn goes on.
