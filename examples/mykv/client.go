@@ -29,7 +29,7 @@ type object = map[string]any
 type request struct {
 	Type, Key       string
 	MsgID           int64 `json:"msg_id"`
-	Value, From, To int64
+	Value, From, To json.RawMessage
 }
 
 func failure(code int, text any) object {
@@ -74,9 +74,9 @@ func (c *client) perform(r request) object {
 	case "read":
 		line = "get " + r.Key
 	case "write":
-		line = fmt.Sprintf("set %s %d", r.Key, r.Value)
+		line = fmt.Sprintf("set %s %s", r.Key, r.Value)
 	case "cas":
-		line = fmt.Sprintf("cas %s %d %d", r.Key, r.From, r.To)
+		line = fmt.Sprintf("cas %s %s %s", r.Key, r.From, r.To)
 	default:
 		return failure(notSupported, r.Type)
 	}
@@ -89,7 +89,7 @@ func (c *client) perform(r request) object {
 	case r.Type == "read" && answer == "nil":
 		done["value"] = nil
 	case r.Type == "read":
-		done["value"] = answer // Whitewater takes "5" for 5.
+		done["value"] = strings.Trim(answer, `"`) // Whitewater takes "5" for 5.
 	}
 	return done
 }

@@ -50,7 +50,7 @@ def perform(request):
         return {}
     if kind == "read":
         value = ask(f"get {key}")
-        return {"value": None if value == "nil" else int(value)}
+        return {"value": None if value == "nil" else value}  # Whitewater takes "5" for 5.
     if kind == "write":
         ask(f"set {key} {request['value']}")
         return {}

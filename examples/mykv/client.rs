@@ -55,7 +55,7 @@ impl Client {
             "read" => {
                 let value = self.ask(&format!("get {key}"))?;
                 // Whitewater takes "5" for 5.
-                body["value"] = if value == "nil" { Value::Null } else { value.into() };
+                body["value"] = if value == "nil" { Value::Null } else { value.trim_matches('"').into() };
             }
             "write" => {
                 self.ask(&format!("set {key} {}", request["value"]))?;

@@ -55,6 +55,14 @@ fn a_search_has_real_trials_if_the_simulator_lacks_a_call() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_violation_in_the_first_simulation_is_a_finding() {
+    let system = single("serve(in_memory())");
+    let said = system.run("search --system system.toml --workload set --nemesis kill --rate 20 --fail-fast", 1);
+    assert!(said.contains("the trials are deterministic"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn only_a_held_call_shows_a_race_between_two_threads() {
     let server = "answer, saving = in_memory(), threading.Event()
 def save():
@@ -108,6 +116,11 @@ serve(lambda request: answer({name: it[:500] if isinstance(it, str) else it for 
     assert!(system.test(&format!("{options} 64KiB"), 1).contains("changed after byte 500"));
     assert!(system.test(&format!("{options} 1KiB --workload set"), 254).contains("single registers"));
     assert!(system.test(&format!("{options} 1GiB"), 254).contains("between 16 and 4MiB"));
+    let refusing = "answer = in_memory()
+serve(lambda request: answer(request) if len(str(request)) < 999 else {'type': 'error', 'code': 11})";
+    assert!(
+        SmallSystem::new(refusing).test(&format!("{options} 64KiB"), 0).contains("longest value that was read back")
+    );
 }
 
 #[test]
@@ -135,5 +148,13 @@ serve(through_n1(lambda request: replicate() or answer(request)))"
         SmallSystem::new(&server(seconds)).replace("system.toml", "[client]", "raft.messages = 'printed'\n[client]")
     };
     assert_says(&system(20), "--nodes 3 --nemesis none", 0, &[]);
-    assert_says(&system(999), "--nodes 3 --nemesis none", 3, &["n3 did not catch up"]);
+    let never = system(999);
+    assert_says(&never, "--nodes 3 --nemesis none", 3, &["n3 did not catch up"]);
+    assert!(never.run("check runs/latest", 0).contains("n3 did not catch up"));
+    let unknown = never.replace("server.py", "['n2', 'n3']", "['n2']");
+    assert_says(&unknown, "--nodes 3 --nemesis none", 0, &["catching up was not checked for n3"]);
+    let step = "if 5 < time.time() - start < 50:
+        say('n1', 'n3', prev_log_index=int(start + 55 - time.time()) // 5, prev_log_term=1, entries=[], leader_commit=0)
+    log.append";
+    assert_says(&system(50).replace("server.py", "log.append", step), "--nodes 3 --nemesis none", 0, &[]);
 }

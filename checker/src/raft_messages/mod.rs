@@ -96,6 +96,8 @@ struct Peer {
     is_excused: bool,
     events: [Occurrences; EVENTS.len()],
     has_sent: bool,
+    /// The index after which the last append to it began.
+    asked: Option<Index>,
     /// The least and greatest index that it was sent of each term. `None` stands for snapshots, and for entries of unknown terms.
     given: BTreeMap<Option<Term>, [Index; 2]>,
     /// Whether it has got an unknown message with a term, which may be a snapshot.
@@ -197,6 +199,11 @@ impl RaftMessages {
         });
         let is_member = self.electors >> node & 1 == 1 && !self.may_have_changed();
         (is_followed && is_member).then(|| [commit, each.map(|(index, _)| index).max().unwrap_or(0)])
+    }
+
+    /// Returns the index after which the last append to a node began. It falls while a leader looks for a common entry.
+    pub fn asked(&self, node: Node) -> Option<Index> {
+        self.peers[node].asked
     }
 
     /// Returns how often a node has sent each of [`EVENTS`].

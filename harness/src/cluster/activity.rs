@@ -4,7 +4,7 @@ use super::Cluster;
 use std::{
     io,
     process::{Child, Command},
-    sync::{Arc, atomic::AtomicBool},
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 use tokio::{
@@ -23,8 +23,8 @@ pub(crate) struct Activity {
     pub faults: watch::Sender<usize>,
     /// The number of drivers that run, and the time that the last one has needed.
     pub drivers: watch::Sender<(usize, Duration)>,
-    /// Whether the time of [`Test::later_seed`](crate::test::Test::later_seed) has come.
-    pub has_other_seed: AtomicBool,
+    /// The seed of [`Test::later_seed`](crate::test::Test::later_seed), once its time has come.
+    pub later_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
 }
 

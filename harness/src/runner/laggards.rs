@@ -18,18 +18,51 @@ const PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// The pause between two looks doubles from the first of these to the second.
 const PAUSES: [Duration; 2] = [Duration::from_millis(20), Duration::from_secs(1)];
 
+/// The indices of the log that show how far a node is.
+#[derive(Clone, Copy)]
+struct Progress {
+    committed: i64,
+    own: i64,
+    /// A leader may go back by one entry for each refusal, before the node acknowledges any.
+    asked: i64,
+}
+
 /// Waits until each node has the entries that are committed by now. Returns a sentence for each one that comes no closer,
-/// although the cluster serves.
-pub(super) async fn find(cluster: &Cluster, data: DataType) -> Vec<String> {
+/// although the cluster serves. Adds a remark on the nodes that it cannot check.
+pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, remarks: &mut Vec<String>) -> Vec<String> {
     let test = cluster.test();
-    if !test.has_probes() || !test.demands_service() {
+    let has_messages = cluster.monitor().is_some_and(|monitor| monitor.checker().role(0).is_some());
+    if !(test.has_probes() && test.demands_service() && (has_messages || cluster.profile().reports_applied)) {
+        return Vec::new();
+    } else if !is_healed {
+        remarks.push("catching up was not checked, because a fault was not undone".to_owned());
         return Vec::new();
     }
+    let mut members = test.first_nodes();
+    members.retain(|node| !cluster.has_damaged_data(node));
+    let mut shown = progress(cluster).await;
+    if cluster.profile().reports_applied && members.iter().any(|node| !shown.contains_key(node)) {
+        cluster.sleep(PAUSES[1]).await;
+        shown.extend(progress(cluster).await);
+    }
+    members.retain(|node| !shown.contains_key(node));
+    if !members.is_empty() && test.nodes > 1 {
+        let reason = match cluster.profile().reports_applied {
+            true => "no status came",
+            false => "the messages do not show who is a member",
+        };
+        remarks.push(format!("catching up was not checked for {}: {reason}", members.join(", ")));
+    }
+    await_all(cluster, data, shown).await
+}
+
+async fn await_all(cluster: &Cluster, data: DataType, mut behind: BTreeMap<String, Progress>) -> Vec<String> {
+    let test = cluster.test();
     let [timeout, recovery] = [test.operation_timeout_ms, test.recovery_ms].map(Duration::from_millis);
     let (patience, nodes) = (recovery.max(PATIENCE_MIN), Arc::<[Endpoint]>::from(cluster.client_endpoints()));
-    let (mut behind, mut since, mut pause) = (progress(cluster).await, Instant::now(), PAUSES[0]);
+    let (mut since, mut pause) = (Instant::now(), PAUSES[0]);
     loop {
-        behind.retain(|node, [committed, own]| own < committed && !cluster.has_damaged_data(node));
+        behind.retain(|node, it| it.own < it.committed && !cluster.has_damaged_data(node));
         if behind.is_empty() || since.elapsed() > patience {
             break;
         }
@@ -44,13 +77,13 @@ pub(super) async fn find(cluster: &Cluster, data: DataType) -> Vec<String> {
         let now = progress(cluster).await;
         // Messages may cease to show the progress of all nodes, whereas a single status may only be late.
         behind.retain(|_, _| !now.is_empty());
-        for (node, [_, newer]) in now {
-            if let Some([_, own]) = behind.get_mut(&node).filter(|[_, own]| *own < newer) {
-                (*own, since) = (newer, Instant::now());
+        for (node, Progress { own, asked, .. }) in now {
+            if let Some(best) = behind.get_mut(&node).filter(|best| best.own < own || asked < best.asked) {
+                (best.own, best.asked, since) = (own.max(best.own), asked.min(best.asked), Instant::now());
             }
         }
     }
-    let sentence = |(node, [committed, own]): (String, [i64; 2])| {
+    let sentence = |(node, Progress { committed, own, .. })| {
         format!(
             "node {node} did not catch up after the faults: it stayed at entry {own} of {committed} for {}, while the others served (--recovery)",
             Span(patience)
@@ -59,16 +92,21 @@ pub(super) async fn find(cluster: &Cluster, data: DataType) -> Vec<String> {
     behind.into_iter().map(sentence).collect()
 }
 
-/// Returns the last committed index, and that of each node whose status or messages show it.
-async fn progress(cluster: &Cluster) -> BTreeMap<String, [i64; 2]> {
+/// Returns the progress of each node whose status or messages show it.
+async fn progress(cluster: &Cluster) -> BTreeMap<String, Progress> {
     let members = cluster.test().first_nodes();
     if !cluster.profile().reports_applied {
-        let shown = |node: &str| cluster.monitor().and_then(|it| it.checker().progress(it.position(node)));
+        let shown = |node: &str| {
+            let monitor = cluster.monitor()?;
+            let (position, checker) = (monitor.position(node), monitor.checker());
+            let [committed, own] = checker.progress(position)?;
+            Some(Progress { committed, own, asked: checker.asked(position).unwrap_or(i64::MAX) })
+        };
         return members.into_iter().filter_map(|node| shown(&node).map(|indices| (node, indices))).collect();
     }
     let statuses = cluster.statuses().await.into_iter().filter(|(node, _)| members.contains(node));
     let applied =
         Vec::from_iter(statuses.filter_map(|(node, status)| Some((node, status.ok()?.applied.cast_signed()))));
     let committed = applied.iter().map(|(_, index)| *index).max().unwrap_or(0);
-    applied.into_iter().map(|(node, own)| (node, [committed, own])).collect()
+    applied.into_iter().map(|(node, own)| (node, Progress { committed, own, asked: 0 })).collect()
 }

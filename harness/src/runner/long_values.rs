@@ -5,7 +5,7 @@ use crate::{
     checker::Checker,
     client::{Answer, Client, DataType, ReadConsistency},
     generator::{Generator, Invocation},
-    history::Outcome,
+    history::{Operation, Outcome},
     seed,
     test::{Test, VALUE_BYTES},
     workload::Workload,
@@ -86,13 +86,26 @@ fn lengthened(value: &Value, most: u64) -> Value {
     }
 }
 
-fn text(number: u64, most: u64) -> String {
-    let (mut rng, mut text) = (seed::rng(number, "value"), format!("v{number}-"));
-    let length = text.len().max(match rng.random::<f64>() {
+/// Returns a remark for the verdict line if no read has returned a value of the greatest length.
+pub(super) fn shortfall(operations: &[Operation], most: u64) -> Option<String> {
+    let reads = operations.iter().filter(|it| it.outcome == Outcome::Ok && it.input[1].is_null());
+    let longest = reads.filter_map(|read| Some(outline(read.output[1].as_u64()?, most).1)).max().unwrap_or(0);
+    (longest < most as usize).then(|| format!("the longest value that was read back had {longest} of {most} bytes"))
+}
+
+/// Returns the beginning of a text, its length, and the source of its other bytes.
+fn outline(number: u64, most: u64) -> (String, usize, impl RngExt) {
+    let (mut rng, start) = (seed::rng(number, "value"), format!("v{number}-"));
+    let length = start.len().max(match rng.random::<f64>() {
         ..LONGEST => most as usize,
         share if share < LONGEST + VARIED => (most as f64).powf(rng.random()) as usize,
         _ => 0,
     });
+    (start, length, rng)
+}
+
+fn text(number: u64, most: u64) -> String {
+    let (mut text, length, mut rng) = outline(number, most);
     while text.len() < length {
         let _infallible = write!(text, "{:016x}", rng.random::<u64>());
         (1..REPEATS).for_each(|_| text.extend_from_within(text.len() - 16..));

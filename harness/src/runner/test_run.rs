@@ -463,11 +463,11 @@ impl TestRun<'_> {
             }
         }
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
-        if failures.is_empty() && is_healed {
+        if failures.is_empty() {
             tokio::select! {
                 biased;
                 () = told(&self.interrupt) => {}
-                behind = laggards::find(self.cluster, self.workload.data()) => failures = behind,
+                behind = laggards::find(self.cluster, self.workload.data(), is_healed, &mut progress.remarks) => failures = behind,
             }
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;

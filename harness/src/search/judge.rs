@@ -5,6 +5,7 @@ use super::{
     account::{End, Shown, Undecided},
     learning::rate_of,
     saved,
+    strike::strikes_at,
     trials::Task,
 };
 use crate::{
@@ -143,7 +144,11 @@ impl Search<'_> {
         let mut plan = proposal.faults.clone();
         if let Task::Branch(point) = task {
             let Sighting { time, event, .. } = &point.sighting;
-            moments.0.entry(event.clone()).and_modify(|row| (row.tried, row.hit) = (row.tried + 1, row.hit + 1));
+            // Some branches only begin a story at their moment.
+            if let Some(strike) = plan.iter().rfind(|fault| strikes_at(fault, *time)) {
+                let hit = u64::from(results.faults.iter().any(|it| it.id == strike.id && it.started.is_some()));
+                moments.0.entry(event.clone()).and_modify(|row| (row.tried, row.hit) = (row.tried + 1, row.hit + hit));
+            }
             // The origin has counted the events and the strikes before that.
             sightings.retain(|sighting| sighting.time > *time);
             plan.iter_mut().for_each(|fault| fault.when.clear());

@@ -24,7 +24,7 @@ const DOUBTS_MAX: usize = 4;
 /// The replays of a doubt.
 pub(super) struct Replays {
     test: Test,
-    /// The faults to try, the next ones last: those of the whole trial, and those around the outage.
+    /// The faults to try, the next ones last: those of the whole trial, those around the outage, and in a simulation none.
     rounds: Vec<Round>,
     /// How often the last of them has missed the limit.
     shown: u32,
@@ -81,7 +81,9 @@ impl Search<'_> {
         test.recovery_ms = (usual_ms * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
-        let rounds = [whole].into_iter().chain(episode).collect();
+        let has_faults = test.deterministic && !whole.faults.is_empty();
+        let calm = has_faults.then(|| Round { faults: Vec::new(), ..whole });
+        let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false });
         Ok(())
     }

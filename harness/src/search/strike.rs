@@ -22,6 +22,12 @@ const NEEDED: f64 = 0.3;
 /// A fault begins to wait for a recorded file operation or message so long before the harness has seen it.
 const LEAD: Duration = Duration::from_micros(100);
 
+/// Returns whether a fault is the exact strike at a moment.
+pub(super) fn strikes_at(fault: &PlannedFault, time_ns: u64) -> bool {
+    let time = Duration::from_nanos(time_ns);
+    matches!(fault.when.first(), Some(Wait::Time(start)) if [time, time.saturating_sub(LEAD)].contains(start))
+}
+
 impl Timeline<'_> {
     /// Adds an episode at the least tried moment, and returns its expected end. Returns `None` if there is no moment, or if
     /// the test cannot have its faults.

@@ -1,7 +1,7 @@
 //! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
 //! real ones have threads that run at the same time, and the real TCP.
 
-use super::{Observed, Search, Variants, learning::Measured, variants::whole_seconds};
+use super::{Search, Variants, learning::Measured, variants::whole_seconds};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
@@ -45,14 +45,13 @@ impl Strategy for Probe {
 }
 
 impl Probe {
-    /// Returns why the system cannot be simulated, if there is a reason.
+    /// Returns why the system cannot be simulated, if there is a reason. A violation is none: the first trial repeats it.
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
         for (outcome, _) in &self.ended {
-            let mut observed = outcome.results.iter().flat_map(|results| Observed::all(results, None));
             if outcome.exit == Exit::Interrupted {
                 return Some(format!("a short simulation took more than {}", whole_seconds(self.limit)));
-            } else if outcome.operations == 0 || observed.next().is_some() {
+            } else if outcome.operations == 0 {
                 // Only a real trial can show whether the simulator is the cause.
                 return Some(format!("a short simulation ended like this: {}", outcome.reason));
             }

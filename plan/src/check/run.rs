@@ -5,9 +5,10 @@ use crate::promise;
 use harness::{
     assertions::has_content,
     checker::{
-        self, CheckResult, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
+        self, CheckResult, Remark, Results, Rounds, Verdict, Violation, assertions, judge::is_judged, promise::Promise,
         raft_messages,
     },
+    exit::Exit,
     runner::{record_of, untested_operations},
     store::{RunDir, read_history, read_json},
     test::Test,
@@ -44,6 +45,12 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
         record.operations.iter_mut().for_each(|operation| operation.node = None);
     }
     let (verdict, mut results) = checker::judge(&record, &checkers, limits.budget);
+    let failure = saved.as_ref().filter(|it| [Exit::Violation, Exit::Gate].contains(&Exit::of(it)) && other.is_none());
+    let failure = failure.map(|results| Remark {
+        sentence: format!("the run itself checked more, and failed: {}", results.reason),
+        example: String::new(),
+        is_decisive: false,
+    });
     let kept = judged_in_the_run(&run, saved);
     let verdict = kept.values().fold(verdict, |worst, result| worst.max(result.verdict));
     results.extend(kept);
@@ -52,7 +59,9 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
         Some((sentence, _)) => CheckResult::not_judged(sentence),
         None => confirmed(joined(verdict, results), served),
     };
-    let remarks = || unseen.into_iter().chain(checkers.iter().flat_map(|checker| checker.remarks(&record))).collect();
+    let remarks = || {
+        unseen.into_iter().chain(checkers.iter().flat_map(|checker| checker.remarks(&record))).chain(failure).collect()
+    };
     let result = with_remarks(result, remarks);
     Ok(as_promised(result, test.consistency.as_deref()))
 }

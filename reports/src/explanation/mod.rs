@@ -209,7 +209,9 @@ fn are_redirected(operations: &[Operation]) -> bool {
 }
 
 fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Option<String> {
-    let certain = (*certain)?;
+    let Some(certain) = *certain else {
+        return Some(format!("not by {}: a run with another seed from there did not show {kind}", at((*open)?)));
+    };
     let before = open.map(|open| {
         let is_between = |time: Option<u64>| time.is_some_and(|time| (open..=certain).contains(&time));
         let begun = run.faults.iter().filter(|fault| is_between(fault.started)).map(|fault| fault.summary.as_str());
@@ -221,7 +223,7 @@ fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Op
         )
     });
     Some(format!(
-        "from {} on: {runs} of {runs} runs with other seeds and no new faults showed {kind}{}",
+        "from {} on: {runs} of {runs} runs with the same workload, other seeds and no new faults showed {kind}{}",
         at(certain),
         before.unwrap_or_default()
     ))

@@ -21,6 +21,10 @@ impl RaftMessages {
         let is_leader = self.note_leader(message);
         let (prev, end, commit) = match message.body {
             Body::Append { prev, count, commit } => {
+                // Some heartbeats name no entry.
+                if prev.index + count > 0 {
+                    self.peers[to].asked = Some(prev.index);
+                }
                 (prev, prev.index + count, commit.map(|it| it - self.numbering.unwrap_or_default().commit))
             }
             Body::Snapshot { last } => {

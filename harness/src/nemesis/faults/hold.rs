@@ -76,7 +76,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let mut said = Vec::new();
     for (node, hold) in nodes.iter().zip(holds) {
         let Some((held, time)) = hold.and_then(Hold::end) else {
-            said.push(format!("{node} made no such call"));
+            said.push(match planned.parameters.count(SKIP.name) {
+                0 => format!("{node} made no such call"),
+                skip => format!("{node} made no such call beyond the {skip} to skip"),
+            });
             continue;
         };
         if time >= NOTICEABLE {

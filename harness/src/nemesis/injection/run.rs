@@ -16,7 +16,7 @@ use crate::{
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{OnceLock, atomic::Ordering::Relaxed},
+    sync::OnceLock,
     time::{Duration, Instant},
 };
 use tokio::sync::{Mutex, mpsc, watch};
@@ -168,7 +168,7 @@ impl<'a> NemesisContext<'a> {
             Ok(_) if *activity.is_quiet.borrow() => {
                 "a command had asked for a time without faults".clone_into(&mut fault.evidence.note);
             }
-            Ok(_) if activity.has_other_seed.load(Relaxed) => {
+            Ok(_) if activity.later_seed.get().is_some() => {
                 "the run went on with another seed, and without new faults".clone_into(&mut fault.evidence.note);
             }
             Ok((mut planned, hold)) => {

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use std::{
     fs::File,
     io::{self, Read},
-    sync::atomic::Ordering::Relaxed,
 };
 use tokio::{io::AsyncReadExt, net::unix::pipe::Receiver};
 
@@ -66,7 +65,7 @@ impl Cue {
             file.read_exact(&mut text)?;
             match serde_json::from_slice(&text)? {
                 Cue::Fault(id, fault) => each(fault.unchecked(cluster.test(), id + 1).map_err(io::Error::other)?),
-                Cue::Seed(_) => cluster.activity.has_other_seed.store(true, Relaxed),
+                Cue::Seed(seed) => _ = cluster.activity.later_seed.set(seed),
                 Cue::End => return Ok(()),
             }
         }

@@ -110,9 +110,9 @@ impl CommandRunner<'_> {
         command.stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
+        let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
         // Shells compute with signed numbers.
-        command
-            .env("WHITEWATER_SEED", (seed::derive(cluster.test().seed, &format!("command/{number}")) >> 1).to_string());
+        command.env("WHITEWATER_SEED", (seed::derive(seed, &format!("command/{number}")) >> 1).to_string());
         let source = match is_on_node {
             true => Source { node: Some(node.to_owned()), name: format!("{node}: {name}") },
             false => Source { node: None, name: name.to_owned() },
