@@ -172,6 +172,13 @@ fn a_simulation_hides_its_own_arguments_and_syncs_no_mere_path() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_new_mode_changes_the_time_of_the_status_in_a_simulation() {
+    let script = "at() { stat -c %.9Z a; }; : >a; old=$(at); [ $old = $(at) ] && chmod 700 a && [ $old != $(at) ]";
+    assert_says(&machine("", &[("singleton_driver_a", script)]), "--nemesis none", 0, &[]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn assertions_in_another_file_make_the_verdict_unknown() {
     let writing = |text: &str| {
         let script = format!("cd $ANTITHESIS_OUTPUT_DIR; mkdir x; mkfifo pipe; echo '{text}' >x/sdk.jsonl");

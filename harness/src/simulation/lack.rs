@@ -5,6 +5,8 @@ use simulator::Fingerprint;
 use std::path::PathBuf;
 
 const NAMED_MAX: usize = 5;
+/// Common libraries look into these folders at each start, and expect machines without them.
+const OPTIONAL: [&str; 3] = ["/sys/kernel/mm/", "/sys/fs/", "/sys/devices/system/"];
 
 /// Returns the files that programs have missed although this machine has them, each with whether one then failed at once.
 fn files(run: &Fingerprint) -> impl Iterator<Item = (&str, bool)> {
@@ -21,6 +23,10 @@ fn files(run: &Fingerprint) -> impl Iterator<Item = (&str, bool)> {
         .filter(move |(path, _)| real(path).exists())
 }
 
+fn is_optional(path: &str) -> bool {
+    OPTIONAL.iter().any(|folder| path.starts_with(folder))
+}
+
 /// Returns the text of each failure of a run. Returns none if operations or messages prove a violation, which no missing
 /// file can excuse.
 fn failures(results: &Results) -> Vec<String> {
@@ -34,14 +40,16 @@ fn failures(results: &Results) -> Vec<String> {
 
 /// Returns the error of a run whose failures all point to missing files.
 pub(super) fn error(run: &Fingerprint, results: &Results) -> Option<String> {
-    let cause = |text: &String| files(run).find(|(path, is_fatal)| *is_fatal || text.contains(path));
+    let cause =
+        |text: &String| files(run).find(|(path, is_fatal)| *is_fatal && !is_optional(path) || text.contains(path));
     let (path, _) = *failures(results).iter().map(cause).collect::<Option<Vec<_>>>()?.first()?;
     Some(format!("a program failed after it had asked for {path}, which the simulator lacks: {}", results.reason))
 }
 
 /// Returns a warning if missing files may have caused a failure.
 pub(super) fn warning(run: &Fingerprint, results: &Results) -> Option<String> {
-    let paths = Vec::from_iter(files(run).map(|(path, _)| path).take(NAMED_MAX)).join(", ");
+    let unusual = files(run).map(|(path, _)| path).filter(|path| !is_optional(path));
+    let paths = Vec::from_iter(unusual.take(NAMED_MAX)).join(", ");
     (!paths.is_empty() && !failures(results).is_empty())
         .then(|| format!("the simulator lacks {paths}; a program that needs that fails only with --deterministic"))
 }

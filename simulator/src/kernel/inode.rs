@@ -38,6 +38,8 @@ pub struct Inodes {
     numbered: i64,
     /// The times of the last access, modification and change of status, in ns.
     times: FxHashMap<Inode, [i64; 3]>,
+    /// The links, the mode and the owners that a program has seen last. `chmod` and `chown` bypass the simulator.
+    attributes: FxHashMap<Inode, [i64; 3]>,
     inputs: FxHashSet<Inode>,
 }
 
@@ -54,8 +56,8 @@ impl Inodes {
             std::thread::sleep(std::time::Duration::from_millis(1));
         }
         let (start, proc) = ([start.tv_sec(), start.tv_nsec()], fs::metadata("/proc")?.dev());
-        let (numbers, times, inputs) = Default::default();
-        Ok(Inodes { start, shared, anonymous, proc, numbers, numbered: 1, times, inputs })
+        let (numbers, times, attributes, inputs) = Default::default();
+        Ok(Inodes { start, shared, anonymous, proc, numbers, numbered: 1, times, attributes, inputs })
     }
 
     pub(super) fn is_anonymous(&self, device: u64) -> bool {
@@ -66,6 +68,7 @@ impl Inodes {
     pub fn forget_device(&mut self, device: u64) {
         self.numbers.remove(&(device, 0));
         self.times.retain(|inode, _| inode.0 != device);
+        self.attributes.retain(|inode, _| inode.0 != device);
     }
 
     fn number(&mut self, inode: Inode) -> i64 {
@@ -88,7 +91,14 @@ impl Kernel {
         let times = match self.inodes.is_of_machine(device, status[3] as u32, [status[13], status[14]]) {
             true => [[status[11], status[12]]; 3],
             false if device == self.inodes.proc => [[self.time(Clock::Wall) / SECOND, 0]; 3],
-            false => self.times(inode).map(|time| [time.div_euclid(SECOND), time.rem_euclid(SECOND)]),
+            false => {
+                let links = if status[3] as u32 & S_IFMT == S_IFREG { status[2] } else { 0 };
+                let attributes = [links, status[3], status[4]];
+                if self.inodes.attributes.insert(inode, attributes).is_some_and(|seen| seen != attributes) {
+                    self.times(inode)[2] = self.time(Clock::Wall);
+                }
+                self.times(inode).map(|time| [time.div_euclid(SECOND), time.rem_euclid(SECOND)])
+            }
         };
         status[9..15].copy_from_slice(times.as_flattened());
         status[0] = self.inodes.number((device, 0));

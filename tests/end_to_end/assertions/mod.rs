@@ -28,7 +28,7 @@ fn assert_all_kinds(system: &SmallSystem, install: &str, place: &str) {
     assert!(output.status.success(), "{}", stderr(&output));
     for world in ["", "--deterministic"] {
         let said = system.test(&format!("--schedule faults.toml {} {world}", super::ALL_FAULTS), 1);
-        let gap = "an assertion was never reached: `never true`";
+        let gap = "an assertion was never reached, or never true: `never true`";
         for part in ["found `always` false", "found `optional` false", "reached `unreachable`", place, "42}", gap] {
             assert!(said.contains(part), "{part}: {said}");
         }
@@ -71,8 +71,13 @@ fn a_gap_fails_only_the_gate_and_a_search_can_close_it() {
     let [never, once] =
         [false, true].map(|it| reported(&format!(r#""message": "m", "assert_type": "sometimes", "condition": {it}"#)));
     let system = machine("", &[("serial_driver_a", &format!("{never}; mkdir d || {once}; sleep 0.3; rmdir d"))]);
-    assert_says(&system, "--nemesis none", 0, &["but an assertion was never reached: `m`"]);
-    assert_says(&system, "--nemesis none --require-assertions", 3, &["an assertion was never reached: `m`"]);
+    assert_says(&system, "--nemesis none", 0, &["but an assertion was never reached, or never true: `m`"]);
+    assert_says(
+        &system,
+        "--nemesis none --require-assertions",
+        3,
+        &["an assertion was never reached, or never true: `m`"],
+    );
     system.run("search --system system.toml --deterministic --nemesis kill --require-assertions --budget 30s --jobs 1 --seed 1", 0);
 }
 

@@ -98,3 +98,70 @@ impl Calls {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::raft_messages::{
+        Cluster, RaftMessages,
+        decode::{Connection, Protocol},
+    };
+    use serde_json::{Value, json};
+
+    const NO_ERROR: u8 = 0xa0;
+
+    /// Encodes small values in MessagePack.
+    fn packed(value: &Value) -> Vec<u8> {
+        let (tag, rest) = match value {
+            Value::Null => (0xc0, Vec::new()),
+            Value::Bool(flag) => (0xc2 + usize::from(*flag), Vec::new()),
+            Value::Number(number) => (0xcf, number.as_u64().expect("an index").to_be_bytes().to_vec()),
+            Value::String(text) => (0xa0 + text.len(), text.as_bytes().to_vec()),
+            Value::Array(items) => (0x90 + items.len(), items.iter().flat_map(packed).collect()),
+            Value::Object(fields) => (
+                0x80 + fields.len(),
+                fields.iter().flat_map(|(name, it)| [packed(&json!(name)), packed(it)].concat()).collect(),
+            ),
+        };
+        [vec![tag as u8], rest].concat()
+    }
+
+    /// Returns the broken rules if n1 commits an entry that n2 has accepted or refused, read in parts of this length.
+    fn broken(is_accepted: bool, length: usize) -> Vec<String> {
+        let append = |prev: u64, entries: Value, commit: u64| json!({"Term": 2, "PrevLogTerm": prev, "PrevLogEntry": prev, "Entries": entries, "LeaderCommitIndex": commit});
+        let calls = [
+            (1, json!({"Term": 2, "LastLogTerm": 1, "LastLogIndex": 1}), "", json!({"Term": 2, "Granted": true})),
+            (
+                2,
+                json!({"Term": 2, "LastLogTerm": 1, "LastLogIndex": 1, "Size": 5}),
+                "state",
+                json!({"Term": 2, "Success": true}),
+            ),
+            (
+                0,
+                append(1, json!([{"Index": 2, "Term": 2, "Type": 0, "Data": "x"}]), 0),
+                "",
+                json!({"Term": 2, "Success": is_accepted, "LastLog": 1}),
+            ),
+            (0, append(2, Value::Null, 2), "", json!({"Term": 2, "Success": is_accepted, "LastLog": 1})),
+        ];
+        let nodes = vec!["n1".to_owned(), "n2".to_owned()];
+        let mut checker = RaftMessages::new(Cluster { nodes, founders: 0b11, ..Cluster::default() });
+        let mut connection = Connection::new(Protocol::Hashicorp, [0, 1], 1);
+        for (kind, request, rest, answer) in calls {
+            let sides =
+                [[vec![kind], packed(&request), rest.into()].concat(), [vec![NO_ERROR], packed(&answer)].concat()];
+            for (node, bytes) in sides.iter().enumerate() {
+                bytes.chunks(length).for_each(|part| connection.read((node, 0), part, &mut checker, &|_| None));
+            }
+        }
+        assert_eq!(checker.gap(), None);
+        checker.judge(0).expect("messages").violations.into_iter().map(|it| it.property).collect()
+    }
+
+    #[test]
+    fn answers_belong_to_their_requests_however_the_bytes_are_split() {
+        for length in 1..100 {
+            assert_eq!((broken(true, length), broken(false, length)), (vec![], vec!["Commit Quorum".to_owned()]));
+        }
+    }
+}

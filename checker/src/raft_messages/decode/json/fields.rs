@@ -82,7 +82,8 @@ impl<'a> Fields<'a> {
     }
 
     pub fn number(&self, field: Field) -> Option<i64> {
-        self.text(field)?.trim_end_matches(".0").parse().ok().filter(|number| (-1..NUMBER_MAX).contains(number))
+        let text = self.text(field)?;
+        text.strip_suffix(".0").unwrap_or(text).parse().ok().filter(|number| (-1..NUMBER_MAX).contains(number))
     }
 
     pub fn truth(&self, field: Field) -> Option<bool> {

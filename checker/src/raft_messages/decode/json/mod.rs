@@ -42,7 +42,8 @@ impl JsonReader {
             if let Some(reason) = fields.text(Field::Gap) {
                 return Err(reason.to_owned());
             }
-            let mut node = |field, name| self.node(fields.text(field).ok_or(format!("it lacks `{name}`"))?, checker);
+            let mut node =
+                |field, name| self.node(fields.text(field).ok_or_else(|| format!("it lacks `{name}`"))?, checker);
             let ends = [node(Field::From, "src")?, node(Field::To, "dest")?];
             self.add(&fields, ends, time(fields.text(Field::Time).and_then(|time| time.parse().ok())), checker);
             Ok(())
