@@ -5,6 +5,7 @@ use super::recovery::wait_for_service;
 use crate::{
     client::{DataType, Endpoint},
     cluster::Cluster,
+    net::{Distribution, Rule},
     span::Span,
 };
 use std::{
@@ -17,6 +18,9 @@ use std::{
 const PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// The pause between two looks doubles from the first of these to the second.
 const PAUSES: [Duration; 2] = [Duration::from_millis(20), Duration::from_secs(1)];
+/// The limits of the delay of each message while a simulation waits.
+const DELAY_MAX: Duration = Duration::from_millis(5);
+const DELAYS_PER_FAIL_OVER: u32 = 500;
 
 /// The indices of the log that show how far a node is.
 #[derive(Clone, Copy)]
@@ -53,7 +57,13 @@ pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, rem
         };
         remarks.push(format!("catching up was not checked for {}: {reason}", members.join(", ")));
     }
-    await_all(cluster, data, shown).await
+    // Two nodes may repeat a request and its refusal without a pause. A simulation would need minutes for 30 s of that.
+    let (links, delay) = (cluster.links(), DELAY_MAX.min(test.fail_over() / DELAYS_PER_FAIL_OVER));
+    let rule = Rule::Delay { delay, jitter: Duration::ZERO, distribution: Distribution::Uniform };
+    let rule = test.deterministic.then(|| links.add_rule(&Vec::from_iter(links.counters().into_keys()), rule));
+    let failures = await_all(cluster, data, shown).await;
+    rule.into_iter().for_each(|rule| links.remove_rule(rule));
+    failures
 }
 
 async fn await_all(cluster: &Cluster, data: DataType, mut behind: BTreeMap<String, Progress>) -> Vec<String> {
