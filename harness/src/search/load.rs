@@ -1,7 +1,7 @@
 //! The load of a trial.
 
 use super::{Rng, multiple};
-use rand::seq::IndexedRandom;
+use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
 
 /// The share of the greatest rate that a trial with a limited rate uses at most. Several trials share the processors.
@@ -9,6 +9,13 @@ const BUSY_SHARE: f64 = 0.25;
 
 /// A rate that needs little of the processors. A system that bears no more spends its time waiting.
 const CHEAP_RATE: f64 = 100.0;
+const QUIET_RATE: f64 = 10.0;
+
+/// The share of the simulations with a lower load, and the fail-over beyond which their rate falls.
+const LOWERED: f64 = 0.85;
+const FAST_FAIL_OVER: Duration = Duration::from_millis(500);
+/// One client stays at each node. Each further one looks for the leader, with a new program for each node that it tries.
+const MOVING_CLIENTS: usize = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Load {
@@ -26,7 +33,7 @@ impl Load {
     pub fn draw(rng: &mut Rng, usual: Load, greatest_rate: f64, fail_over: Duration, has_programs: bool) -> Load {
         let busy = (greatest_rate * BUSY_SHARE).max(greatest_rate.min(CHEAP_RATE)).min(usual.rate).max(1.0).round();
         let (calm, quiet) =
-            ((busy / 4.0).max(busy.min(CHEAP_RATE / 2.0)).ceil(), (busy / 40.0).max(busy.min(10.0)).ceil());
+            ((busy / 4.0).max(busy.min(CHEAP_RATE / 2.0)).ceil(), (busy / 40.0).max(busy.min(QUIET_RATE)).ceil());
         let least = if has_programs { 0.5 } else { 0.06 };
         let (short, long) = (multiple(rng, fail_over, least, 4.0 * least), multiple(rng, fail_over, 3.0, 15.0));
         let medium = multiple(rng, fail_over, least.max(0.4), 1.2);
@@ -49,6 +56,18 @@ impl Load {
         ];
         let (_, rate, factor, patience) = *loads.choose_weighted(rng, |load| load.0).expect("there are loads");
         Load { clients: usual.clients * if has_programs { 1 } else { factor }, rate, patience }
+    }
+
+    /// Lowers most loads for a simulation, whose real time goes into operations and into starts of programs. `homes` is the
+    /// number of nodes if the clients are programs.
+    pub(super) fn simulated(self, rng: &mut Rng, fail_over: Duration, homes: Option<usize>) -> Load {
+        let rate = (self.rate * FAST_FAIL_OVER.div_duration_f64(fail_over).sqrt().min(1.0)).ceil();
+        let clients = homes.map_or(self.clients, |homes| self.clients.min(homes + MOVING_CLIENTS));
+        if rng.random_bool(LOWERED) {
+            Load { clients, rate: rate.max(self.rate.min(QUIET_RATE)), ..self }
+        } else {
+            self
+        }
     }
 
     /// Returns whether a correct system has to be available under this load.

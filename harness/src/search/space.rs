@@ -197,7 +197,11 @@ impl Space {
         let rate = self.usual.rate.unwrap_or(f64::MAX) / slower.max(1.0);
         let usual = Load { clients: self.usual.concurrency, rate, patience: None };
         let has_programs = self.profile.conventions.has_client_programs;
-        let load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
+        let mut load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
+        if self.usual.deterministic {
+            let nodes = drawn.nodes.filter(|_| self.is_free("nodes")).unwrap_or(self.usual.nodes);
+            load = load.simulated(rng, profile.fail_over.0, has_programs.then_some(nodes));
+        }
         (drawn.clients, drawn.rate) = (Some(load.clients), Some(self.limited(load.rate)));
         let value_bytes = drawn.value_bytes;
         if let Some(most) = value_bytes.map(|bytes| (VALUE_BYTES_PER_SECOND / bytes as f64).ceil()) {
