@@ -39,6 +39,8 @@ struct Shares {
 }
 
 const UNTRACED: Shares = Shares { restart: 0.5, turns: 0.3 };
+/// A simulation skips the wait for the next leader.
+const SIMULATED: Shares = Shares { restart: 0.8, ..UNTRACED };
 /// Traces show most damage at once.
 const TRACED: Shares = Shares { restart: 0.25, turns: 0.1 };
 
@@ -47,6 +49,8 @@ const STRIKING: f64 = 0.75;
 /// The shares of the branches and of the stories that begin with a burst of operations.
 const BRANCH_BURSTS: f64 = 0.5;
 const STORY_BURSTS: f64 = 0.2;
+/// The share of the later stories of a simulation that follow a burst with slow disks.
+const CROWDED: f64 = 0.25;
 
 impl Episodes<'_> {
     /// Returns the faults, and the time at which the cluster should have recovered from the last one.
@@ -106,11 +110,19 @@ impl Timeline<'_> {
         // Each episode can cause an election, and the trial has to be able to exceed their limit.
         let least = test.elections_max.map_or(1, |most| 2 * most + 2);
         let is_quiet = test.elections_max.is_some();
-        let Shares { restart, turns } = if self.inputs.has_trace { TRACED } else { UNTRACED };
+        let Shares { restart, turns } = match (self.inputs.has_trace, test.deterministic) {
+            (true, _) => TRACED,
+            (false, true) => SIMULATED,
+            (false, false) => UNTRACED,
+        };
         for episode in 1.. {
             self.begin_episode();
             let may_strike = !is_quiet && self.untried.is_empty() && self.rng.random_bool(at_events);
             let struck = may_strike.then(|| self.strike(moments, now)).flatten();
+            let may_crowd = test.deterministic && struck.is_none() && !is_quiet && self.untried.is_empty();
+            if may_crowd && episode > 1 && self.rng.random_bool(CROWDED) {
+                now = self.crowd(now).unwrap_or(now);
+            }
             now = struck.unwrap_or_else(|| self.story(now)) + self.time(0.3, 0.8);
             if now >= Duration::from_millis(test.time_limit_ms) && episode >= least {
                 break;

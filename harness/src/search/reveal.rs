@@ -2,7 +2,7 @@
 //! or has wrong data, and a running node serves although its files are wrong.
 
 use super::timeline::{Hit, Timeline};
-use crate::nemesis::{Aim, Purpose, Target};
+use crate::nemesis::{Aim, Need, Purpose, Target};
 use rand::{RngExt, seq::IndexedRandom};
 use std::time::Duration;
 
@@ -21,12 +21,28 @@ impl Timeline<'_> {
         };
         let length = self.time(0.1, 0.3);
         let nodes = self.nodes.clone();
-        let slow = self.rng.random_bool(SLOW).then(|| self.brief_delay(&nodes)).flatten();
-        let start = begin + if slow.is_some() { self.inputs.fail_over / 2 } else { Duration::ZERO };
+        let (slow, start) = match self.crowd(begin) {
+            Some(end) => (None, end),
+            None => {
+                let slow = self.rng.random_bool(SLOW).then(|| self.brief_delay(&nodes, |_| true)).flatten();
+                let lead = if slow.is_some() { self.inputs.fail_over / 2 } else { Duration::ZERO };
+                (slow, begin + lead)
+            }
+        };
         self.add(fault, start, length);
         let end = start + length + self.inputs.start + 2 * self.inputs.fail_over;
         slow.map(|slow| self.add(slow, begin, end - begin));
         end
+    }
+
+    /// Adds a burst with slow disks to a simulation, and returns the time for the next fault. At the low rate of a simulation,
+    /// hardly any request would meet a node in the middle of a step.
+    pub fn crowd(&mut self, begin: Duration) -> Option<Duration> {
+        let nodes = self.inputs.test.deterministic.then(|| self.nodes.clone())?;
+        let (slow, length) = (self.brief_delay(&nodes, |kind| kind.needs == Need::Disk)?, self.time(0.5, 1.0));
+        self.add(slow, begin, length.mul_f64(1.1));
+        self.burst(begin, length);
+        Some(begin + length)
     }
 
     /// Adds turns in which each node is a part of a smallest majority, and leads if the system can hand over. Returns the

@@ -137,7 +137,8 @@ impl Space {
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
         let Some(kind) = self.measuring_kind() else { return self.small(seed, LEARNING * 2, None) };
         let limit = self.usual.fail_over();
-        let test = self.small(seed, LEARNING / 2 + limit, None)?.test;
+        let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(SIMULATED_RATE_MAX / 2.0));
+        let test = self.small(seed, LEARNING / 2 + limit, rate)?.test;
         let kill = PlannedFault::drawn(kind, kind.aims.leader(), seed::derive(test.seed, "schedule/1"), &test);
         let start_ns = (LEARNING / 2).as_nanos() as u64;
         let faults = vec![PlannedFault { start_ns, end_ns: start_ns + limit.as_nanos() as u64, ..kill }];

@@ -133,9 +133,10 @@ impl<'a> Timeline<'a> {
     }
 
     /// Draws a fault without times that delays each sync or message of these nodes, too briefly to disturb an election.
-    pub fn brief_delay(&mut self, nodes: &[String]) -> Option<PlannedFault> {
-        let kinds =
-            self.kinds(Purpose::Slowing).filter(|kind| matches!(kind.traits.varies, Some((_, Variation::Delay))));
+    pub fn brief_delay(&mut self, nodes: &[String], fits: fn(&FaultKind) -> bool) -> Option<PlannedFault> {
+        let kinds = self
+            .kinds(Purpose::Slowing)
+            .filter(|kind| fits(kind) && matches!(kind.traits.varies, Some((_, Variation::Delay))));
         let kind = *Vec::from_iter(kinds).choose_weighted(self.rng, |kind| Purpose::Slowing.weight(kind)).ok()?;
         let hit =
             if let Aims::Links(_) = kind.aims { Hit::Links(self.links(nodes)) } else { Hit::Nodes(nodes.to_vec()) };
