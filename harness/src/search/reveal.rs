@@ -21,14 +21,11 @@ impl Timeline<'_> {
         };
         let length = self.time(0.1, 0.3);
         let nodes = self.nodes.clone();
-        let (slow, start) = match self.crowd(begin) {
-            Some(end) => (None, end),
-            None => {
-                let slow = self.rng.random_bool(SLOW).then(|| self.brief_delay(&nodes, |_| true)).flatten();
-                let lead = if slow.is_some() { self.inputs.fail_over / 2 } else { Duration::ZERO };
-                (slow, begin + lead)
-            }
-        };
+        let crowded = self.crowd(begin);
+        let is_slow = crowded.is_some() || self.rng.random_bool(SLOW);
+        let slow = is_slow.then(|| self.brief_delay(&nodes, |_| true)).flatten();
+        let start = crowded.unwrap_or(begin + if slow.is_some() { self.inputs.fail_over / 2 } else { Duration::ZERO });
+        let begin = crowded.map_or(begin, |start| start + length);
         self.add(fault, start, length);
         let end = start + length + self.inputs.start + 2 * self.inputs.fail_over;
         slow.map(|slow| self.add(slow, begin, end - begin));
