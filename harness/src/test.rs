@@ -371,7 +371,7 @@ impl Test {
     }
 
     /// Returns whether the runner learns of the faults and of the time limit only when their times come.
-    pub(crate) fn is_cued(&self) -> bool {
+    pub fn is_cued(&self) -> bool {
         self.deterministic && self.notes_events && self.pacing.is_none() && self.end_after_faults_ms.is_none()
     }
 

@@ -77,6 +77,10 @@ impl ShrinkResult {
         let schedule_file = from_here(&folder.join("schedule.toml")).to_owned();
         let mut test = shrunk.scenario.test(&shrinking.test);
         test.reproduce = reproduce(&test, &format!("--schedule {}", quote(&schedule_file)));
+        // No option of `test` repeats a trial of a search exactly.
+        if let Some((run, (program, _))) = run.filter(|_| test.is_cued()).zip(test.reproduce.split_once(" test ")) {
+            test.reproduce = format!("{program} replay {}", quote(from_here(run.path())));
+        }
         let schedule = Schedule { epoch: None, ..Schedule::of(0, &shrunk.scenario.faults, &BTreeMap::new()) };
         ShrinkResult {
             version: 1,

@@ -15,6 +15,7 @@ use harness::{
     series::Keep,
     shrink::Shrinking,
     store::{RunDir, new_folder},
+    test::Test,
 };
 use plan::{config::Span, recorded::Recorded, system_file};
 use reports::{
@@ -76,9 +77,12 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
     }
     let recorded = Recorded::read(&options.run, options.out.as_deref())?;
     let run = (recorded.folder.as_path(), recorded.results()?);
-    let faults = [recorded.plan(Targets::Anew)?, recorded.plan(Targets::Recorded)?];
+    let (test, faults) = match recorded.again(Targets::Recorded)? {
+        (test, faults) if test.is_cued() => (Test { replay_of: None, ..test }, [faults.clone(), faults]),
+        _ => (recorded.test.clone(), [recorded.plan(Targets::Anew)?, recorded.plan(Targets::Recorded)?]),
+    };
     let profile = system_file::profile(&recorded.test)?;
-    let mut shrinking = Shrinking::new((recorded.test.clone(), &profile), faults, run, options.property.as_deref())?;
+    let mut shrinking = Shrinking::new((test, &profile), faults, run, options.property.as_deref())?;
     shrinking.test.file_system = options.file_system.unwrap_or(shrinking.test.file_system);
     shrinking.budget = options.budget.map_or(shrinking.budget, |Span(budget)| budget);
     shrinking.jobs = options.jobs.map(usize::from).or(shrinking.jobs);

@@ -42,6 +42,10 @@ fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
     assert!(system.run("replay runs/search/findings/1/run", 1).contains("exact: the same fingerprint"));
     assert!(system.run("explain runs/search/findings/1/run", 0).contains("Begun between: kill n1"));
     system.run("test --schedule runs/search/findings/1/test.toml --seed 99", 1);
+    let said = system.run("shrink runs/search/findings/1/run --budget 10s --jobs 1 --out small", 1);
+    let (_, run) = said.rsplit_once(" replay ").unwrap();
+    let run = run.split(' ').find(|word| word.ends_with("/run")).unwrap();
+    assert!(system.run(&format!("replay {run}"), 1).contains("exact: the same fingerprint"));
 }
 
 #[test]

@@ -11,8 +11,8 @@
 //!
 //! Each candidate is tried until [`Sequential`] decides whether it shows the violation about as often as the scenario
 //! from which it was made, or at most a quarter as often. A single lucky trial is not enough. A short run with few
-//! faults is compared with a long run by the time until the violation shows. In deterministic trials, each has another
-//! seed, and the first one with the violation is enough, because it can be repeated.
+//! faults is compared with a long run by the time until the violation shows. In deterministic trials, the first one with
+//! the violation is enough, because it can be repeated. A candidate gets the seed of the run, and then others.
 //!
 //! The search neither starts a cluster nor reads a clock. Both are the task of the [`TrialRunner`], which also reports
 //! the cost of each trial. [`Shrinking`] applies the search to a recorded run, with the trials in a series.

@@ -47,7 +47,10 @@ impl Shrinking {
         property: Option<&str>,
     ) -> Result<Shrinking, String> {
         let (wanted, seen_ns) = symptoms(folder, results, property)?;
-        if profile.recovers_in_fail_over && !wanted.iter().any(|symptom| symptom.checker == RECOVERY) {
+        // A trial of a search comes back for certain if nothing is changed, so that is tried before any part of it.
+        let seen_ns = seen_ns.filter(|_| !test.is_cued());
+        if profile.recovers_in_fail_over && !test.is_cued() && !wanted.iter().any(|symptom| symptom.checker == RECOVERY)
+        {
             test.recovery_ms = test.recovery_ms.min(test.fail_over().as_millis() as u64);
         }
         let each = if !test.deterministic && test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
@@ -72,8 +75,14 @@ impl Shrinking {
         series.wanted = Box::new(move |symptom| wanted.contains(symptom));
         (series.keep, series.jobs, series.budget, series.is_verbose) =
             (Keep::FirstFinding, self.jobs, self.budget, false);
-        let mut trials =
-            Trials { series, test: self.test.clone(), shown: Vec::new(), failures: BTreeMap::new(), tell_failure };
+        let mut trials = Trials {
+            series,
+            test: self.test.clone(),
+            shown: Vec::new(),
+            failures: BTreeMap::new(),
+            tell_failure,
+            tried: Vec::new(),
+        };
         let settings =
             Settings { budget: self.budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
         let Some(mut shrunk) = shrink(&self.starts, &self.wanted, settings, &mut trials)? else {
@@ -126,7 +135,11 @@ fn starts(test: &Test, faults: [Vec<PlannedFault>; 2], seen_ns: Option<u64>) -> 
     let time_limit_ns = test.time_limit_ms * 1_000_000;
     let whole =
         |faults| Scenario { faults, nodes: test.nodes, clients: test.concurrency, rate: test.rate, time_limit_ns };
-    let [roles, names] = faults.map(|faults| whole(faults).rounded());
+    let [roles, names] = faults.map(whole);
+    if test.is_cued() {
+        return vec![names];
+    }
+    let [roles, names] = [roles.rounded(), names.rounded()];
     let seen_ns = seen_ns.filter(|seen_ns| *seen_ns < time_limit_ns);
     let cut = |scenario| seen_ns.map(|seen_ns| Tempo::of(test.fail_over()).until_seen(scenario, seen_ns));
     let mut starts = Vec::new();

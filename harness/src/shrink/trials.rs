@@ -19,6 +19,8 @@ pub struct Trials {
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
     pub failures: BTreeMap<u8, (u64, String)>,
     pub tell_failure: fn(&str),
+    /// The scenario of each deterministic trial so far.
+    pub tried: Vec<Scenario>,
 }
 
 impl Trials {
@@ -43,9 +45,14 @@ impl TrialRunner for Trials {
     fn try_out(&mut self, scenario: &Scenario, count: usize) -> Result<Batch, Failure> {
         let (start, count, mut trials) = (Instant::now(), count.min(self.series.jobs.unwrap_or(1)), Vec::new());
         let propose = |_| {
-            // The same seed would give the same trial again.
-            self.test.seed = self.test.seed.wrapping_add(self.test.deterministic.into());
-            Proposal::new("trial", (scenario.test(&self.test), scenario.faults.clone()))
+            let mut test = scenario.test(&self.test);
+            // With the first seed, a simulation begins like the recorded one. Its second use would only repeat a trial.
+            if test.deterministic {
+                let others = if self.tried.contains(scenario) { self.tried.len() } else { 0 };
+                test.seed = test.seed.wrapping_add(others as u64);
+                self.tried.push(scenario.clone());
+            }
+            Proposal::new("trial", (test, scenario.faults.clone()))
         };
         let outcomes =
             self.series.run_all((0..count).map(propose).collect(), &mut |outcome| match outcome.judged() {
