@@ -55,7 +55,7 @@ pub async fn measure(options: &BenchOptions) -> Result<Measured, Failure> {
         None => speed::run(&options.speed).await,
         Some(Experiment::Election(options)) => election::run(options).await,
         Some(Experiment::Restart(options)) => restart::run(options).await,
-        Some(Experiment::Growth(options)) => growth::run(options).await,
+        Some(Experiment::Growth(options)) => Box::pin(growth::run(options)).await,
         Some(Experiment::Check(options)) => check::run(options),
         Some(Experiment::Delay(options)) => delay::run(options).await,
         Some(Experiment::Proxies(options)) => pair::run(options, Wiring::Proxies).await,
