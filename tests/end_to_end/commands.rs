@@ -210,3 +210,23 @@ fn a_file_that_the_simulator_lacks_accuses_no_program() {
         assert_says(&machine("", &[("singleton_driver_a", script)]), "--nemesis none", code, &[sentence]);
     }
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn the_run_waits_a_moment_for_the_child_of_its_last_command() {
+    let line = r#"{"antithesis_assert": {"message": "m", "condition": false}}"#;
+    for (seconds, code, sentence) in [(1, 1, "found `m` false"), (99, 0, "left a process running")] {
+        let script = format!("(sleep {seconds}; echo '{line}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl) &");
+        let system = machine("", &[("singleton_driver_a", ""), ("eventually_a", &script)]);
+        assert_says(&system, "--nemesis none", code, &[sentence]);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn shrink_warns_if_a_command_fails_with_other_output() {
+    let check = "[ $(wc -l <rows) -gt 15 ] && echo wrong sum || echo too few rows; exit 1";
+    let system = machine("", &[("serial_driver_a", "echo >>rows"), ("eventually_a", check)]);
+    assert_says(&system, "--nemesis none", 1, &["wrong sum"]);
+    assert!(system.run("shrink latest", 1).contains("only it printed `too few rows`"));
+}

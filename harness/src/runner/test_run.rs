@@ -454,6 +454,7 @@ impl TestRun<'_> {
             if failures.is_empty() && !self.is_interrupted() {
                 let ended = commands.end(clients, worked.next_process, &worked.core.names, &self.interrupt).await;
                 failures.extend(ended.map_err(|error| self.commands_error(error))?);
+                progress.remarks.extend(commands.await_children().await);
             }
         } else if answers && self.has_waited().await {
             let shortfalls = self.read_finally(clients, &mut worked).await?;

@@ -37,6 +37,8 @@ use tokio::{
 
 /// How often to look for a node that runs, and for a request.
 const POLL: Duration = Duration::from_millis(20);
+/// A filter of a command's output may still have assertions to write.
+const CHILDREN_WAIT: Duration = Duration::from_secs(2);
 
 pub(super) struct CommandRunner<'a> {
     commands: &'a Commands,
@@ -243,6 +245,18 @@ impl<'a> CommandRunner<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// Waits a moment for the processes that commands have left behind. Returns a remark if some still run.
+    pub async fn await_children(&self) -> Option<String> {
+        let start = self.cluster.now();
+        while lock(&self.state).left_behind.iter().any(process::Group::exists) {
+            if self.cluster.now() - start > CHILDREN_WAIT {
+                return Some("a command left a process running, whose later assertions were not read".to_owned());
+            }
+            self.cluster.sleep(POLL).await;
+        }
+        None
     }
 }
 

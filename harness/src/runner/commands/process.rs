@@ -42,7 +42,7 @@ const CHARACTERS_QUOTED: usize = 500;
 pub(super) struct Group(u32);
 
 impl Group {
-    fn exists(&self) -> bool {
+    pub(super) fn exists(&self) -> bool {
         killpg(Pid::from_raw(self.0.cast_signed()), None).is_ok()
     }
 
