@@ -245,7 +245,7 @@ fn phase_words(phase: Phase, limit: Duration) -> (&'static str, String) {
     match phase {
         Phase::Setup => ("setup", "nodes start and get ready".into()),
         Phase::Workload => ("workload", format!("clients work for {}", duration_of(limit))),
-        Phase::Heal => ("heal", "all faults are undone".into()),
+        Phase::Heal => ("heal", "all faults end now".into()),
         Phase::Recovery => ("recovery", "waiting for the cluster to recover".into()),
         Phase::FinalReads => ("reads", "clients make the final requests".into()),
         Phase::Check => ("check", "judging the record".into()),

@@ -122,7 +122,7 @@ fn commands_wait_for_the_end_of_the_set_up() {
 fn sqlite_keeps_its_commits_only_if_it_syncs() {
     let system = SmallSystem::new("");
     system.run("init sqlite", 0);
-    let test = "test --system sqlite.toml --deterministic --time-limit 4s --seed 1";
+    let test = "test --system sqlite.toml --deterministic --nemesis power --time-limit 4s --seed 1";
     system.run(test, 0);
     system.run(&format!("{test} --variant off"), 1);
     let junit = fs::read_to_string(latest(&system.folder().join("runs")).join("junit.xml")).expect("a file");
@@ -229,4 +229,24 @@ fn shrink_warns_if_a_command_fails_with_other_output() {
     let system = machine("", &[("serial_driver_a", "echo >>rows"), ("eventually_a", check)]);
     assert_says(&system, "--nemesis none", 1, &["wrong sum"]);
     assert!(system.run("shrink latest", 1).contains("only it printed `too few rows`"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_lock_in_run_survives_a_kill_but_no_power_failure() {
+    let driver =
+        "set -e; mkdir /run/a-lock /run/lock/a-lock; echo x >>f; sync f; sleep 0.1; rmdir /run/a-lock /run/lock/a-lock";
+    let system = machine("", &[("serial_driver_a", driver)]);
+    assert_says(&system, "--nemesis power", 0, &[]);
+    assert_says(&system, "--nemesis kill", 1, &["File exists"]);
+    system.test("--nemesis power --time-limit 6s", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_power_failure_has_not_begun_while_it_waits_for_a_sync() {
+    let schedule = "version = 1\n[[faults]]\nnemesis = 'power'\nkind = 'whole'\nnodes = ['n1']\nstart = '1s'\nduration = '2s'\nsync = 20";
+    let driver = "test -e $WHITEWATER_NOTES/done && exit; touch f $WHITEWATER_NOTES/done; sleep 1.5; false";
+    let system = machine("", &[("serial_driver_a", driver)]).file("s.toml", schedule);
+    assert_says(&system, "--schedule s.toml", 1, &["No fault had begun"]);
 }

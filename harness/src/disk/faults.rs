@@ -7,7 +7,7 @@ use std::{
     path::Path,
     sync::{Condvar, Mutex, PoisonError},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 /// The faults of a disk.
@@ -23,6 +23,8 @@ struct State {
     syncs_to_fail: u64,
     space: Space,
     power: Power,
+    /// When the power last failed, or the processes were killed at a step.
+    last_failure: Option<Instant>,
     /// The step at which the processes of the node are killed.
     step: Option<DiskStep>,
     syncs_delayed: i64,
@@ -86,8 +88,13 @@ impl Faults {
         let mut state = lock(&self.state);
         if matches!(state.power, Power::On | Power::FailsAt(..)) {
             state.power = at_sync.map_or(Power::Failing(Some(loss)), |sync| Power::FailsAt(sync, loss));
+            state.last_failure = at_sync.is_none().then(Instant::now);
             self.power_changed.notify_all();
         }
+    }
+
+    pub fn last_failure(&self) -> Option<Instant> {
+        lock(&self.state).last_failure
     }
 
     /// Sets the step at which the processes of the node are killed.
@@ -114,7 +121,7 @@ impl Faults {
         step.passing = step.passing.saturating_sub(1);
         let is_reached = step.passing == 0 && matches!(state.power, Power::On | Power::FailsAt(..));
         if is_reached {
-            (state.step, state.power) = (None, Power::Failing(None));
+            (state.step, state.power, state.last_failure) = (None, Power::Failing(None), Some(Instant::now()));
             self.power_changed.notify_all();
         }
         is_reached
@@ -210,7 +217,7 @@ impl Faults {
         let mut state = lock(&self.state);
         match &mut state.power {
             &mut Power::FailsAt(1, loss) => {
-                state.power = Power::Failing(Some(loss));
+                (state.power, state.last_failure) = (Power::Failing(Some(loss)), Some(Instant::now()));
                 self.power_changed.notify_all();
             }
             Power::FailsAt(sync, _) => *sync -= 1,

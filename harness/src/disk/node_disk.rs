@@ -218,6 +218,10 @@ impl NodeDisk {
         self.parts.volume.faults.fail_power(loss, at_sync);
     }
 
+    pub(crate) fn last_failure(&self) -> Option<Instant> {
+        self.parts.volume.faults.last_failure()
+    }
+
     /// Kills the processes of the node at this step. Nothing is lost, as after any other kill.
     pub fn kill_at(&self, step: DiskStep) {
         self.parts.volume.faults.kill_at(step);

@@ -15,6 +15,9 @@ pub struct Conventions {
     /// The second host names that some nodes have in a sandbox, by node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub host_names: BTreeMap<String, String>,
+    /// Whether each node in a sandbox has a `/run` for itself, which a power failure empties.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_own_locks: bool,
 
     /// A key is this text and a number.
     pub key_prefix: String,
@@ -63,6 +66,7 @@ impl Default for Conventions {
             node_names: Vec::new(),
             first_node_number: 1,
             host_names: BTreeMap::new(),
+            has_own_locks: false,
             key_prefix: "k".to_owned(),
             first_key_number: 1,
             key_count: None,

@@ -85,5 +85,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         }
     }
     fault.evidence.note = format!("{} of {} nodes died in that step", dead.len(), nodes.len());
-    crash::conclude(context, (&planned, fault), armed, (&nodes, dead), notes).await;
+    let first = dead.iter().map(|node| cluster.disk(node).and_then(NodeDisk::last_failure)).min().flatten();
+    let started = first.map_or(armed, |time| context.now().saturating_sub(time.elapsed().as_nanos() as u64).max(armed));
+    crash::conclude(context, (&planned, fault), started, (&nodes, dead), notes).await;
 }

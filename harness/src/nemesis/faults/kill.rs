@@ -49,7 +49,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let mut notes = Vec::new();
     let nodes = context.choose(is_eligible, planned, fault, &mut notes).await;
     if nodes.is_empty() {
-        fault.evidence.note = "every node was dead already".to_owned();
+        fault.evidence.note = "every node was dead already, or about to die of another fault".to_owned();
         return;
     }
 

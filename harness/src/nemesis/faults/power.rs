@@ -73,7 +73,7 @@ const SUBSET: FaultKind = FaultKind {
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, loss: Loss) {
     let Some(Choice { planned, nodes, mut notes }) = context.choose_listeners(planned, fault).await else { return };
     let cluster = context.cluster;
-    fault.started = Some(context.now());
+    let begun = context.now();
     context.expect_deaths(&nodes);
     let victim = |node: &String| Some(Victim { node: node.clone(), pid: cluster.pid(node)? });
     let (victims, patience) = match planned.parameters.count("sync") {
@@ -83,9 +83,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             (context.inject_inside(&nodes, &failure, &mut notes).await, SYNC_TIMEOUT)
         }
     };
-    let ends = join_all(victims.iter().map(|victim| die(cluster, victim, loss, patience))).await;
+    let ends = join_all(victims.iter().map(|victim| die(context, victim, loss, (begun, patience)))).await;
+    fault.started = ends.iter().map(|(time, _)| *time).min().or(Some(begun));
     let mut failures = 0;
-    for (victim, end) in victims.iter().zip(ends) {
+    for (victim, (_, end)) in victims.iter().zip(ends) {
         match end {
             Some(Ended { status, .. }) if status.signal() == Some(9) => {
                 failures += 1;
@@ -143,16 +144,34 @@ fn unused_disks(faults: &[Fault], nodes: &[String]) -> Vec<String> {
     if nodes.is_empty() { Vec::new() } else { vec![sentence] }
 }
 
-/// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `patience`.
-async fn die(cluster: &Cluster, victim: &Victim, loss: Loss, patience: Duration) -> Option<Ended> {
-    let Victim { node, pid } = victim;
-    if let Some(ended) = cluster.await_own_end(node, *pid, patience).await {
-        return Some(ended);
+/// Waits until the node has died during a sync. An idle node does not sync, so its power fails after `patience`, or when
+/// the time for faults ends. Also returns the last time at which the node is known to have had power.
+async fn die(
+    context: &NemesisContext<'_>,
+    Victim { node, pid }: &Victim,
+    loss: Loss,
+    (begun, patience): (u64, Duration),
+) -> (u64, Option<Ended>) {
+    let cluster = context.cluster;
+    let ended = tokio::select! {
+        biased;
+        ended = cluster.await_own_end(node, *pid, patience) => ended,
+        _ = context.wait_until(context.now() + patience.as_nanos() as u64) => None,
+    };
+    let now = context.now();
+    let time = match cluster.disk(node).map(NodeDisk::last_failure) {
+        Some(Some(failure)) => now.saturating_sub(failure.elapsed().as_nanos() as u64).max(begun),
+        // A node that injects the fault itself does not say when it has died.
+        None if ended.is_some() => begun,
+        _ => now,
+    };
+    if ended.is_some() {
+        return (time, ended);
     }
     // The node dies instead of answering, so an error is expected.
     let failure = InnerFault::PowerFailure { loss, at_sync: None };
     let _ = cluster.inner_fault(node, &InnerRequest::Inject(failure)).await;
-    cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await
+    (time, cluster.await_own_end(node, *pid, DEATH_TIMEOUT).await)
 }
 
 /// Records how much data was not synced.

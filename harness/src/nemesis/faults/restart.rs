@@ -66,7 +66,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let is_alive = |node: &str| !context.reservations.is_held(node, Reservation::Killed);
     let nodes = context.choose(is_alive, planned, fault, &mut tally.notes).await;
     if nodes.is_empty() {
-        fault.evidence.note = "every node was dead already".to_owned();
+        fault.evidence.note = "every node was dead already, or about to die of another fault".to_owned();
         return;
     }
     // Which of the nodes are down changes all the time, so `nodes_down` stays empty. No service is then demanded of any

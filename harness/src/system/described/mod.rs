@@ -139,6 +139,7 @@ impl System for DescribedSystem {
         let raft = self.description.raft.as_ref().and_then(RaftSettings::if_on);
         let mut conventions = test.implied_conventions();
         conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
+        conventions.has_own_locks = test.commands.is_some() && self.command_rules().on.is_some();
         for (role, described) in self.description.nodes() {
             let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
             conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));

@@ -136,6 +136,7 @@ struct SwitchedNetwork {
     bridge: Option<Bridge>,
     nodes: Vec<(String, Namespace)>,
     views: Vec<Registration>,
+    has_own_locks: bool,
     subnet: ReservedSubnet,
 }
 
@@ -158,7 +159,7 @@ impl SwitchedNetwork {
         // Without the driver for cables, the switch carries all packets.
         let _slower = cables::connect(subnet, &nodes, &switch);
 
-        Ok(SwitchedNetwork { switch, bridge: None, nodes, views: Vec::new(), subnet: reserved })
+        Ok(SwitchedNetwork { switch, bridge: None, nodes, views: Vec::new(), has_own_locks: false, subnet: reserved })
     }
 
     /// Gives each node an address at a kernel bridge, and no longer returns the other one.
@@ -170,6 +171,7 @@ impl SwitchedNetwork {
     }
 
     fn add_views(&mut self, test: &Test, run: &RunDir) -> Result<(), Obstacle> {
+        self.has_own_locks = test.conventions().has_own_locks;
         let host = |(name, _): &(String, Namespace)| Host {
             name: name.clone(),
             address: self.client_address(name).ip(),
@@ -216,8 +218,11 @@ impl NodeNetwork for SwitchedNetwork {
     }
 
     fn clear_memory(&self, node: &str) {
-        let cleared =
-            self.node(node).1.clear_ipc().and_then(|()| mounts::clear_shared_memory(self.client_address(node).ip()));
+        let cleared = self
+            .node(node)
+            .1
+            .clear_ipc()
+            .and_then(|()| mounts::clear_memory(self.client_address(node).ip(), self.has_own_locks));
         if let Err(error) = cleared {
             tracing::warn!("{node}: its shared memory cannot be cleared: {error}");
         }

@@ -26,6 +26,7 @@ use std::{
 /// The short path of the folders of all nodes. That of a Unix socket has at most 107 bytes.
 const NODES: &str = "/run/whitewater";
 const SHARED_MEMORY: &str = "/dev/shm";
+const LOCKS: &str = "/run/lock";
 /// The socket in this folder would answer with the host names of the machine.
 const NAME_CACHE: &str = "/run/nscd";
 
@@ -53,6 +54,12 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
         if Path::new(SHARED_MEMORY).exists() {
             cover(SHARED_MEMORY, "mode=1777", is_needed)?;
         }
+        if test.conventions().has_own_locks {
+            // Scripts keep their locks there, and rely on a reboot to remove them.
+            cover("/run", "mode=755", |entry| entry != Path::new(LOCKS))?;
+            fs::create_dir(LOCKS)?;
+            cover(LOCKS, "mode=1777", |_| false)?;
+        }
         replace("/etc/hostname", |_| format!("{}\n", node.name))?;
         let view = |address: fn(&Host) -> IpAddr| {
             in_copy(|| name_all(address).and_then(|()| view::register(address(node), data.clone())))
@@ -75,18 +82,21 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
     })
 }
 
-/// Removes what the node with this address has put into its `/dev/shm`.
-pub(super) fn clear_shared_memory(address: IpAddr) -> io::Result<()> {
+/// Removes what the node with this address has put into its folders in memory.
+pub(super) fn clear_memory(address: IpAddr, has_own_locks: bool) -> io::Result<()> {
+    let folders: &[&str] = if has_own_locks { &[SHARED_MEMORY, LOCKS, "/run"] } else { &[SHARED_MEMORY] };
+    let of_machine = Vec::from_iter(fs::read_dir("/run")?.flatten().map(|entry| entry.path()));
     on_thread(|| {
         view::join(address)?;
-        let own_device = fs::metadata(SHARED_MEMORY)?.dev();
-        for entry in fs::read_dir(SHARED_MEMORY)? {
-            let path = entry?.path();
-            match fs::symlink_metadata(&path)? {
-                // It belongs to the machine.
-                entry if entry.dev() != own_device => {}
-                entry if entry.is_dir() => fs::remove_dir_all(path)?,
-                _ => fs::remove_file(path)?,
+        for folder in folders {
+            let own_device = fs::metadata(folder)?.dev();
+            for entry in fs::read_dir(folder)? {
+                let path = entry?.path();
+                match fs::symlink_metadata(&path)? {
+                    entry if entry.dev() != own_device || of_machine.contains(&path) => {}
+                    entry if entry.is_dir() => fs::remove_dir_all(path)?,
+                    _ => fs::remove_file(path)?,
+                }
             }
         }
         Ok(())
