@@ -61,12 +61,17 @@ pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, rem
     let (links, delay) = (cluster.links(), DELAY_MAX.min(test.fail_over() / DELAYS_PER_FAIL_OVER));
     let rule = Rule::Delay { delay, jitter: Duration::ZERO, distribution: Distribution::Uniform };
     let rule = test.deterministic.then(|| links.add_rule(&Vec::from_iter(links.counters().into_keys()), rule));
-    let failures = await_all(cluster, data, shown).await;
+    let failures = await_all(cluster, data, shown, remarks).await;
     rule.into_iter().for_each(|rule| links.remove_rule(rule));
     failures
 }
 
-async fn await_all(cluster: &Cluster, data: DataType, mut behind: BTreeMap<String, Progress>) -> Vec<String> {
+async fn await_all(
+    cluster: &Cluster,
+    data: DataType,
+    mut behind: BTreeMap<String, Progress>,
+    remarks: &mut Vec<String>,
+) -> Vec<String> {
     let test = cluster.test();
     let [timeout, recovery] = [test.operation_timeout_ms, test.recovery_ms].map(Duration::from_millis);
     let (patience, nodes) = (recovery.max(PATIENCE_MIN), Arc::<[Endpoint]>::from(cluster.client_endpoints()));
@@ -86,7 +91,11 @@ async fn await_all(cluster: &Cluster, data: DataType, mut behind: BTreeMap<Strin
         }
         let now = progress(cluster).await;
         // Messages may cease to show the progress of all nodes, whereas a single status may only be late.
-        behind.retain(|_, _| !now.is_empty());
+        if now.is_empty() {
+            let nodes = Vec::from_iter(behind.into_keys()).join(", ");
+            remarks.push(format!("catching up was not checked for {nodes}: no node showed its progress any more"));
+            return Vec::new();
+        }
         for (node, Progress { own, asked, .. }) in now {
             if let Some(best) = behind.get_mut(&node).filter(|best| best.own < own || asked < best.asked) {
                 (best.own, best.asked, since) = (own.max(best.own), asked.min(best.asked), Instant::now());

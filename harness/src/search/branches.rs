@@ -6,6 +6,7 @@ use super::{
     moments::{Row, sort},
 };
 use crate::{
+    disk::{DiskAction, FileEvent},
     nemesis::{Cue, Event, PlannedFault, Sighting},
     series::Proposal,
     shrink::cut::retained,
@@ -59,7 +60,7 @@ impl Branches {
         let chosen = events.choose_weighted_mut(rng, |(event, points)| {
             let (tried, seen) =
                 (points.values().map(|it| it.tried).sum::<u64>(), moments.0.get(event).map_or(0, Row::seen));
-            f64::from(sort(event).pow(2)) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
+            weight(event) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
         });
         let mut points = Vec::from_iter(chosen.ok()?.1.values_mut());
         let weight = |point: &&mut Point| {
@@ -70,6 +71,16 @@ impl Branches {
         (point.tried, point.used) = (point.tried + 1, point.used + 1);
         Some(point.clone())
     }
+}
+
+/// Programs switch to a new state with a rename. Most files that they create or delete are only temporary.
+fn weight(event: &Event) -> f64 {
+    let factor = match event {
+        Event::File(FileEvent { action: DiskAction::Rename, .. }) => 6.0,
+        Event::File(FileEvent { action: DiskAction::Create | DiskAction::Delete, .. }) => 0.3,
+        _ => 1.0,
+    };
+    factor * f64::from(sort(event).pow(2))
 }
 
 /// Returns the faults of which the runner knows by this time.

@@ -15,7 +15,7 @@ use crate::{
     shrink::Symptom,
     store::{RunDir, read_json},
 };
-use std::{fs, path::Path, rc::Rc, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path, rc::Rc, time::Duration};
 
 /// The time after which the statistics are saved again.
 const SAVING: Duration = Duration::from_secs(2);
@@ -127,6 +127,7 @@ impl Search<'_> {
         if let Some(profile) = state.profile.as_mut().filter(|_| !proposal.test.deterministic) {
             profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
         }
+        unchecked(&results.reason).into_iter().for_each(|gap| *state.unchecked.entry(gap).or_default() += 1);
         state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
         for kind in proposal.faults.iter().map(|fault| fault.kind) {
             self.untried.retain(|other| *other != kind);
@@ -162,5 +163,31 @@ impl Search<'_> {
             let known = sightings.iter().filter(|it| it.time < end && moments.0.contains_key(&it.event));
             self.branches.add(&Rc::new((proposal.clone(), task.is_bearable())), known, &trial);
         }
+    }
+}
+
+/// Returns the parts of a verdict line that name a skipped check, without the numbers and the causes, which vary.
+fn unchecked(reason: &str) -> BTreeSet<String> {
+    let parts = reason.split("; ").map(|part| part.trim_start_matches("but "));
+    let heads = parts.filter_map(|part| match part.split_inclusive(" was not checked").next() {
+        Some(head) if head.ends_with(" was not checked") => Some(head),
+        _ => part.split(", because").next()?.split(", which").next().filter(|head| head.contains(" did not check ")),
+    });
+    let is_count = |word: &str| word.parse::<u64>().is_ok();
+    heads
+        .map(|head| Vec::from_iter(head.split(' ').map(|word| if is_count(word) { "some" } else { word })).join(" "))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn skipped_checks_are_named_alike_in_all_trials() {
+        let line = "no violation; but catching up was not checked for n2: no status came; no leader was hit; \
+                    raft-messages did not check 7 quorums, because the members changed";
+        assert_eq!(
+            super::unchecked(line),
+            ["catching up was not checked", "raft-messages did not check some quorums"].map(str::to_owned).into()
+        );
     }
 }

@@ -18,13 +18,15 @@ use std::{fs, path::Path, time::Duration};
 const ALONE: u32 = 2;
 /// The factor by which replays wait longer for the cluster to recover.
 const MORE_RECOVERY: u64 = 3;
+/// A real replay without faults may take one of so many parts of the rest of the budget.
+const CALM_PARTS: u32 = 10;
 /// The greatest number of doubts in a search that has failed already. Further missed limits are only counted.
 const DOUBTS_MAX: usize = 4;
 
 /// The replays of a doubt.
 pub(super) struct Replays {
     test: Test,
-    /// The faults to try, the next ones last: those of the whole trial, those around the outage, and in a simulation none.
+    /// The faults to try, the next ones last: those of the whole trial, those around the outage, and none.
     rounds: Vec<Round>,
     /// How often the last of them has missed the limit.
     shown: u32,
@@ -81,8 +83,8 @@ impl Search<'_> {
         test.recovery_ms = (usual_ms * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
-        let has_faults = test.deterministic && !whole.faults.is_empty();
-        let calm = has_faults.then(|| Round { faults: Vec::new(), ..whole });
+        let has_time = test.deterministic || self.cost(&test) * CALM_PARTS <= self.left();
+        let calm = (has_time && !whole.faults.is_empty()).then(|| Round { faults: Vec::new(), ..whole });
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false });
         Ok(())
@@ -143,7 +145,10 @@ impl Search<'_> {
         let (again, others): (Vec<_>, Vec<_>) = limits.into_iter().partition(is_doubted);
         replays.is_running = false;
         if again.is_empty() {
-            replays.rounds.pop();
+            // A busy moment in the replay without faults says nothing about the faults.
+            if replays.rounds.pop().is_some_and(|round| round.faults.is_empty()) {
+                replays.shown = 0;
+            }
             if replays.rounds.is_empty() || replays.shown > 0 {
                 self.dismiss(position)?;
                 return Ok(others);

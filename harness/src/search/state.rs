@@ -92,6 +92,9 @@ pub struct State {
     /// The warnings of trials about reports of crashes that are no violations.
     #[serde(default)]
     pub printed: Vec<String>,
+    /// What trials have said that they did not check, with the number of those trials.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unchecked: BTreeMap<String, u64>,
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,
@@ -250,6 +253,7 @@ impl State {
             (tally.tried, tally.worked) = (tally.tried + tried, tally.worked + worked);
         }
         other.turns.into_iter().for_each(|(name, turns)| *self.turns.entry(name).or_default() += turns);
+        other.unchecked.into_iter().for_each(|(gap, trials)| *self.unchecked.entry(gap).or_default() += trials);
         self.controls.extend(other.controls);
         for doubt in other.doubts {
             self.last_doubt += 1;
@@ -324,6 +328,9 @@ impl State {
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
+        gaps.extend(
+            self.unchecked.iter().map(|(gap, trials)| format!("; in {}, {gap}", plural(*trials, "trial", "trials"))),
+        );
         // The reason may be a violation that only a simulation has shown.
         gaps.extend(self.real_because.iter().map(|reason| format!("; --deterministic was given up, because {reason}")));
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::{
     disk::{DiskAction, FileEvent},
+    history::Processes,
     nemesis::{Aim, Aims, EPISODE, Event, Need, PlannedFault, Purpose, Sighting, Target, Wait, Whom},
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -16,7 +17,9 @@ use std::time::Duration;
 const TIMES: [u64; 6] = [1, 1, 1, 1, 1, 2];
 /// The share of the faults after a file operation that wait for some more syncs. A rare operation often begins a series of
 /// usual ones.
-const LATER: f64 = 0.3;
+const LATER: f64 = 0.5;
+/// The share of the exact strikes at file operations that are drawn among the crashes.
+const CRASHES: f64 = 0.6;
 /// The share of the faults after which the leader is away, too. It would otherwise repair what the node has lost.
 const NEEDED: f64 = 0.3;
 /// A fault begins to wait for a recorded file operation or message so long before the harness has seen it.
@@ -37,7 +40,7 @@ impl Timeline<'_> {
         // A cluster of one node has no follower.
         let nodes = self.inputs.test.first_nodes();
         let node = node.filter(|node| cause.is_some() || nodes.contains(node));
-        let (mut fault, whom) = self.fault_at(&event, node.as_ref().unwrap_or(&nodes[0]), tries)?;
+        let (mut fault, whom) = self.fault_at(&event, node.as_ref().unwrap_or(&nodes[0]), tries, false)?;
         if node.is_none() {
             // In an episode of its own, the first node stands for that of the event.
             fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len()));
@@ -63,10 +66,7 @@ impl Timeline<'_> {
             && node.is_some()
             && self.rng.random_bool(LATER);
         let mut when = vec![first, Wait::Event { node: node.clone(), event, times }];
-        if goes_on {
-            let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
-            when.push(Wait::Event { node, event, times: self.rng.random_range(1..=3) });
-        }
+        when.extend(goes_on.then(|| self.more_syncs(node)));
         let mut length = self.time(0.2, 2.5);
         let number = self.add(PlannedFault { when, ..fault }, Duration::ZERO, length);
         if whom == Whom::It && self.rng.random_bool(NEEDED) {
@@ -87,13 +87,16 @@ impl Timeline<'_> {
         };
         let nodes = self.inputs.test.first_nodes();
         let named = Some(node.clone()).filter(|node| lead.is_none() || !nodes.contains(node));
-        let (mut fault, whom) = self.fault_at(event, named.as_ref().unwrap_or(&nodes[0]), turn)?;
+        let (victim, is_file) = (named.as_ref().unwrap_or(&nodes[0]).clone(), matches!(event, Event::File(_)));
+        let crash = (is_file && self.rng.random_bool(CRASHES)).then(|| self.fault_at(event, &victim, turn, true));
+        let (mut fault, whom) = crash.flatten().or_else(|| self.fault_at(event, &victim, turn, false))?;
         match named {
             Some(_) => fault.parameters.remove(EPISODE.name),
             None => fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len())),
         }
         fault.when.push(Wait::Time(time.saturating_sub(lead.unwrap_or_default())));
         fault.when.extend(lead.map(|_| Wait::Event { node: named, event: event.clone(), times: 1 }));
+        fault.when.extend((is_file && self.rng.random_bool(LATER)).then(|| self.more_syncs(Some(victim))));
         let comeback = self.comeback(&fault);
         // A node that is back at once is still a part of the step in which it was hit.
         let mut length = if comeback.is_zero() { self.time(1.0, 3.0) } else { self.time(0.02, 2.5) };
@@ -104,13 +107,19 @@ impl Timeline<'_> {
         Some(time + length + comeback)
     }
 
+    fn more_syncs(&mut self, node: Option<String>) -> Wait {
+        let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
+        Wait::Event { node, event, times: self.rng.random_range(1..=3) }
+    }
+
     /// Returns the fault for an event of a node that has its turn after so many tries, and its target.
-    fn fault_at(&mut self, event: &Event, node: &str, tries: u64) -> Option<(PlannedFault, Whom)> {
+    fn fault_at(&mut self, event: &Event, node: &str, tries: u64, is_crash: bool) -> Option<(PlannedFault, Whom)> {
         let mut strikes = Vec::new();
         for kind in self.inputs.kinds {
             strikes.extend(kind.traits.strikes.iter().map(|(number, whom)| (*number, *kind, *whom)));
         }
         strikes.retain(|(.., whom)| *whom != Whom::Leader || self.inputs.names_leader);
+        strikes.retain(|(_, kind, whom)| !is_crash || kind.processes == Processes::Killed && *whom != Whom::Leader);
         strikes.sort_by_key(|(number, ..)| *number);
         // A sync matters most to a power failure.
         let is_sync = matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. }));

@@ -1,7 +1,7 @@
 //! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
 //! real ones have threads that run at the same time, and the real TCP.
 
-use super::{Search, Variants, learning::Measured, variants::whole_seconds};
+use super::{Search, Variants, learning::Measured, trials::Task, variants::whole_seconds};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
@@ -25,6 +25,7 @@ struct Probe {
     limit: Duration,
     start: Instant,
     ended: Vec<(Outcome, Duration)>,
+    violated: Option<(Proposal, Outcome)>,
 }
 
 impl Strategy for Probe {
@@ -34,7 +35,10 @@ impl Strategy for Probe {
         Ok(self.waiting.pop())
     }
 
-    fn observe(&mut self, _: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        if outcome.exit == Exit::Violation && outcome.operations > 0 {
+            self.violated = Some((proposal.clone(), outcome.clone()));
+        }
         self.ended.push((outcome.clone(), self.start.elapsed()));
         Ok(())
     }
@@ -105,10 +109,16 @@ impl<'a> Search<'a> {
             trial.clone()
         }));
         let limit = PROBE_MAX.min(self.budget / PROBE_PARTS);
-        let mut probe = Probe { waiting, limit, start: Instant::now(), ended: Vec::new() };
+        let mut probe = Probe { waiting, limit, start: Instant::now(), ended: Vec::new(), violated: None };
         series.jobs = Some(self.jobs.unwrap_or(2));
         series.run(&mut probe)?;
         let obstacle = probe.obstacle();
+        // No later trial would repeat it.
+        if let Some((trial, outcome)) = probe.violated.filter(|_| obstacle.is_some()) {
+            self.state.trials += 1;
+            self.state.deterministic_trials += 1;
+            self.end_trial(Task::Measure { is_bearable: true }, &trial, &outcome)?;
+        }
         let clean = probe.ended.first().filter(|(outcome, _)| obstacle.is_none() && outcome.exit == Exit::Valid);
         self.measured = clean.map(|(outcome, took)| Measured::of(outcome, *took));
         self.has_served |= clean.is_some();
