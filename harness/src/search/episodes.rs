@@ -8,6 +8,7 @@ use super::{
     branches::beginning,
     multiple,
     story::{LONG, MIXED, QUIET, SLOW, STORIES, Start, Step},
+    strike::first_crashes,
     timeline::Timeline,
 };
 use crate::nemesis::{FaultKind, Need, PlannedFault, Purpose, Sighting, Variation};
@@ -86,11 +87,12 @@ impl Episodes<'_> {
         &self,
         rng: &mut Rng,
         faults: &[PlannedFault],
-        moment: &Sighting,
+        (moment, tries): (&Sighting, u64),
     ) -> (Vec<PlannedFault>, Duration) {
         let mut timeline = Timeline::new(self, rng).after(beginning(faults, moment.time));
         timeline.begin_episode();
-        let struck = timeline.rng.random_bool(STRIKING).then(|| timeline.strike_exactly(moment)).flatten();
+        let strikes = tries < first_crashes(&moment.event) || timeline.rng.random_bool(STRIKING);
+        let struck = strikes.then(|| timeline.strike_exactly(moment, tries)).flatten();
         // The faults of stories begin at whole milliseconds.
         let next = Duration::from_millis(moment.time / 1_000_000 + 1);
         if timeline.rng.random_bool(BRANCH_BURSTS) {

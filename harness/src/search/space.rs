@@ -269,7 +269,8 @@ impl Space {
         kinds.retain(|kind| kind.needs.equipment().is_none_or(|needed| test.has(needed)));
         let last_start = Duration::from_nanos(point.sighting.time) + self.length(profile).mul_f64(BRANCH_SHARE);
         let test = Test { time_limit_ms: last_start.as_millis() as u64, ..test.clone() };
-        let (faults, end) = self.episodes(&test, &kinds, profile, *is_bearable).branch(rng, faults, &point.sighting);
+        let (faults, end) =
+            self.episodes(&test, &kinds, profile, *is_bearable).branch(rng, faults, (&point.sighting, point.tried));
         saved::trial(&test, &Round { faults: beginning_before(&faults, end), length: end }, 1)
     }
 

@@ -17,9 +17,8 @@ use std::time::Duration;
 const TIMES: [u64; 6] = [1, 1, 1, 1, 1, 2];
 /// The share of the faults after a file operation that wait for some more syncs. A rare operation often begins a series of
 /// usual ones.
-const LATER: f64 = 0.5;
-/// The share of the exact strikes at file operations that are drawn among the crashes.
-const CRASHES: f64 = 0.6;
+const LATER: f64 = 0.3;
+const SYNCS_MAX: u64 = 3;
 /// The share of the faults after which the leader is away, too. It would otherwise repair what the node has lost.
 const NEEDED: f64 = 0.3;
 /// A fault begins to wait for a recorded file operation or message so long before the harness has seen it.
@@ -29,6 +28,21 @@ const LEAD: Duration = Duration::from_micros(100);
 pub(super) fn strikes_at(fault: &PlannedFault, time_ns: u64) -> bool {
     let time = Duration::from_nanos(time_ns);
     matches!(fault.when.first(), Some(Wait::Time(start)) if [time, time.saturating_sub(LEAD)].contains(start))
+}
+
+/// Returns the number of the first branches at an event that crash its node: at once, after one more sync, after two, and so on.
+/// Programs switch to a new state with a rename, and complete that with usual operations, which other strikes seldom meet there.
+pub(super) fn first_crashes(event: &Event) -> u64 {
+    match event {
+        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) => 1 + SYNCS_MAX,
+        Event::File(_) => 1,
+        _ => 0,
+    }
+}
+
+fn more_syncs(node: Option<String>, times: u64) -> Wait {
+    let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
+    Wait::Event { node, event, times }
 }
 
 impl Timeline<'_> {
@@ -66,7 +80,7 @@ impl Timeline<'_> {
             && node.is_some()
             && self.rng.random_bool(LATER);
         let mut when = vec![first, Wait::Event { node: node.clone(), event, times }];
-        when.extend(goes_on.then(|| self.more_syncs(node)));
+        when.extend(goes_on.then(|| more_syncs(node, self.rng.random_range(1..=SYNCS_MAX))));
         let mut length = self.time(0.2, 2.5);
         let number = self.add(PlannedFault { when, ..fault }, Duration::ZERO, length);
         if whom == Whom::It && self.rng.random_bool(NEEDED) {
@@ -75,8 +89,9 @@ impl Timeline<'_> {
         Some(end.max(expected + length) + self.inputs.start + self.inputs.fail_over)
     }
 
-    /// Adds a fault at a moment of the trial whose beginning this one repeats, and returns its end.
-    pub fn strike_exactly(&mut self, Sighting { time, node, event, .. }: &Sighting) -> Option<Duration> {
+    /// Adds a fault at a moment of the trial whose beginning this one repeats, and returns its end. So many `tries` have
+    /// begun at the same event before.
+    pub fn strike_exactly(&mut self, Sighting { time, node, event, .. }: &Sighting, tries: u64) -> Option<Duration> {
         let (time, turn) = (Duration::from_nanos(*time), self.rng.random::<u32>().into());
         // The fault waits for the event, and at any node, so that it also hits with other seeds and with fewer faults.
         let lead = match event {
@@ -88,7 +103,7 @@ impl Timeline<'_> {
         let nodes = self.inputs.test.first_nodes();
         let named = Some(node.clone()).filter(|node| lead.is_none() || !nodes.contains(node));
         let (victim, is_file) = (named.as_ref().unwrap_or(&nodes[0]).clone(), matches!(event, Event::File(_)));
-        let crash = (is_file && self.rng.random_bool(CRASHES)).then(|| self.fault_at(event, &victim, turn, true));
+        let crash = (tries < first_crashes(event)).then(|| self.fault_at(event, &victim, turn, true));
         let (mut fault, whom) = crash.flatten().or_else(|| self.fault_at(event, &victim, turn, false))?;
         match named {
             Some(_) => fault.parameters.remove(EPISODE.name),
@@ -96,7 +111,12 @@ impl Timeline<'_> {
         }
         fault.when.push(Wait::Time(time.saturating_sub(lead.unwrap_or_default())));
         fault.when.extend(lead.map(|_| Wait::Event { node: named, event: event.clone(), times: 1 }));
-        fault.when.extend((is_file && self.rng.random_bool(LATER)).then(|| self.more_syncs(Some(victim))));
+        let syncs = match tries < first_crashes(event) {
+            true => tries,
+            false if is_file && self.rng.random_bool(LATER) => self.rng.random_range(1..=SYNCS_MAX),
+            false => 0,
+        };
+        fault.when.extend((syncs > 0).then(|| more_syncs(Some(victim), syncs)));
         let comeback = self.comeback(&fault);
         // A node that is back at once is still a part of the step in which it was hit.
         let mut length = if comeback.is_zero() { self.time(1.0, 3.0) } else { self.time(0.02, 2.5) };
@@ -105,11 +125,6 @@ impl Timeline<'_> {
             length = self.remove_leader(number, length).unwrap_or(length);
         }
         Some(time + length + comeback)
-    }
-
-    fn more_syncs(&mut self, node: Option<String>) -> Wait {
-        let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
-        Wait::Event { node, event, times: self.rng.random_range(1..=3) }
     }
 
     /// Returns the fault for an event of a node that has its turn after so many tries, and its target.
