@@ -250,3 +250,23 @@ fn a_power_failure_has_not_begun_while_it_waits_for_a_sync() {
     let system = machine("", &[("serial_driver_a", driver)]).file("s.toml", schedule);
     assert_says(&system, "--schedule s.toml", 1, &["No fault had begun"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_failure_after_a_power_failure_is_known_by_its_own_output() {
+    let driver = "mkdir $WHITEWATER_NOTES/lock || { echo the lock is stale; exit 1; }; echo x >>f; sync f; sleep 0.3; rmdir $WHITEWATER_NOTES/lock";
+    let system = machine("", &[("serial_driver_a", driver)]);
+    system.run("search --system system.toml --deterministic --nemesis power --rate 10 --seed 1 --fail-fast", 1);
+    let entries = fs::read_to_string(system.folder().join("runs/search/findings.toml")).expect("a file");
+    assert!(!entries.contains("The disks lost") && entries.contains("lock"), "{entries}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_kill_does_not_count_if_the_power_fails_with_it() {
+    let system = machine("", &[("parallel_driver_a", "echo x >>f; sleep 0.5")]).faults(&[
+        "nemesis = 'power', kind = 'whole', target = 'all', sync = 20, start = '1s', duration = '2s'",
+        "nemesis = 'kill', target = 'all', start = '1500ms', duration = '1s'",
+    ]);
+    assert_says(&system, "--schedule faults.toml", 4, &["no fault of nemesis kill took effect"]);
+}

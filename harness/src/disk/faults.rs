@@ -93,6 +93,10 @@ impl Faults {
         }
     }
 
+    pub fn is_power_due(&self) -> bool {
+        matches!(lock(&self.state).power, Power::FailsAt(..))
+    }
+
     pub fn last_failure(&self) -> Option<Instant> {
         lock(&self.state).last_failure
     }

@@ -218,6 +218,11 @@ impl NodeDisk {
         self.parts.volume.faults.fail_power(loss, at_sync);
     }
 
+    /// Returns whether a power failure waits for a sync.
+    pub(crate) fn is_power_due(&self) -> bool {
+        self.parts.volume.faults.is_power_due()
+    }
+
     pub(crate) fn last_failure(&self) -> Option<Instant> {
         self.parts.volume.faults.last_failure()
     }

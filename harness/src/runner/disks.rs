@@ -9,6 +9,7 @@ use crate::{
     exit::Exit,
     history::{Fault, Operation, Outcome},
     nemesis::{Family, FaultKind, Need},
+    test::Commands,
 };
 use std::time::Duration;
 
@@ -118,8 +119,15 @@ pub(super) fn name_file_system(cluster: &Cluster, results: &mut Results) {
         ),
         false => ("posix", "The nodes simulate their own disks, which lose what POSIX allows.".to_owned()),
     };
-    for violation in results.checkers.values_mut().flat_map(|result| &mut result.violations) {
-        violation.explanation.push(sentence.clone());
+    for (checker, result) in &mut results.checkers {
+        // Their later lines quote the program, and the last one tells its failures apart.
+        let is_quoting = [Commands::NAME, "processes"].contains(&checker.as_str());
+        for lines in result.violations.iter_mut().map(|violation| &mut violation.explanation) {
+            match lines.first_mut().filter(|_| is_quoting) {
+                Some(first) => *first = format!("{sentence} {first}"),
+                None => lines.push(sentence.clone()),
+            }
+        }
     }
     if [Exit::Violation, Exit::Gate].contains(&Exit::of(results)) {
         results.reason += &format!(" (file system: {name})");

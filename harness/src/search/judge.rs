@@ -166,11 +166,12 @@ impl Search<'_> {
     }
 }
 
-/// Returns the parts of a verdict line that name a skipped check, without the numbers and the causes, which vary.
+/// Returns the parts of a verdict line that name a skipped check or a command that hung, without the numbers and the causes, which vary.
 fn unchecked(reason: &str) -> BTreeSet<String> {
     let parts = reason.split("; ").map(|part| part.trim_start_matches("but "));
     let heads = parts.filter_map(|part| match part.split_inclusive(" was not checked").next() {
         Some(head) if head.ends_with(" was not checked") => Some(head),
+        _ if part.contains(" did not run, because") || part.contains(": it did not end") => Some(part),
         _ => part.split(", because").next()?.split(", which").next().filter(|head| head.contains(" did not check ")),
     });
     let is_count = |word: &str| word.parse::<u64>().is_ok();

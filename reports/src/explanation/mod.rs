@@ -210,7 +210,10 @@ fn are_redirected(operations: &[Operation]) -> bool {
 
 fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Option<String> {
     let Some(certain) = *certain else {
-        return Some(format!("not by {}: a run with another seed from there did not show {kind}", at((*open)?)));
+        return Some(format!(
+            "not by {}: a run with another seed from there did not show {kind}",
+            at(open.filter(|open| *open > 0)?)
+        ));
     };
     let before = open.map(|open| {
         let is_between = |time: Option<u64>| time.is_some_and(|time| (open..=certain).contains(&time));
@@ -222,8 +225,11 @@ fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Op
             begun.map(|it| format!(". Begun between: {it}")).unwrap_or_default()
         )
     });
+    let due = run.faults.iter().filter(|fault| fault.planned.0 <= certain && fault.started > Some(certain));
+    let due =
+        String::from_iter(due.map(|fault| format!(". Due by then, so it may still have struck: {}", fault.summary)));
     Some(format!(
-        "from {} on: {runs} of {runs} runs with the same workload, other seeds and no new faults showed {kind}{}",
+        "from {} on: {runs} of {runs} runs with the same workload, other seeds and no new faults showed {kind}{}{due}",
         at(certain),
         before.unwrap_or_default()
     ))

@@ -2,7 +2,10 @@
 //! evidence is the wait status of the killed process, and the ID of the new one.
 
 use super::*;
-use crate::world::{Ended, ProcessState, WorldError};
+use crate::{
+    disk::NodeDisk,
+    world::{Ended, ProcessState, WorldError},
+};
 use std::os::unix::process::ExitStatusExt;
 
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
@@ -58,11 +61,14 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     let process = planned.parameters.name(PROCESS.name);
     process.inspect(|process| fault.summary += &format!(" ({process})"));
     let kill = |node| process.map_or_else(|| cluster.kill(node), |process| cluster.kill_process(node, process));
+    // That failure comes as soon as the node is dead, and removes what only a kill would leave.
+    let unpowered = Vec::from_iter(nodes.iter().filter(|node| cluster.disk(node).is_some_and(NodeDisk::is_power_due)));
+    notes.extend(unpowered.iter().map(|node| format!("{node} lost its power, too, so its kill does not count")));
     let kills = join_all(nodes.iter().map(|node| kill(node))).await;
     let killed = weigh(fault, kills, &mut notes);
     let is_down = |node: &&String| process.is_some() || cluster.state(node) == ProcessState::Dead;
     fault.nodes_down = nodes.iter().filter(is_down).cloned().collect();
-    fault.evidence.effect = if killed > 0 { Effect::Installed } else { Effect::Indeterminate };
+    fault.evidence.effect = if killed > unpowered.len() as u64 { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.note = format!("{killed} of {} processes killed by SIGKILL", nodes.len());
     context.keep_in_force(planned, fault).await;
 

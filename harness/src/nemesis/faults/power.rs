@@ -8,6 +8,7 @@ use crate::{
     cluster::Cluster,
     disk::{NodeDisk, Unsynced},
     system::{InnerFault, InnerRequest, Loss, NodePart},
+    words::duration_of,
     world::{Ended, OwnEnd},
 };
 use std::os::unix::process::ExitStatusExt;
@@ -25,6 +26,8 @@ const PARAMETERS: &[Parameter] = &[Parameter {
 const SYNC_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to die when the power fails immediately.
 const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
+/// The evidence names a node whose power fails so much later than that of the first one.
+const LATE: Duration = Duration::from_millis(50);
 /// How often to check whether a power failure is complete.
 const STEP: Duration = Duration::from_millis(1);
 
@@ -84,12 +87,16 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         }
     };
     let ends = join_all(victims.iter().map(|victim| die(context, victim, loss, (begun, patience)))).await;
-    fault.started = ends.iter().map(|(time, _)| *time).min().or(Some(begun));
+    let first = *fault.started.insert(ends.iter().map(|(time, _)| *time).min().unwrap_or(begun));
     let mut failures = 0;
-    for (victim, (_, end)) in victims.iter().zip(ends) {
+    for (victim, (time, end)) in victims.iter().zip(ends) {
         match end {
             Some(Ended { status, .. }) if status.signal() == Some(9) => {
                 failures += 1;
+                let delay = Duration::from_nanos(time - first);
+                notes.extend(
+                    (delay >= LATE).then(|| format!("{} lost its power {} later", victim.node, duration_of(delay))),
+                );
                 enter_losses(cluster, victim, loss, fault, &mut notes).await;
                 fault.nodes_down.push(victim.node.clone());
             }
