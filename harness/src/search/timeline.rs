@@ -241,7 +241,9 @@ impl<'a> Timeline<'a> {
     fn links(&mut self, group: &[String]) -> Vec<Link> {
         let all = self.inputs.test.node_names();
         let mut outside: Vec<&String> = all.iter().filter(|node| !group.contains(node)).collect();
-        let (out, back) = *[(true, true), (true, false), (false, true)].choose(self.rng).expect("there are ways");
+        // Nodes that send but do not hear disturb the others most.
+        let (out, back) =
+            *[(true, true), (true, false), (false, true), (false, true)].choose(self.rng).expect("there are ways");
         if outside.is_empty() {
             outside = all.iter().collect();
         } else if out && back || self.rng.random_bool(0.3) {
