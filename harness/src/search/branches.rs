@@ -61,8 +61,7 @@ impl Branches {
         let chosen = events.choose_weighted_mut(rng, |(event, points)| {
             let (tried, seen) =
                 (points.values().map(|it| it.tried).sum::<u64>(), moments.0.get(event).map_or(0, Row::seen));
-            let tried = if tried < first_crashes(event) { 0 } else { tried };
-            weight(event) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
+            weight(event, tried) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
         });
         let mut points = Vec::from_iter(chosen.ok()?.1.values_mut());
         let tried = points.iter().map(|point| point.tried).sum();
@@ -76,10 +75,12 @@ impl Branches {
     }
 }
 
-/// Most files that programs create or delete are only temporary.
-fn weight(event: &Event) -> f64 {
+/// The [first crashes](first_crashes) after a rename come early. Most files that programs create or delete are only temporary.
+fn weight(event: &Event, tried: u64) -> f64 {
     let factor = match event {
-        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) => 6.0,
+        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) if tried < first_crashes(event) => {
+            60.0
+        }
         Event::File(FileEvent { action: DiskAction::Create | DiskAction::Delete, .. }) => 0.3,
         _ => 1.0,
     };

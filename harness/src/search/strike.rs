@@ -30,11 +30,11 @@ pub(super) fn strikes_at(fault: &PlannedFault, time_ns: u64) -> bool {
     matches!(fault.when.first(), Some(Wait::Time(start)) if [time, time.saturating_sub(LEAD)].contains(start))
 }
 
-/// Returns the number of the first branches at an event that crash its node: at once, after one more sync, after two, and so on.
+/// Returns the number of the first branches at an event that crash its node: at once, after one more sync, and so on, twice over.
 /// Programs switch to a new state with a rename, and complete that with usual operations, which other strikes seldom meet there.
 pub(super) fn first_crashes(event: &Event) -> u64 {
     match event {
-        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) => 1 + SYNCS_MAX,
+        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) => 2 * (1 + SYNCS_MAX),
         Event::File(_) => 1,
         _ => 0,
     }
@@ -112,7 +112,7 @@ impl Timeline<'_> {
         fault.when.push(Wait::Time(time.saturating_sub(lead.unwrap_or_default())));
         fault.when.extend(lead.map(|_| Wait::Event { node: named, event: event.clone(), times: 1 }));
         let syncs = match tries < first_crashes(event) {
-            true => tries,
+            true => tries % (1 + SYNCS_MAX),
             false if is_file && self.rng.random_bool(LATER) => self.rng.random_range(1..=SYNCS_MAX),
             false => 0,
         };

@@ -23,6 +23,9 @@ const WIDTH_MIN: f64 = 0.18;
 const JOBS_STEP: f64 = 0.4;
 /// The greatest share of the running trials that shrink and replay.
 const REFINING_MAX: f64 = 0.6;
+/// After so much of that, the number of such simulations is rounded down. On two processors, one finding would otherwise stop
+/// the search for others.
+const REFINING_LONG: Duration = Duration::from_secs(15);
 /// The greatest share of the trials that leave out a nemesis of a finding.
 const AVOIDED_MAX: f64 = 0.85;
 /// A busy moment can spoil a measurement of the rate. So it is repeated after this many trials, and again each time that
@@ -193,7 +196,8 @@ impl Search<'_> {
             return Ok(None);
         }
         let refining = tasks().filter(|task| task.is_refining()).count();
-        if (refining as f64) < jobs * REFINING_MAX {
+        let is_long = self.is_simulating() && self.refining > REFINING_LONG;
+        if refining == 0 || ((refining + usize::from(is_long)) as f64) < jobs * REFINING_MAX {
             if !is_due_alone && let Some((mut trial, control)) = self.next_control()? {
                 trial.test.seed = self.next_seed();
                 return Ok(Some((trial, Task::Control(Box::new(control)))));
