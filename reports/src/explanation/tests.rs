@@ -386,6 +386,16 @@ fn a_node_that_ended_is_explained_by_the_fault_that_hit_it() {
 }
 
 #[test]
+fn a_node_that_cannot_start_is_explained_by_the_fault_that_ended_it() {
+    let faults = vec![partition(0, "n3", (100, 9000)), fault(1, "power", &["n3"], (300, 400))];
+    let run = Run { faults, down: vec![("n3", (301, 9000))], ..Run::default() };
+    let ended = without_operations(harness::runner::PROCESS_LIVENESS, "node n3 ended", Some(5000), Witness::None);
+    let explained = run.explain_violation(&ended, None);
+    let (_, fault, text) = told(&explained);
+    assert!(fault == Some(1) && text.starts_with("n3 ended at its start, after a fault that"), "{text}");
+}
+
+#[test]
 fn a_violation_without_a_time_or_a_node_gets_neither() {
     let run = Run { faults: vec![partition(0, "n1", (0, 900))], lanes: led(&[("n1", 1, (0, 999))]), ..Run::default() };
     let explain = |summary, ms| run.explain_violation(&without_operations("Any", summary, ms, Witness::None), None);

@@ -12,7 +12,7 @@ use super::{
 use crate::text::at;
 use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation, assertions},
-    history::{Fault, Operation, Outcome},
+    history::{Effect, Fault, Operation, Outcome, Processes},
     runner::PROCESS_LIVENESS,
     test::Commands,
 };
@@ -247,7 +247,20 @@ fn of_summary<'a>(records: &Records<'a>, violation: &'a Violation) -> Option<Bla
     let death = records.life(node).down.iter().map(|(death, _)| *death).rfind(|death| has_ended && *death <= end);
     let start = death.map_or(end, |death| death.saturating_sub(1));
     let answer = Answer { node: Some(node), text: String::new(), start, end, is_update: false };
-    let sign = violation.time.and_then(|_| sign::circumstance(records, node, start, (start, start)));
+    // A process that ends right after its start is never seen running, so the last death is still that by a fault.
+    let killer = death.and_then(|death| records.killer(node, death)).filter(|fault| {
+        let has_killed = fault.processes() == Processes::Killed && fault.evidence.effect == Effect::Installed;
+        has_killed
+            && fault.planned.1 <= end
+            && records.life(node).restarts((fault.started.unwrap_or(0), end)).is_empty()
+    });
+    let sign = match killer {
+        Some(fault) => Some(Sign {
+            text: format!("at its start, after a fault that {}", deed(records, fault, None)),
+            fault: killer,
+        }),
+        None => violation.time.and_then(|_| sign::circumstance(records, node, start, (start, start))),
+    };
     let what = if has_ended { "ended" } else { "did this" };
     Some(Blame { answer, sign: sign.map(|sign| Sign { text: format!("{node} {what} {}.", sign.text), ..sign }) })
 }
