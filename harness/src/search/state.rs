@@ -92,7 +92,7 @@ pub struct State {
     /// The warnings of trials about reports of crashes that are no violations.
     #[serde(default)]
     pub printed: Vec<String>,
-    /// What trials have said that they did not check, with the number of those trials.
+    /// The number of trials that skipped a check, by the sentence that names it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unchecked: BTreeMap<String, u64>,
     /// The entries of `--accept` that match no finding.
