@@ -270,3 +270,18 @@ fn a_kill_does_not_count_if_the_power_fails_with_it() {
     ]);
     assert_says(&system, "--schedule faults.toml", 4, &["no fault of nemesis kill took effect"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn an_accepted_failure_does_not_hide_what_the_other_commands_left_untested() {
+    let search = |scripts, code| {
+        let system = machine("commands.timeout = '1s'", scripts);
+        let search = "search --system system.toml --deterministic --nemesis none --rate 10 --time-limit 3s --seed 1";
+        system.run(&format!("{search} --fail-fast --out first"), 1);
+        system.run(&format!("{search} --accept first/search/findings.toml --budget 20s"), code)
+    };
+    let said = search(&[("parallel_driver_a", "false"), ("anytime_a", "")], 4);
+    assert!(said.contains("no driver succeeded"), "{said}");
+    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "sleep 999")], 0);
+    assert!(said.contains("anytime_b never succeeded"), "{said}");
+}

@@ -26,7 +26,7 @@ use crate::{
     net::{ProxyCost, Traffic},
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
-    test::{NetworkKind, Test},
+    test::{CommandKind, NetworkKind, Test},
     workload::Workload,
     world::UnexpectedExit,
 };
@@ -191,7 +191,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let (exit_code, reason) = exit_code(&findings);
     let is_content = |name| is_gate(name) || results.get(name).is_some_and(|result| result.verdict == Verdict::Valid);
     let (mut remarks, mut gap) = (Vec::new(), None);
-    if is_fit && findings.served && facts.checkers.iter().all(|checker| is_content(checker.name())) {
+    // A search may accept the failure of one command. Then it still matters what the others have tested.
+    let has_remarks = commands.is_some() || facts.checkers.iter().all(|checker| is_content(checker.name()));
+    if is_fit && findings.served && has_remarks {
         remarks.extend(unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(&record))));
         let of_remarks = remarks.iter().map(|remark| (remark.sentence.clone(), remark.is_decisive));
         gap = untested_operations(&record, &facts.sources.test)
@@ -225,7 +227,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if !are_named {
         facts.warnings.extend(untested);
     }
-    let stats = checker::stats(&record);
+    let mut stats = checker::stats(&record);
+    // Such a command runs before the history begins, which therefore lacks its duration.
+    stats.latency_ms.retain(|name, _| commands.is_none() || !CommandKind::is(name, &[CommandKind::First]));
     facts.warnings.extend(stopped(&checker::standstills(&record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
     facts.warnings.extend(slow(
@@ -272,6 +276,7 @@ fn qualify(
     gaps.extend(remarks.chain(facts.progress.remarks.drain(..)).map(|remark| (remark, false)));
     if ![Exit::Valid, Exit::Nothing].contains(&code) {
         facts.warnings.extend(gaps.into_iter().map(|(sentence, _)| sentence));
+        facts.warnings.extend(of_checkers.into_iter().map(|remark| remark.sentence));
         return (code, reason);
     }
     for remark in of_checkers {

@@ -127,7 +127,9 @@ impl Search<'_> {
         if let Some(profile) = state.profile.as_mut().filter(|_| !proposal.test.deterministic) {
             profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
         }
-        unchecked(&results.reason).into_iter().for_each(|gap| *state.unchecked.entry(gap).or_default() += 1);
+        // A trial with a finding has its gaps among the warnings.
+        let gaps = BTreeSet::from_iter(results.warnings.iter().chain([&results.reason]).flat_map(|it| unchecked(it)));
+        gaps.into_iter().for_each(|gap| *state.unchecked.entry(gap).or_default() += 1);
         state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
         for kind in proposal.faults.iter().map(|fault| fault.kind) {
             self.untried.retain(|other| *other != kind);

@@ -60,9 +60,12 @@ impl Checker for CommandFiles {
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {
         let starts = |name: &str| Vec::from_iter(record.operations.iter().filter(|it| *it.f == *name));
-        let has_succeeded = |name: &&str| starts(name).iter().any(|it| it.outcome == Outcome::Ok);
-        let are_vain =
-            |kinds| Some(self.0.of(kinds)).is_some_and(|all| !all.is_empty() && !all.iter().any(has_succeeded));
+        let has = |name: &str, outcome| starts(name).iter().any(|it| it.outcome == outcome);
+        // A check that fails has done its work. A driver that fails may have written nothing.
+        let has_worked = |name: &&str| {
+            has(name, Outcome::Ok) || has(name, Outcome::Fail) && !CommandKind::is(name, CommandKind::DRIVERS)
+        };
+        let are_vain = |kinds| Some(self.0.of(kinds)).is_some_and(|all| !all.is_empty() && !all.iter().any(has_worked));
         let remark = |sentence, is_decisive| Remark { sentence, example: String::new(), is_decisive };
         let needed: [(&[CommandKind], _); 2] = [
             (CommandKind::DRIVERS, "no driver succeeded"),
@@ -79,7 +82,8 @@ impl Checker for CommandFiles {
             let late =
                 stopped().find(|it| *it.f == *name && it.error.as_ref().is_some_and(|it| it.contains("did not end")));
             match late.or(starts(name).pop()).map(|last| last.error.as_deref()) {
-                Some(Some(error)) if !has_succeeded(&name) => {
+                Some(_) if late.is_none() && has(name, Outcome::Fail) => {}
+                Some(Some(error)) if !has(name, Outcome::Ok) => {
                     remarks.push(remark(format!("{name} never succeeded: {error}"), is_ending))
                 }
                 Some(Some(error)) if late.is_some() || is_ending => {
