@@ -162,3 +162,40 @@ serve(through_n1(lambda request: replicate() or answer(request)))"
     log.append";
     assert_says(&system(50).replace("server.py", "log.append", step), "--nodes 3 --nemesis none", 0, &[]);
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_node_that_does_not_come_back_is_shrunk_and_gets_a_test_for_other_seeds() {
+    // The first simulations of a search have fewer kills.
+    let system = single(
+        "open(DATA + '/starts', 'a').write('x')
+is_broken, answer = os.path.getsize(DATA + '/starts') > 3, on_disk()
+serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(request))",
+    );
+    let search = "search --system system.toml --workload set --nemesis kill,pause --rate 10 --recovery 2s --seed 1";
+    let mut search = system.command(search).stdout(Stdio::null()).spawn().unwrap();
+    let finding = || {
+        let text = fs::read(system.folder().join("runs/search/search.json")).ok()?;
+        Some(serde_json::from_slice::<Value>(&text).ok()?["findings"][0].clone())
+    };
+    while finding().is_none_or(|it| it["replays"]["trials"] != 1) {
+        assert!(search.try_wait().unwrap().is_none(), "{}", state(system.folder()));
+        sleep(Duration::from_millis(100));
+    }
+    signal(&search, Signal::SIGINT);
+    search.wait().unwrap();
+    let finding = finding().unwrap();
+    assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
+    assert!(system.run("replay runs/search/findings/1/run", 3).contains("exact: the same fingerprint"));
+    assert!(finding["rounds"].as_u64() > Some(4), "{finding}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_saved_test_allows_the_elections_of_each_round() {
+    let system = SmallSystem::new("");
+    system.run("search --bug forget-term --nemesis kill --max-elections 10 --seed 1 --fail-fast", 1);
+    let rounds = state(system.folder())["findings"][0]["rounds"].as_u64().unwrap();
+    let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
+    assert!(rounds > 1 && test.contains(&format!("max_elections = {rounds}0\n")), "{test}");
+}

@@ -72,16 +72,17 @@ impl Search<'_> {
         self.state.finding(number).folder(&self.folder, position)
     }
 
-    /// Saves the test of a case, and lets it be shrunk if it is the first one of a violation. The machine's load could
-    /// cause a missed limit.
+    /// Saves the test of a case, and lets it be shrunk if it is the first one of its finding. In a real trial, the
+    /// machine's load could cause a missed limit.
     pub(super) fn save_first_test(&mut self, number: u32, position: usize) -> Result<(), Failure> {
         let folder = self.folder_of(number, position);
         let (test, round) = self.recorded(&folder)?;
         let observed = &self.state.finding(number).cases[position].observed;
-        if !observed.symptom.is_safety() {
+        if !observed.symptom.is_safety() && !test.deterministic {
             return self.save_test((number, position), &test, (&round, 1));
         }
-        let mut reduction = Reduction::new(&round, observed.time);
+        // The time of an outage is its start, and it needs the time after that.
+        let mut reduction = Reduction::new(&round, observed.time.filter(|_| observed.symptom.is_safety()));
         reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
         if position == 0 {
@@ -157,7 +158,7 @@ impl Search<'_> {
             self.say(&line);
         }
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
-        if is_replay && shrinking.test.is_cued() && reduction.replays.shown > 0 {
+        if is_replay && first.symptom.is_safety() && shrinking.test.is_cued() && reduction.replays.shown > 0 {
             let folder = self.folder_of(number, 0);
             self.halvings.insert(number, Halving::new(first.identity.to_string(), self.recorded(&folder)?));
         }

@@ -69,6 +69,9 @@ impl Search<'_> {
                 self.save()?;
             }
             Task::Attempt(number, attempt) if !self.is_ended() => {
+                let first = self.state.findings.iter().find(|it| it.number == number).map(|it| it.first());
+                violations.extend(limits.extract_if(.., |limit| first.is_some_and(|first| first.is_like(limit))));
+                self.add_findings(&violations, &mut shown);
                 self.end_attempt((number, attempt), violations, run)?
             }
             Task::Continuation(number) => {

@@ -98,7 +98,10 @@ pub fn trial(test: &Test, round: &Round, rounds: u32) -> Proposal {
     let time_limit_ms = (round.length * rounds).as_millis() as u64;
     // A simulation would not begin as before with other checks.
     let fail_fast = test.fail_fast || !test.deterministic;
-    Proposal::new("trial", (Test { nemesis, time_limit_ms, fail_fast, ..test.clone() }, round.repeated(rounds)))
+    // A correct system may have its elections in each round.
+    let elections_max = test.elections_max.map(|most| most.saturating_mul(rounds.into()));
+    let test = Test { nemesis, time_limit_ms, fail_fast, elections_max, ..test.clone() };
+    Proposal::new("trial", (test, round.repeated(rounds)))
 }
 
 impl State {
