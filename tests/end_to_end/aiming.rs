@@ -194,8 +194,8 @@ serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(req
 #[ignore = "needs a sandbox"]
 fn a_saved_test_allows_the_elections_of_each_round() {
     let system = SmallSystem::new("");
-    system.run("search --bug forget-term --nemesis kill --max-elections 10 --seed 1 --fail-fast", 1);
+    system.run("search --bug plain-elections --nemesis partition --max-elections 3 --seed 5 --fail-fast", 3);
     let rounds = state(system.folder())["findings"][0]["rounds"].as_u64().unwrap();
     let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
-    assert!(rounds > 1 && test.contains(&format!("max_elections = {rounds}0\n")), "{test}");
+    assert!(rounds > 1 && test.contains(&format!("max_elections = {}\n", 3 * rounds)), "{test}");
 }
