@@ -211,6 +211,22 @@ fn a_removed_node_may_end_but_not_crash_and_returns_without_its_data() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_joining_node_keeps_its_data_after_an_error_of_its_disk() {
+    let catch_up = "for _ in range(30 * (sys.argv[4] == 'joins')):
+    try: time.sleep(0.1); os.write(state, b'1'); os.fsync(state)
+    except OSError: os._exit(1)
+def watch";
+    let system = with_members("os._exit(1)").replace("server.py", "def watch", catch_up).faults(&[
+        "nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'",
+        "nemesis = 'disk', kind = 'fail-sync', syncs = 1, nodes = ['n1'], start = '2500ms', duration = '500ms'",
+    ]);
+    system.test("--deterministic --nodes 3 --rate 10 --schedule faults.toml --time-limit 8s --seed 1", 0);
+    let starts = system.read("runs/latest/nodes/n1/stdout");
+    assert!(starts.lines().last().is_some_and(|it| it.starts_with("joins") && it.contains("state")), "{starts}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn lines_of_a_log_are_shown_or_are_violations_as_the_file_says() {
     let system = SmallSystem::new(&format!("threading.Thread(target=lambda: {{}}['lost key']).start()\n{STORE}"));
     assert!(system.test(BRIEF, 0).contains("n1 printed `Traceback (most recent call last):`"));

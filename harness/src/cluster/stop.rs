@@ -87,7 +87,7 @@ impl Cluster {
         self.ends().excused.contains(node)
     }
 
-    /// Returns whether an excused node has ended by itself since the last call.
+    /// Returns whether an excused node has ended since the last call, without an error of its disk.
     pub(crate) fn take_excused_end(&self, node: &str) -> bool {
         self.ends().newly_ended.remove(node)
     }
@@ -193,14 +193,15 @@ impl Cluster {
             }
             let is_announced = self.system.has_announced_stop(&exit.node, &exit.last_output)
                 && !is_crash_despite_announcement(&exit, &self.system.log_rules());
+            let error = self.disk(&exit.node).and_then(|disk| disk.last_error());
             if ends.excused.contains(&exit.node) && (is_announced || !exit.is_crash()) {
-                ends.newly_ended.insert(exit.node.clone());
+                ends.newly_ended.extend(error.is_none().then(|| exit.node.clone()));
                 ends.excused_ends.push(exit);
                 continue;
             }
             // A system whose files are known has to refuse them in its own way, which the world expects.
             let is_damaged = ends.is_damaged(&exit.node) && self.system.data_files().is_none();
-            match self.disk(&exit.node).and_then(|disk| disk.last_error()).filter(|_| !is_damaged) {
+            match error.filter(|_| !is_damaged) {
                 None if !is_damaged && !is_announced => ends.crashes.push(exit),
                 error => {
                     let is_announced = is_announced && !is_damaged;

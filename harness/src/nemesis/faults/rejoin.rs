@@ -108,7 +108,8 @@ impl<'a> Rejoiner<'a> {
         if self.context.lives(node) {
             return Ok(());
         }
-        // A node that gave up by itself may have stored an outdated view of the members.
+        // A node that gave up by itself may have stored an outdated view of the members. One that a fault has ended keeps
+        // its data, because it may have acknowledged entries.
         if cluster.take_excused_end(node) {
             cluster.erase(node).await.map_err(|error| error.to_string())?;
         }
