@@ -90,6 +90,20 @@ fn every_fault_of_the_network_is_felt_in_the_sandbox_too() {
     assert_felt("sandbox");
 }
 
+#[test]
+#[ignore = "needs a sandbox"]
+fn corruptions_that_overlap_are_accounted_for() {
+    let out = crate::folder();
+    let file = out.path().join("faults.toml");
+    let fault = |number| {
+        format!("{{nemesis = 'corrupt', shape = 'all', probability = 0.002, start = '{number}00ms', duration = '1s'}},")
+    };
+    fs::write(&file, format!("version = 1\nfaults = [{}]", (1..30).map(fault).collect::<String>())).unwrap();
+    let options = format!("--network sandbox --nodes 5 --schedule {} --time-limit 6s --seed 3", file.display());
+    let output = run(&format!("test {options}"), out.path());
+    assert_eq!(results(&latest(out.path()))["checkers"]["network"]["verdict"], "valid", "{}", stdout(&output));
+}
+
 fn assert_felt(network: &str) {
     let out = crate::folder();
     let file = out.path().join("network.toml");

@@ -36,11 +36,11 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 }]);
 
-/// The counts for one receiver at one moment.
+/// The counts for one receiver. Asking it takes time, in which another fault may corrupt messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Reading {
-    /// The number of messages that were corrupted on the links to the node.
-    corrupted: u64,
+    /// The number of messages that were corrupted on the links to the node, before and after it was asked.
+    corrupted: [u64; 2],
     /// The number of connections that were reset on these links.
     resets: u64,
     /// The node's process ID, and how many messages this process reports as rejected. `None` if the node does not
@@ -60,14 +60,16 @@ struct Balance {
 
 impl Balance {
     fn of(before: Reading, after: Reading) -> Balance {
-        let corrupted = after.corrupted - before.corrupted;
-        let rejected = match (before.rejected, after.rejected) {
-            (Some((process, before)), Some((same, after))) if process == same => after.saturating_sub(before),
+        let corrupted = after.corrupted[0] - before.corrupted[1];
+        let (earlier, rejected) = match (before.rejected, after.rejected) {
+            (Some((process, before)), Some((same, after))) if process == same => (before, after.saturating_sub(before)),
             _ => return Balance { rejected: 0, unaccounted: corrupted, unexplained: 0 },
         };
         let missing = corrupted.saturating_sub(rejected);
         let unaccounted = missing.min(after.resets - before.resets);
-        Balance { rejected, unaccounted, unexplained: corrupted.abs_diff(rejected) - unaccounted }
+        // Messages of an earlier fault may have been in transit at the first reading.
+        let surplus = rejected.saturating_sub(after.corrupted[1] - earlier.min(before.corrupted[0]));
+        Balance { rejected, unaccounted, unexplained: missing - unaccounted + surplus }
     }
 
     fn is_settled(self) -> bool {
@@ -128,18 +130,19 @@ async fn settle(context: &NemesisContext<'_>, before: &BTreeMap<String, Reading>
 
 /// Returns the current counts for every node.
 async fn read(context: &NemesisContext<'_>) -> BTreeMap<String, Reading> {
-    let (cluster, counters) = (context.cluster, context.cluster.links().counters());
+    let (cluster, first) = (context.cluster, context.cluster.links().counters());
     let statuses = cluster.statuses().await.into_iter();
     let reading = statuses.map(|(node, status)| {
-        let sum = |count: fn(&LinkCounters) -> u64| {
-            counters.iter().filter(|(link, _)| link.to == node).map(|(_, counters)| count(counters)).sum()
-        };
         let said = || status.ok().and_then(|status| status.frames_rejected);
         // The kernel's count does not depend on the node's processes.
         let by_kernel = cluster.checksum_errors(&node).map(|errors| (0, errors));
+        let last = cluster.links().counters();
+        let sums = |count: fn(&LinkCounters) -> u64| {
+            [&first, &last].map(|all| all.iter().filter(|(link, _)| link.to == node).map(|(_, it)| count(it)).sum())
+        };
         let reading = Reading {
-            corrupted: sum(|link| link.messages_corrupted),
-            resets: sum(|link| link.resets),
+            corrupted: sums(|link| link.messages_corrupted),
+            resets: sums(|link| link.resets)[0],
             rejected: by_kernel.or_else(|| cluster.pid(&node).zip(said())),
         };
         (node, reading)
@@ -153,10 +156,10 @@ mod tests {
 
     #[test]
     fn difference_is_excused_by_what_can_explain_it_and_by_nothing_else() {
-        let before = Reading { corrupted: 5, resets: 2, rejected: Some((77, 10)) };
+        let before = Reading { corrupted: [5; 2], resets: 2, rejected: Some((77, 10)) };
         let balance = |corrupted, resets, rejected| {
             let Balance { rejected, unaccounted, unexplained } =
-                Balance::of(before, Reading { corrupted, resets, rejected });
+                Balance::of(before, Reading { corrupted: [corrupted; 2], resets, rejected });
             (rejected, unaccounted, unexplained)
         };
         assert_eq!(balance(8, 2, Some((77, 13))), (3, 0, 0), "as many as were corrupted");
@@ -165,5 +168,18 @@ mod tests {
         assert_eq!(balance(8, 4, Some((77, 10))), (0, 2, 1), "two may have been lost with their connections");
         assert_eq!(balance(8, 2, Some((78, 1))), (0, 3, 0), "another process does not know what the first rejected");
         assert_eq!(balance(8, 2, None), (0, 3, 0), "who does not answer cannot be asked");
+    }
+
+    #[test]
+    fn messages_of_another_fault_may_be_rejected_before_or_after_a_reading() {
+        let reading = |corrupted, rejected| Reading { corrupted, resets: 0, rejected: Some((0, rejected)) };
+        let unexplained = |before, after| Balance::of(before, after).unexplained;
+        for first in 3..=6 {
+            for last in 8..=9 {
+                assert_eq!(unexplained(reading([5, 6], first), reading([8, 9], last)), 0, "{first} and {last}");
+            }
+        }
+        assert_eq!(unexplained(reading([5, 6], 6), reading([8, 9], 7)), 1);
+        assert_eq!(unexplained(reading([5, 6], 5), reading([8, 9], 10)), 1);
     }
 }
