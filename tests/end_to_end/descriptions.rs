@@ -227,6 +227,29 @@ def watch";
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_node_that_gives_up_joining_loses_its_data_only_after_its_removal() {
+    let join = "if sys.argv[4] == 'joins':
+    if os.path.exists('acknowledged') and not os.path.exists(DATA + '/entry'): os.abort()
+    if not os.path.exists('gave-up'):
+        for name in DATA + '/entry', 'acknowledged', 'gave-up': open(name, 'w')
+        os._exit(1)
+    open('back', 'w')
+def watch";
+    let with_vote = "[ ! -e gave-up -o -e back ] || exit 1; rm -f acknowledged; : >";
+    for removal in ["rm -f acknowledged; : >", with_vote] {
+        let system = with_members("os._exit(1)").replace("server.py", "def watch", join);
+        let system = system
+            .replace("system.toml", ": >", removal)
+            .faults(&["nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'"]);
+        system.test("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
+        let starts = system.read("runs/latest/nodes/n1/stdout");
+        assert_eq!(starts.lines().last(), Some("joins 3 ['id']"), "{starts}");
+        assert_eq!(starts.contains("entry"), removal == with_vote, "{starts}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn lines_of_a_log_are_shown_or_are_violations_as_the_file_says() {
     let system = SmallSystem::new(&format!("threading.Thread(target=lambda: {{}}['lost key']).start()\n{STORE}"));
     assert!(system.test(BRIEF, 0).contains("n1 printed `Traceback (most recent call last):`"));

@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 
 /// The pause between two requests, and between two starts of a node that has not joined.
 const PAUSE: Duration = Duration::from_millis(250);
+/// The longest time that the members get to learn of a new node before it starts.
+const HEAD_START_MAX: Duration = Duration::from_secs(4);
 
 /// Changes the members, and knows them by the changes that the system has confirmed.
 pub(super) struct Rejoiner<'a> {
@@ -73,26 +75,13 @@ impl<'a> Rejoiner<'a> {
         cluster.excuse_ends(node, true);
         cluster.let_join(node, &others);
         context.may_vote(all.clone());
-        let starts_first = cluster.system().membership().is_some_and(|it| it.joining() == Joining::EmptyBeforeRequest);
-        let add = Change::Add(node, cluster.spec(node).listen, cluster.client_address(node));
-        let (mut patience, mut changes) = (Patience::new(context, node), vec![Change::Promote(node), add]);
-        loop {
-            let mut step = async || {
-                if starts_first || changes.len() < 2 {
-                    self.keep_running(node).await?;
-                }
-                let Some(change) = changes.last() else {
-                    return cluster.wait_answering(node, ANSWER_STEP).await.map(|_| true).map_err(|it| it.to_string());
-                };
-                self.ask(change, &others).await?;
-                changes.pop();
-                Ok(false)
-            };
-            match step().await {
-                Ok(true) => break,
-                Err(error) if !patience.wait().await => return Err(error),
-                _ => {}
+        let (mut patience, mut head_start) = (Patience::new(context, node), Duration::ZERO);
+        while !self.try_to_join(node, head_start, &mut patience).await? {
+            self.withdraw(node, &mut patience).await?;
+            if !patience.wait().await {
+                return Err(format!("{node} ended by itself each time that it was added"));
             }
+            head_start = (2 * head_start).clamp(PAUSE, HEAD_START_MAX);
         }
         cluster.excuse_ends(node, false);
         cluster.disk(node).inspect(|disk| disk.settle());
@@ -102,18 +91,63 @@ impl<'a> Rejoiner<'a> {
         Ok(())
     }
 
-    /// Starts a node that is to join, unless it runs.
-    async fn keep_running(&self, node: &str) -> Result<(), String> {
-        let cluster = self.context.cluster;
-        if self.context.lives(node) {
-            return Ok(());
+    /// Adds an empty node, and waits until it answers. Returns false if it ends by itself.
+    ///
+    /// A node may end because the others do not know it yet. With a `head_start`, the request comes that long before it.
+    async fn try_to_join(
+        &mut self,
+        node: &str,
+        head_start: Duration,
+        patience: &mut Patience<'_>,
+    ) -> Result<bool, String> {
+        let (cluster, others) = (self.context.cluster, self.members.clone());
+        let starts_first = cluster.system().membership().is_some_and(|it| it.joining() == Joining::EmptyBeforeRequest);
+        let add = Change::Add(node, cluster.spec(node).listen, cluster.client_address(node));
+        let mut changes = vec![Change::Promote(node), add];
+        if !head_start.is_zero() && self.ask(&changes[1], &others).await.is_ok() {
+            changes.pop();
+            cluster.sleep(head_start).await;
         }
-        // A node that gave up by itself may have stored an outdated view of the members. One that a fault has ended keeps
-        // its data, because it may have acknowledged entries.
-        if cluster.take_excused_end(node) {
-            cluster.erase(node).await.map_err(|error| error.to_string())?;
+        loop {
+            let mut step = async || {
+                if (starts_first || changes.len() < 2) && !self.context.lives(node) {
+                    if cluster.take_excused_end(node) {
+                        return Ok(Some(false));
+                    }
+                    cluster.restart(node).map_err(|error| error.to_string())?;
+                }
+                let Some(change) = changes.last() else {
+                    let answer = cluster.wait_answering(node, ANSWER_STEP).await;
+                    return answer.map(|_| Some(true)).map_err(|error| error.to_string());
+                };
+                self.ask(change, &others).await?;
+                changes.pop();
+                Ok(None)
+            };
+            match step().await {
+                Ok(Some(has_joined)) => return Ok(has_joined),
+                Err(error) if !patience.wait().await => return Err(error),
+                _ => {}
+            }
         }
-        cluster.restart(node).map(drop).map_err(|error| error.to_string())
+    }
+
+    /// Deletes the data of a node that gave up joining, because it may have stored an outdated view of the members. It may
+    /// also have acknowledged entries, so the system has to confirm its removal first.
+    async fn withdraw(&mut self, node: &str, patience: &mut Patience<'_>) -> Result<(), String> {
+        let (cluster, others) = (self.context.cluster, self.members.clone());
+        while let Err(error) = self.ask(&Change::Remove(node), &others).await {
+            if !patience.wait().await {
+                return Err(format!("{node} ended by itself while it joined, and its removal failed: {error}"));
+            }
+            // The removal may need the vote of the node.
+            if !self.context.lives(node) {
+                cluster.restart(node).map_err(|error| error.to_string())?;
+            }
+        }
+        cluster.erase(node).await.map_err(|error| error.to_string())?;
+        cluster.take_excused_end(node);
+        Ok(())
     }
 
     /// Sends one request to the leader or, if the system names none, to one of `others` after the other.

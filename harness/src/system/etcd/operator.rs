@@ -103,8 +103,12 @@ pub(super) async fn change(leader: SocketAddr, wish: Wish) -> io::Result<()> {
         }
         Wish::Promote(name) if !named(&name)?.is_learner => return Ok(()),
         Wish::Promote(name) => ("Cluster/MemberPromote", number(1, named(&name)?.id)),
-        Wish::Remove(name) if named(&name).is_err() => return Ok(()),
-        Wish::Remove(name) => ("Cluster/MemberRemove", number(1, named(&name)?.id)),
+        Wish::Remove(name) => {
+            // A learner acknowledges entries before it has a name. Only one node joins at a time.
+            let unnamed = members.iter().find(|member| member.is_learner && member.name.is_empty());
+            let Some(member) = named(&name).ok().or(unnamed) else { return Ok(()) };
+            ("Cluster/MemberRemove", number(1, member.id))
+        }
         Wish::Transfer(name) => ("Maintenance/MoveLeader", number(1, named(&name)?.id)),
     };
     call(&mut channel, method, &request).await.map(drop)
