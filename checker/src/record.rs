@@ -26,7 +26,7 @@ pub struct Record {
     /// The groups of nodes that service needs, each with the number of its nodes that have to be healthy. If there are
     /// none, service needs a majority of all nodes.
     pub quorums: Vec<(Vec<String>, usize)>,
-    /// The nodes that stopped on purpose and without a fault, each with the times of its stop and of its return, in ns.
+    /// The nodes that stopped or crashed without a fault, each with the times of its stop and of its return, in ns.
     pub stops: Vec<(String, u64, u64)>,
     /// The longest election timeout of the system under test.
     pub election_timeout: Duration,

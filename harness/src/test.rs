@@ -190,7 +190,7 @@ pub struct Test {
     /// The runner sets this after the final reads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<ObservedClients>,
-    /// The stops that nodes have announced: the node, and the times of its stop and its return in ns. The runner sets this,
+    /// The announced stops and the crashes: the node, and the times of its stop and its return in ns. The runner sets this,
     /// too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stops: Vec<(String, u64, u64)>,

@@ -199,3 +199,19 @@ fn a_saved_test_allows_the_elections_of_each_round() {
     let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
     assert!(rounds > 1 && test.contains(&format!("max_elections = {}\n", 3 * rounds)), "{test}");
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_outage_that_outlasts_the_load_of_each_trial_is_found() {
+    // The second time exceeds that for recovery, but replays wait longer.
+    for seconds in [8, 20] {
+        let server = format!(
+            "until, answer = time.monotonic() + {seconds} * is_restarted(), on_disk()
+serve(lambda request: {{'type': 'error', 'code': 11}} if time.monotonic() < until else answer(request))"
+        );
+        let search = "search --system system.toml --deterministic --workload set --nemesis kill --rate 10 --seed 1";
+        let said =
+            SmallSystem::new(&server).node("fail_over = '4s'").run(&format!("{search} --nodes 1 --fail-fast"), 3);
+        assert!(said.contains("no operation succeeded from"), "{said}");
+    }
+}

@@ -282,6 +282,10 @@ fn an_accepted_failure_does_not_hide_what_the_other_commands_left_untested() {
     };
     let said = search(&[("parallel_driver_a", "false"), ("anytime_a", "")], 4);
     assert!(said.contains("no driver succeeded"), "{said}");
-    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "sleep 999")], 0);
-    assert!(said.contains("anytime_b never succeeded"), "{said}");
+    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "sleep 999")], 4);
+    for words in ["none of the commands that check", "anytime_a never succeeded", "anytime_b never succeeded: it"] {
+        assert!(said.contains(words), "{said}");
+    }
+    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "")], 0);
+    assert!(said.contains("anytime_a never succeeded"), "{said}");
 }

@@ -241,11 +241,30 @@ def watch";
         let system = system
             .replace("system.toml", ": >", removal)
             .faults(&["nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'"]);
-        system.test("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
+        let said = system.test("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
+        assert!(said.contains("a node ended by itself while it joined"), "{said}");
         let starts = system.read("runs/latest/nodes/n1/stdout");
         assert_eq!(starts.lines().last(), Some("joins 3 ['id']"), "{starts}");
         assert_eq!(starts.contains("entry"), removal == with_vote, "{starts}");
     }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_verdict_names_a_change_of_the_members_that_was_given_up() {
+    let system = with_members("pass")
+        .replace("system.toml", ": >", "echo refused >&2; exit 1; : >")
+        .faults(&["nemesis = 'membership', kind = 'grow', target = 'one', start = '300ms', duration = '1s'"]);
+    let said = system.test("--deterministic --nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 0);
+    assert!(said.contains("a change of the members was given up") && said.contains("refused"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_node_that_has_crashed_is_not_called_alive() {
+    let server = "threading.Timer(2, lambda: os._exit(1)).start()\nserve(on_disk())";
+    let said = SmallSystem::new(server).test("--deterministic --nemesis none --rate 10 --time-limit 20s", 1);
+    assert!(said.contains("n1 ended by itself") && !said.contains("alive") && !said.contains("announced"), "{said}");
 }
 
 #[test]

@@ -238,7 +238,9 @@ pub(super) fn judge(mut facts: Facts) -> Results {
         &record.operations,
     ));
     facts.warnings.extend(nemesis::warnings(&record.faults));
-    facts.warnings.extend(announced(&record.stops));
+    let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
+    let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
+    facts.warnings.extend(announced(&Vec::from_iter(stops.cloned())));
     facts.warnings.extend(forgetful(&coverage).filter(|_| verdict != Verdict::Invalid));
     Results {
         version: 1,

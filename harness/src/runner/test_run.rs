@@ -27,7 +27,7 @@ use crate::{
     exit::Exit,
     future::join_all,
     generator::Generator,
-    history::{Outcome, ProcessId},
+    history::{Outcome, ProcessId, Processes},
     machine::{self, Mend},
     nemesis::{self, PlannedFault, Schedule},
     net::{ProxyCost, Traffic, measure_cost},
@@ -534,6 +534,16 @@ impl TestRun<'_> {
         let announced = self.cluster.stops().into_iter().filter(|stop| stop.is_announced);
         let time = |instant| clients.clock.time(instant);
         let stops = announced.map(|stop| (stop.exit.node, time(stop.exit.noticed), stop.back.map_or(u64::MAX, time)));
+        let crashes = self.cluster.unexpected_exits().into_iter().map(|exit| {
+            let (node, from) = (exit.node, time(exit.noticed));
+            let restarts = progress.faults.iter().filter(|fault| {
+                fault.nodes_down.contains(&node)
+                    && matches!(fault.processes(), Processes::Killed | Processes::Restarted)
+            });
+            let back = restarts.filter_map(|fault| fault.healed).filter(|healed| *healed > from).min();
+            (node, from, back.unwrap_or(u64::MAX))
+        });
+        let stops = stops.chain(crashes);
         let mut test = Test { clients: Some(clients.counts.observed()), stops: stops.collect(), ..self.test.clone() };
         if test.is_cued() {
             let nemeses = BTreeSet::from_iter(progress.faults.iter().map(|fault| fault.nemesis.clone()));

@@ -62,7 +62,14 @@ impl Search<'_> {
         }
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
+        if task.is_drawn() && is_bearable && !has_crash && !shown.has_open && !is_cut_short {
+            self.note_late_service(proposal, outcome);
+        }
         match task {
+            Task::Longer if !is_cut_short => {
+                self.end_longer();
+                self.note(violations, run)?;
+            }
             Task::Control(control) => {
                 self.state.controls.extend(shown.obstacle.is_none().then_some(*control));
                 self.note(violations, run)?;

@@ -19,6 +19,7 @@ mod identity;
 mod judge;
 mod learning;
 mod load;
+mod longer;
 mod merge;
 mod moments;
 mod observed;

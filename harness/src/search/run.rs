@@ -77,6 +77,8 @@ pub struct Search<'a> {
     pub(super) shrinking: BTreeMap<u32, Shrinking>,
     pub(super) halvings: BTreeMap<u32, Halving>,
     pub(super) branches: Branches,
+    /// The trials that ended during an outage, each with a longer load.
+    pub(super) longer: Vec<Proposal>,
     /// The kinds of faults that the next trials draw before any other.
     pub(super) untried: Vec<&'static FaultKind>,
     /// The doubts by their numbers.
@@ -129,6 +131,7 @@ impl<'a> Search<'a> {
             shrinking: BTreeMap::new(),
             halvings: BTreeMap::new(),
             branches: Branches::default(),
+            longer: Vec::new(),
             untried: Vec::new(),
             replays: BTreeMap::new(),
             tried_controls: Vec::new(),

@@ -258,7 +258,12 @@ impl Space {
     pub(super) fn can_branch(&self) -> bool {
         self.usual.deterministic
             && self.usual.elections_max.is_none()
-            && OWN_RULES.iter().chain(&["time_limit", "end_after_faults"]).all(|it| self.is_free(it))
+            && self.varies_length()
+            && OWN_RULES.iter().all(|it| self.is_free(it))
+    }
+
+    pub(super) fn varies_length(&self) -> bool {
+        self.is_free("time_limit") && self.is_free("end_after_faults")
     }
 
     /// Draws a trial that is the same as an earlier one up to a moment.

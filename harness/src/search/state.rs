@@ -11,7 +11,7 @@ use crate::{
     series::Slice,
     span::Span,
     store::{read_json, replace_json},
-    test::Commands,
+    test::{CommandKind, Commands},
     words::plural,
 };
 use serde::{Deserialize, Serialize};
@@ -315,18 +315,18 @@ impl State {
     /// Returns what the search has left open although no exit code says so, each part after a semicolon.
     fn gaps(&self) -> String {
         let [_, workloads, situations] = self.coverage.unreached();
-        let commands = situations.iter().filter_map(|name| name.strip_prefix(Commands::SITUATION)?.strip_suffix('`'));
+        let commands = situations.iter().filter_map(|name| command_of(name));
         let untested = [
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
             ("workload", "workloads", workloads),
-            ("command", "commands", commands.collect()),
         ];
         let mut gaps = String::from_iter(untested.map(|(one, many, names)| match &names[..] {
             [] => String::new(),
             [name] => format!("; the {one} {name} was not tested"),
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
+        gaps.extend(commands.map(|name| format!("; the command {name} never succeeded")));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
         gaps.extend(
             self.unchecked.iter().map(|(gap, trials)| format!("; in {}, {gap}", plural(*trials, "trial", "trials"))),
@@ -343,6 +343,13 @@ impl State {
             gaps += &format!("; in {trials}, an outage or another missed limit was put down to an accepted crash");
         }
         gaps
+    }
+
+    /// Returns whether there are commands that check, and none succeeded in any trial. Their failures may be accepted.
+    fn are_checks_vain(&self) -> bool {
+        let is_check = |name| CommandKind::is(name, CommandKind::CHECKS);
+        let checks = || self.coverage.situations.iter().filter(|(name, _)| command_of(name).is_some_and(is_check));
+        checks().count() > 0 && checks().all(|(_, first)| first.is_none())
     }
 
     /// Returns the exit code, with its reason.
@@ -379,6 +386,7 @@ impl State {
                 Some("no fault took effect".to_owned())
             }
             None if self.account.passed == 0 => Some("none of the drawn trials was clean".to_owned()),
+            None if self.are_checks_vain() => Some("none of the commands that check has succeeded".to_owned()),
             None => {
                 self.coverage.workloads.iter().chain(&self.variants).find_map(|(name, &Tally { tried, worked })| {
                     (worked == 0 && tried >= VAIN_TRIALS)
@@ -394,4 +402,8 @@ impl State {
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
         (exit, reason + &self.gaps())
     }
+}
+
+fn command_of(situation: &str) -> Option<&str> {
+    situation.strip_prefix(Commands::SITUATION)?.strip_suffix('`')
 }

@@ -50,6 +50,8 @@ pub(super) enum Task {
     },
     /// To go on from a moment of another trial.
     Branch(Box<Point>),
+    /// To repeat a trial that ended during an outage, with a longer load.
+    Longer,
     /// To see whether the finding with this number comes if its run goes on differently.
     Continuation(u32),
     /// To shrink or to replay the finding with this number.
@@ -70,6 +72,7 @@ impl Task {
             Task::Measure { is_bearable } | Task::Explore { is_bearable } => *is_bearable,
             Task::Control(control) => control.is_bearable(),
             Task::Branch(point) => point.origin.1,
+            Task::Longer => true,
             Task::Attempt(..) | Task::Continuation(_) | Task::Replay { .. } => false,
         }
     }
@@ -80,7 +83,7 @@ impl Task {
     }
 
     fn is_refining(&self) -> bool {
-        !self.is_drawn() && !matches!(self, Task::Measure { .. })
+        !self.is_drawn() && !matches!(self, Task::Measure { .. } | Task::Longer)
     }
 }
 
@@ -213,6 +216,9 @@ impl Search<'_> {
             if next.is_some() {
                 return Ok(next);
             }
+        }
+        if let Some(trial) = self.next_longer() {
+            return Ok(Some((trial, Task::Longer)));
         }
         if let Some(trial) = self.next_measurement()? {
             return Ok(Some((trial, Task::Measure { is_bearable: false })));

@@ -35,6 +35,7 @@ impl CommandKind {
         ("eventually_", CommandKind::Eventually),
     ];
     pub const DRIVERS: &[CommandKind] = &[CommandKind::Parallel, CommandKind::Serial, CommandKind::Singleton];
+    pub const CHECKS: &[CommandKind] = &[CommandKind::Anytime, CommandKind::Finally, CommandKind::Eventually];
 
     pub fn of(name: &str) -> Option<CommandKind> {
         CommandKind::PREFIXES.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, kind)| *kind)

@@ -5,7 +5,7 @@ use harness::{
     checker::{Budget, CheckResult, Checker, Record, Remark, Violation, Witness},
     history::{Fault, Operation, Outcome},
     test::{
-        CommandKind::{self, Anytime, Eventually, Finally},
+        CommandKind::{self, Eventually, Finally},
         Commands,
     },
 };
@@ -69,7 +69,7 @@ impl Checker for CommandFiles {
         let remark = |sentence, is_decisive| Remark { sentence, example: String::new(), is_decisive };
         let needed: [(&[CommandKind], _); 2] = [
             (CommandKind::DRIVERS, "no driver succeeded"),
-            (&[Anytime, Finally, Eventually], "none of the commands that check has succeeded"),
+            (CommandKind::CHECKS, "none of the commands that check has succeeded"),
         ];
         let mut remarks = Vec::from_iter(
             needed.iter().filter(|(kinds, _)| are_vain(kinds)).map(|(_, it)| remark((*it).to_owned(), true)),

@@ -9,7 +9,10 @@
 //! only while it is needed. Its data directory is empty the first time. `rejoin.rs` has the steps for systems that do not
 //! allow this.
 
-use super::{rejoin::Rejoiner, *};
+use super::{
+    rejoin::{self, Rejoiner},
+    *,
+};
 use crate::{
     system::{Change, Joining, NodeStatus},
     world::ProcessState,
@@ -38,7 +41,12 @@ const GROW: FaultKind = FaultKind {
     aims: Aims::Nodes(&[One]),
     processes: Processes::Replaced,
     purposes: &[(Any, 1.0), (Operation, 1.0)],
-    traits: Traits { words: Words::Always("was to add a member"), ..Traits::NONE },
+    traits: Traits {
+        words: Words::Always("was to add a member"),
+        gaps: Some(rejoin::gaps),
+        warning: Some(rejoin::warning),
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(change_members(context, Wish::Grow, planned, fault)),
 };
 
@@ -128,8 +136,9 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
     fault.evidence.effect = if is_changed { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.note = told("voters", &wanted, &reached, rejoins);
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
-    if !rejoins {
-        context.tell(fault);
+    match &operator.rejoiner {
+        Some(rejoiner) => rejoiner.report(fault),
+        None => context.tell(fault),
     }
     context.await_end(planned, fault).await;
     if context.leaves() {
@@ -141,6 +150,7 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
     let undoing = cluster.now();
     let restored = operator.reach(&founders, || cluster.now() - undoing < UNDO_TIMEOUT).await;
     *are_changed = restored.is_err();
+    operator.rejoiner.iter().for_each(|rejoiner| rejoiner.report(fault));
     fault.healed = restored.is_ok().then(|| context.now());
     fault.evidence.numbers.insert("requests until undone".to_owned(), operator.requests);
     fault.evidence.note += &format!("; then {}", told("voters", &founders, &restored, rejoins));

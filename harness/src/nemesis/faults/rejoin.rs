@@ -10,6 +10,7 @@ use super::{
     membership::Members,
 };
 use crate::{
+    history::Fault,
     system::{Change, Joining},
     world::ProcessState,
 };
@@ -20,6 +21,22 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The longest time that the members get to learn of a new node before it starts.
 const HEAD_START_MAX: Duration = Duration::from_secs(4);
 
+const ENDS: &str = "ends of joining nodes";
+const GIVEN_UP: &str = "changes given up";
+
+pub(super) fn gaps(faults: &[Fault], _nodes: &[String]) -> Vec<String> {
+    let given_up = faults.iter().filter(|fault| fault.evidence.numbers.contains_key(GIVEN_UP));
+    given_up.map(|_| "a change of the members was given up: it did not end in time".to_owned()).collect()
+}
+
+pub(super) fn warning(faults: &[Fault]) -> Option<String> {
+    let given_up = faults.iter().filter(|fault| fault.evidence.numbers.contains_key(GIVEN_UP));
+    let mut parts = Vec::from_iter(given_up.map(|it| format!("{} stayed in force: {}", it.summary, it.evidence.note)));
+    let ends: u64 = faults.iter().filter_map(|fault| fault.evidence.numbers.get(ENDS)).sum();
+    parts.extend((ends > 0).then(|| format!("a node ended by itself while it joined, which is allowed ({ends}×)")));
+    (!parts.is_empty()).then(|| parts.join("; "))
+}
+
 /// Changes the members, and knows them by the changes that the system has confirmed.
 pub(super) struct Rejoiner<'a> {
     context: &'a NemesisContext<'a>,
@@ -27,11 +44,19 @@ pub(super) struct Rejoiner<'a> {
     /// Whether a change was given up, so that the members are not known.
     is_lost: bool,
     pub requests: u64,
+    /// How often a node has ended by itself while it joined.
+    ends: u64,
 }
 
 impl<'a> Rejoiner<'a> {
     pub fn new(context: &'a NemesisContext<'a>, members: Members) -> Rejoiner<'a> {
-        Rejoiner { context, members, is_lost: false, requests: 0 }
+        Rejoiner { context, members, is_lost: false, requests: 0, ends: 0 }
+    }
+
+    /// Adds what went wrong to the evidence of a fault.
+    pub fn report(&self, fault: &mut Fault) {
+        let numbers = [(ENDS, self.ends), (GIVEN_UP, self.is_lost.into())].into_iter().filter(|(_, count)| *count > 0);
+        fault.evidence.numbers.extend(numbers.map(|(name, count)| (name.to_owned(), count)));
     }
 
     /// Removes and then adds nodes, until these are the members.
@@ -77,6 +102,7 @@ impl<'a> Rejoiner<'a> {
         context.may_vote(all.clone());
         let (mut patience, mut head_start) = (Patience::new(context, node), Duration::ZERO);
         while !self.try_to_join(node, head_start, &mut patience).await? {
+            self.ends += 1;
             self.withdraw(node, &mut patience).await?;
             if !patience.wait().await {
                 return Err(format!("{node} ended by itself each time that it was added"));

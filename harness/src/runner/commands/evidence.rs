@@ -30,8 +30,8 @@ pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_
 pub fn situations(commands: &Commands, operations: &[Operation]) -> Vec<Situation> {
     let situation = |name: &String| Situation {
         name: format!("{}{name}`", Commands::SITUATION),
-        summary: "it ended by itself".to_owned(),
-        count: operations.iter().filter(|it| *it.f == **name && it.outcome != Outcome::Info).count() as u64,
+        summary: "it succeeded".to_owned(),
+        count: operations.iter().filter(|it| *it.f == **name && it.outcome == Outcome::Ok).count() as u64,
     };
     commands.names.iter().map(situation).collect()
 }
