@@ -210,8 +210,12 @@ fn an_outage_that_outlasts_the_load_of_each_trial_is_found() {
 serve(lambda request: {{'type': 'error', 'code': 11}} if time.monotonic() < until else answer(request))"
         );
         let search = "search --system system.toml --deterministic --workload set --nemesis kill --rate 10 --seed 1";
-        let said =
-            SmallSystem::new(&server).node("fail_over = '4s'").run(&format!("{search} --nodes 1 --fail-fast"), 3);
+        let system = SmallSystem::new(&server).node("fail_over = '4s'");
+        let said = system.run(&format!("{search} --nodes 1 --fail-fast"), 3);
         assert!(said.contains("no operation succeeded from"), "{said}");
+        assert!(
+            !fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap().contains("recovery")
+        );
+        assert!(system.run("replay runs/search/findings/1/run", 3).contains("the recorded verdict, a missed limit"));
     }
 }

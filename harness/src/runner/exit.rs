@@ -74,7 +74,10 @@ fn reasons(findings: &Findings<'_>) -> impl Iterator<Item = (Exit, String)> {
         let mut results = findings.checkers.iter();
         results.find(|(name, result)| result.verdict == verdict && names(name)).map(|(name, result)| said(name, result))
     };
-    let until_then = |cause: &str| format!("{cause}; nothing was violated until then");
+    let until_then = |cause: &str| match found(Verdict::Invalid, &is_gate) {
+        Some(missed) => format!("{cause}; until then, a limit was missed: {missed}"),
+        None => format!("{cause}; nothing was violated until then"),
+    };
     let interruption = findings.trouble.map_or("interrupted".to_owned(), |trouble| format!("interrupted; {trouble}"));
     let broken = findings.checkers.iter().find(|(_, result)| is_trouble(result));
     let reasons = [

@@ -3,9 +3,16 @@
 use super::{
     Attempt, Case, Observed, Reduction, Search,
     certainty::Halving,
+    longer::MORE_FAIL_OVERS,
     saved::{self, trial},
 };
-use crate::{exit::Failure, nemesis::Round, series::Proposal, test::Test};
+use crate::{
+    checker::{AvailabilityRule, Checker},
+    exit::Failure,
+    nemesis::Round,
+    series::Proposal,
+    test::Test,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
@@ -95,9 +102,18 @@ impl Search<'_> {
         &mut self,
         (number, position): (u32, usize),
         test: &Test,
-        (round, rounds): (&Round, u32),
+        (round, mut rounds): (&Round, u32),
     ) -> Result<(), Failure> {
+        // The replays of a missed limit had more time to recover.
+        let test = &Test { recovery_ms: self.usual_recovery_ms(test), ..test.clone() };
         let (folder, finding) = (self.folder_of(number, position), self.state.finding(number));
+        let round = &mut round.clone();
+        // After a repair, the next round could begin too soon for the test to judge availability.
+        if finding.cases[position].observed.symptom.checker == AvailabilityRule.name() {
+            let whole = round.length * rounds;
+            round.length += test.fail_over() * MORE_FAIL_OVERS;
+            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
+        }
         if position == 0 {
             (finding.faults, finding.rounds) = (round.faults.len(), rounds);
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 const GAP: &str = "an outage that outlasted the load was not checked";
 /// The additional load, in times that a fail-over may take.
-const MORE_FAIL_OVERS: u32 = 2;
+pub(super) const MORE_FAIL_OVERS: u32 = 2;
 /// A cluster that serves within one of so many parts of that time after the load had no outage at its end.
 const PROMPT_PARTS: u32 = 5;
 

@@ -78,9 +78,7 @@ impl Search<'_> {
 
     pub(super) fn begin_replays(&mut self, doubt: &Doubt) -> Result<(), Failure> {
         let (mut test, whole) = self.recorded(&doubt.folder(&self.folder))?;
-        let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
-        let usual_ms = usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms);
-        test.recovery_ms = (usual_ms * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
+        test.recovery_ms = (self.usual_recovery_ms(&test) * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
         let has_time = test.deterministic || self.cost(&test) * CALM_PARTS <= self.left();
@@ -88,6 +86,11 @@ impl Search<'_> {
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false });
         Ok(())
+    }
+
+    pub(super) fn usual_recovery_ms(&self, test: &Test) -> u64 {
+        let usual = self.variants.spaces.iter().find(|space| space.usual.variant == test.variant);
+        usual.map_or(test.recovery_ms, |space| space.usual.recovery_ms)
     }
 
     /// Returns whether a missed limit needs no replays, because it is confirmed or accepted.

@@ -132,6 +132,7 @@ fn is_again(results: &Results, before: &Results) -> bool {
 fn phrase(results: &Results) -> String {
     let (verdict, violated) = (results.verdict, Vec::from_iter(violated(results)).join(", "));
     match Exit::of(results) {
+        Exit::Gate if !violated.is_empty() => format!("a missed limit ({violated})"),
         _ if !violated.is_empty() => format!("{verdict} ({violated})"),
         Exit::Valid | Exit::Violation | Exit::Interrupted => verdict.to_string(),
         exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),
