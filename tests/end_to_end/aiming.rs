@@ -203,8 +203,8 @@ fn a_saved_test_allows_the_elections_of_each_round() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn an_outage_that_outlasts_the_load_of_each_trial_is_found() {
-    // The second time exceeds that for recovery, but replays wait longer.
-    for seconds in [8, 20] {
+    // The first time is just over the limit. The second exceeds that for recovery, but replays wait longer.
+    for seconds in [4.7, 20.0] {
         let server = format!(
             "until, answer = time.monotonic() + {seconds} * is_restarted(), on_disk()
 serve(lambda request: {{'type': 'error', 'code': 11}} if time.monotonic() < until else answer(request))"

@@ -51,6 +51,20 @@ fn outage(record: &Record, gap: (u64, u64), stretch: Stretch, limit: u64) -> Opt
     })
 }
 
+/// Returns for how long clients had waited for a healthy majority when the load ended, in ns.
+fn last_wait(record: &Record, served: &[u64], stretches: &[Stretch]) -> Option<u64> {
+    let end = record.end_of_workload();
+    let healthy = stretches.iter().filter(|stretch| stretch.to == end).map(|stretch| stretch.from).min()?;
+    let from = served.iter().rfind(|time| **time <= end).map_or(healthy, |time| healthy.max(*time));
+    let vain = record.operations.iter().filter(|operation| operation.end_time.is_none_or(|time| time > from));
+    end.checked_sub(vain.map(|operation| operation.call_time.max(from)).min()?)
+}
+
+impl AvailabilityRule {
+    /// The name of the count with the length of an outage that the end of the load has cut off.
+    pub const LAST_WAIT: &str = "last_wait_ms";
+}
+
 impl Checker for AvailabilityRule {
     fn name(&self) -> &'static str {
         NAME
@@ -64,8 +78,9 @@ impl Checker for AvailabilityRule {
         }
         let end = record.end_of_workload();
         let served = served_times(record);
-        let stretches: Vec<Stretch> =
-            healthy_stretches(record, 0, end).into_iter().filter(|stretch| stretch.to - stretch.from > limit).collect();
+        let mut stretches = healthy_stretches(record, 0, end);
+        let last_wait = last_wait(record, &served, &stretches).unwrap_or(0);
+        stretches.retain(|stretch| stretch.to - stretch.from > limit);
         let outages: Vec<Outage> = gaps(&served, 0, end)
             .filter_map(|gap| {
                 let all = stretches.iter().filter_map(|stretch| outage(record, gap, *stretch, limit));
@@ -78,6 +93,7 @@ impl Checker for AvailabilityRule {
             ("outages".to_owned(), outages.len() as u64),
             ("longest_outage_ms".to_owned(), longest / 1_000_000),
             ("healthy_majority_ms".to_owned(), healthy / 1_000_000),
+            (Self::LAST_WAIT.to_owned(), last_wait / 1_000_000),
         ]);
         let violations: Vec<Violation> = outages.iter().map(|outage| accuse(record, outage, limit)).collect();
         let (verdict, summary) = match violations.first() {

@@ -97,6 +97,22 @@ fn rule(record: &Record) -> CheckResult {
 // Availability
 
 #[test]
+fn the_last_wait_begins_when_clients_ask_a_healthy_majority_in_vain() {
+    let wait = |refused_from, healed, down: &[&str]| {
+        let mut builder = Builder::default();
+        builder.served(0, 2000);
+        builder.refused(refused_from, 2900);
+        builder.served(3000, 3100);
+        builder.fault(1900, healed, down, &[]);
+        rule(&builder.record(3, 2900)).counts[AvailabilityRule::LAST_WAIT]
+    };
+    assert_eq!(wait(2000, None, &["n1"]), 900);
+    assert_eq!(wait(2000, Some(2500), &["n1", "n2"]), 400);
+    assert_eq!(wait(2000, None, &["n1", "n2"]), 0);
+    assert_eq!(wait(2900, None, &["n1"]), 0);
+}
+
+#[test]
 fn windows_gaps_and_recoveries_are_counted() {
     let mut b = Builder::default();
     b.served(0, 1_000);

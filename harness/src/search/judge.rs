@@ -4,16 +4,19 @@ use super::{
     Observed, Search, Seen,
     account::{End, Shown, Undecided},
     learning::rate_of,
+    longer::late_service,
     saved,
     strike::strikes_at,
     trials::Task,
 };
 use crate::{
+    checker::{AvailabilityRule, Checker, Results},
     exit::Failure,
     nemesis::{Round, Sighting},
     series::{Outcome, Proposal},
     shrink::Symptom,
     store::{RunDir, read_json},
+    words::duration_of,
 };
 use std::{collections::BTreeSet, fs, path::Path, rc::Rc, time::Duration};
 
@@ -52,9 +55,10 @@ impl Search<'_> {
             self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty());
         }
         self.add_findings(&violations, &mut shown);
-        let has_missed = outcome.results.iter().any(|results| {
-            results.obstacles.not_recovered.is_some() || Symptom::all(results).iter().any(|(it, _)| !it.is_safety())
-        });
+        let late = late_service(&proposal.test, outcome);
+        let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
+        let has_missed =
+            late.is_some() || outcome.results.iter().any(|it| has_missed_limit(it, crash, proposal.test.fail_over()));
         // The results do not say whether the crash has caused the outage.
         self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
         for warning in outcome.results.iter().flat_map(|results| &results.warnings) {
@@ -62,12 +66,17 @@ impl Search<'_> {
         }
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
-        if task.is_drawn() && is_bearable && !has_crash && !shown.has_open && !is_cut_short {
-            self.note_late_service(proposal, outcome);
+        match late.filter(|_| task.is_drawn() && !has_crash && !shown.has_open && !is_cut_short) {
+            Some(_) if is_bearable => self.plan_longer(proposal, outcome),
+            Some(outage) => {
+                let reason = format!("no operation succeeded for {}, until after the load", duration_of(outage));
+                shown.limit = Some((Undecided::Overloaded, reason));
+            }
+            None => {}
         }
         match task {
             Task::Longer if !is_cut_short => {
-                self.end_longer();
+                self.end_longer(&proposal.test, outcome);
                 self.note(violations, run)?;
             }
             Task::Control(control) => {
@@ -178,12 +187,23 @@ impl Search<'_> {
     }
 }
 
-/// Returns the parts of a verdict line that name a skipped check or a command that hung, without the numbers and the causes, which vary.
+/// Returns whether a trial with a crash at this time has missed a limit. The rule of availability demands nothing of a crashed
+/// node, so each long gap in the service after the crash counts, too.
+fn has_missed_limit(results: &Results, crash: u64, fail_over: Duration) -> bool {
+    let mut gaps = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start.max(crash)));
+    results.obstacles.not_recovered.is_some()
+        || Symptom::all(results).iter().any(|(symptom, _)| !symptom.is_safety())
+        || results.checkers.contains_key(AvailabilityRule.name()) && gaps.any(|ns| Duration::from_nanos(ns) > fail_over)
+}
+
+/// Returns the parts of a verdict line that name a skipped check, an excuse or a command that hung. They lack the numbers and
+/// the causes, which vary.
 fn unchecked(reason: &str) -> BTreeSet<String> {
     let parts = reason.split("; ").map(|part| part.trim_start_matches("but "));
     let heads = parts.filter_map(|part| match part.split_inclusive(" was not checked").next() {
         Some(head) if head.ends_with(" was not checked") => Some(head),
         _ if part.contains(" did not run, because") || part.contains(": it did not end") => Some(part),
+        _ if part.contains(", which is allowed") => part.split(" (").next(),
         _ => part.split(", because").next()?.split(", which").next().filter(|head| head.contains(" did not check ")),
     });
     let is_count = |word: &str| word.parse::<u64>().is_ok();
@@ -194,13 +214,28 @@ fn unchecked(reason: &str) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+    use crate::checker::Gap;
+
+    #[test]
+    fn only_the_part_of_a_gap_after_a_crash_is_put_down_to_it() {
+        let mut results = Results::default();
+        results.availability.gaps.push(Gap { start: 10, end: 50, majority: 0 });
+        let has_missed = |results: &Results, crash| has_missed_limit(results, crash, Duration::from_nanos(20));
+        assert!(!has_missed(&results, 5), "no service is demanded");
+        results.checkers.insert(AvailabilityRule.name().to_owned(), Default::default());
+        assert_eq!([5, 25, 35, 60].map(|crash| has_missed(&results, crash)), [true, true, false, false]);
+    }
+
     #[test]
     fn skipped_checks_are_named_alike_in_all_trials() {
         let line = "no violation; but catching up was not checked for n2: no status came; no leader was hit; \
                     raft-messages did not check 7 quorums, because the members changed";
         assert_eq!(
-            super::unchecked(line),
+            unchecked(line),
             ["catching up was not checked", "raft-messages did not check some quorums"].map(str::to_owned).into()
         );
+        let excuse = "a node ended by itself while it joined, which is allowed";
+        assert_eq!(unchecked(&format!("{excuse} (2×)")), [excuse.to_owned()].into());
     }
 }

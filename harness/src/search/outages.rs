@@ -52,7 +52,8 @@ impl Search<'_> {
         // No load explains a cluster or a node that does not come back after it.
         let (limits, excused): (Vec<_>, Vec<_>) =
             limits.into_iter().partition(|limit| is_bearable || limit.symptom.checker == RECOVERY);
-        shown.limit = excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone()));
+        shown.limit =
+            excused.first().map(|limit| (Undecided::Overloaded, limit.summary.clone())).or(shown.limit.take());
         let (known, limits): (Vec<_>, Vec<_>) = limits.into_iter().partition(|limit| self.is_known(limit));
         self.add_findings(&known, shown);
         self.note(known, run)?;
