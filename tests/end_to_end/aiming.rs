@@ -219,3 +219,39 @@ serve(lambda request: {{'type': 'error', 'code': 11}} if time.monotonic() < unti
         assert!(system.run("replay runs/search/findings/1/run", 3).contains("the recorded verdict, a missed limit"));
     }
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_long_outage_that_few_seeds_show_is_a_finding() {
+    let system = single(
+        "until, answer = time.monotonic() + 4 * (bool(os.listdir(DATA)) and os.urandom(1)[0] < 16), on_disk()
+serve(lambda request: {'type': 'error', 'code': 11} if time.monotonic() < until else answer(request))",
+    );
+    let options = "--workload set --nemesis kill --rate 10 --concurrency 1 --operation-timeout 1s --jobs 1 --seed 1";
+    let said = system.run(&format!("search --system system.toml --deterministic --fail-fast {options}"), 3);
+    assert!(said.contains("no operation succeeded from"), "{said}");
+    assert!(system.run("replay runs/search/findings/1/run", 3).contains("exact: the same fingerprint"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_test_names_an_outage_that_outlasts_its_load() {
+    let system = single(
+        "start, answer = time.monotonic(), on_disk()
+serve(lambda request: {'type': 'error', 'code': 11} if 3.5 < time.monotonic() - start < 9 else answer(request))",
+    );
+    let said =
+        system.run("test --system system.toml --deterministic --nemesis none --rate 20 --time-limit 4s --seed 1", 0);
+    assert!(said.contains("the load ended during an outage of 5."), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_saved_test_of_a_system_without_a_leader_runs() {
+    let system = SmallSystem::new("os.mkdir(DATA + '/lock')\nserve(on_disk())").node("fail_over = '1s'");
+    let options = "--workload set --nemesis kill --nodes 3 --rate 10 --recovery 1s --seed 1";
+    system.run(&format!("search --system system.toml --deterministic --fail-fast {options}"), 1);
+    let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
+    assert!(test.contains("target = \"one\""), "{test}");
+    system.run("test --schedule runs/search/findings/1/test.toml --time-limit 5s --seed 1", 1);
+}

@@ -12,6 +12,7 @@ use super::availability::{gaps, is_served, nanos, served_times};
 use super::majority::{NODES_MAX, Stretch, covered, healthy_stretches};
 use crate::history::Operation;
 use crate::{Budget, CheckResult, Checker, Record, Verdict, Violation, Witness, verdict::VIOLATIONS_MAX};
+use std::time::Duration;
 
 pub const NAME: &str = "availability";
 
@@ -61,8 +62,16 @@ fn last_wait(record: &Record, served: &[u64], stretches: &[Stretch]) -> Option<u
 }
 
 impl AvailabilityRule {
+    /// The name of the count with the length of the longest outage that broke the limit.
+    pub const LONGEST: &str = "longest_outage_ms";
     /// The name of the count with the length of an outage that the end of the load has cut off.
     pub const LAST_WAIT: &str = "last_wait_ms";
+
+    /// Returns the length of the last outage of a result without violations, if service came back so many ms after the load.
+    pub fn last_outage(result: &CheckResult, served_after_ms: u64) -> Option<Duration> {
+        let under_load = result.counts.get(Self::LAST_WAIT).filter(|_| result.violations.is_empty())?;
+        Some(Duration::from_millis(under_load + served_after_ms))
+    }
 }
 
 impl Checker for AvailabilityRule {
@@ -91,7 +100,7 @@ impl Checker for AvailabilityRule {
         let longest = outages.iter().map(|outage| outage.gap.1 - outage.gap.0).max().unwrap_or(0);
         let counts = crate::sort::tree([
             ("outages".to_owned(), outages.len() as u64),
-            ("longest_outage_ms".to_owned(), longest / 1_000_000),
+            (Self::LONGEST.to_owned(), longest / 1_000_000),
             ("healthy_majority_ms".to_owned(), healthy / 1_000_000),
             (Self::LAST_WAIT.to_owned(), last_wait / 1_000_000),
         ]);

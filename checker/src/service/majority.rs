@@ -69,7 +69,15 @@ fn peers(record: &Record, time: u64) -> Vec<u32> {
     let mut peers = vec![(1u32 << count) - 1; count];
     let stopped = record.stops.iter().filter(|(_, from, to)| (*from..*to).contains(&time));
     stopped.filter_map(|(node, ..)| position(node)).for_each(|node| peers[node] = 0);
-    for fault in record.faults.iter().filter(|fault| fault.is_in_force(time)) {
+    let faults = Vec::from_iter(record.faults.iter().filter(|fault| fault.is_in_force(time)));
+    // One more member may need a greater majority. Two or more nodes are one by themselves, if nothing else disturbs them.
+    if let [fault] = faults[..]
+        && (fault.processes() == Processes::Replaced && fault.nodes.is_empty())
+        && (count > 1 && record.quorums.is_empty() && !peers.contains(&0))
+    {
+        return peers;
+    }
+    for fault in faults {
         // A link fault lists the links on which no service can be demanded. Any other fault that stops no node, such as
         // a slow disk, may have the same effect. While it is in force, no service is demanded of the nodes that it
         // names, or of any node if it names none.

@@ -113,6 +113,23 @@ fn the_last_wait_begins_when_clients_ask_a_healthy_majority_in_vain() {
 }
 
 #[test]
+fn a_new_member_excuses_an_outage_only_if_the_others_may_be_no_majority() {
+    let verdict = |nodes, down: &[&str]| {
+        let mut builder = Builder::default();
+        builder.served(0, 2000);
+        builder.refused(2000, 5000);
+        builder.fault(1900, None, &[], &[]);
+        (builder.faults[0].nemesis, builder.faults[0].kind) = ("membership".into(), "grow".into());
+        down.iter().for_each(|node| builder.fault(1900, None, &[node], &[]));
+        rule(&builder.record(nodes, 5000)).verdict
+    };
+    assert_eq!(
+        [verdict(3, &[]), verdict(3, &["n1"]), verdict(1, &[])],
+        [Verdict::Invalid, Verdict::Valid, Verdict::Valid]
+    );
+}
+
+#[test]
 fn windows_gaps_and_recoveries_are_counted() {
     let mut b = Builder::default();
     b.served(0, 1_000);

@@ -30,7 +30,7 @@ pub(crate) use injection::{
 };
 pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
-pub use need::{Need, is_suitable, refusal, refusal_of_schedule, suitable};
+pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
 pub(crate) use plan::{cue::Cue, schedule::earliest};
 pub use plan::{

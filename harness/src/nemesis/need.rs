@@ -152,11 +152,20 @@ pub fn refusal(faults: &[PlannedFault], system: &dyn System, test: &Test) -> Opt
     is_refused.then(|| format!("{name} cannot have faults that wait for a snapshot: its nodes write no trace"))
 }
 
-/// Returns why this system cannot have all faults of a schedule that its user has written, if there is a reason. Faults
-/// that are drawn hit a random node if no leader is known.
+/// Returns drawn faults as a schedule may have them. If a system names no leader, a fault for the leader hits a random node.
+pub fn for_schedule(faults: &[PlannedFault], system: &dyn System) -> Vec<PlannedFault> {
+    let names_leader = Profile::flags_of(system).may_name_leader();
+    let aim = |aim| match aim {
+        Aim::Nodes(Target::Leader) if !names_leader => Aim::Nodes(Target::One),
+        Aim::Links(Shape::Leader) if !names_leader => Aim::Links(Shape::One),
+        aim => aim,
+    };
+    faults.iter().map(|fault| PlannedFault { aim: aim(fault.aim), ..fault.clone() }).collect()
+}
+
+/// Returns why this system cannot have all faults of a schedule that its user has written, if there is a reason.
 pub fn refusal_of_schedule(faults: &[PlannedFault], system: &dyn System) -> Option<String> {
-    let at_leader = |fault: &PlannedFault| matches!(fault.aim, Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader));
-    let is_refused = !Profile::flags_of(system).may_name_leader() && faults.iter().any(at_leader);
+    let is_refused = faults.iter().zip(for_schedule(faults, system)).any(|(fault, allowed)| fault.aim != allowed.aim);
     is_refused
         .then(|| format!("{} cannot have faults that hit the leader: its nodes do not say who leads", system.name()))
 }

@@ -11,7 +11,7 @@ use super::{
     shown::{Service, untested, untested_operations},
     traces::Traces,
     traffic,
-    warnings::{announced, forgetful, slow, stopped},
+    warnings::{announced, forgetful, late_service, slow, stopped},
     watch::Scans,
 };
 use crate::{
@@ -136,6 +136,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     if let Some(outages) = results.get_mut(AvailabilityRule.name()).filter(|_| !facts.sources.test.confirms_outages) {
         facts.progress.load.excuse(outages, &record);
     }
+    facts.progress.remarks.extend(late_service(&results, facts.progress.aftermath.as_ref(), &record));
     let (processes, network) = (
         processes(&facts.exits, facts.clock, facts.trouble.as_deref()),
         network(facts.sources.test.network, &facts.progress.faults, &facts.scans),

@@ -1,13 +1,26 @@
 //! Warnings about runs that tested less than it seems, although no check failed.
 
 use crate::{
-    checker::{SURVIVAL, Situation, Stats},
+    checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, SURVIVAL, Situation, Stats},
     history::{MISMATCH, Operation, Outcome},
+    words::duration_of,
 };
 use std::collections::BTreeMap;
 
 /// Refusals explain a low rate if they are one in so many operations, or more.
 const REFUSED_SHARE: usize = 4;
+
+/// Returns a remark if the last outage was longer than a fail-over may take, but only with its time after the load.
+pub(super) fn late_service(
+    results: &BTreeMap<String, CheckResult>,
+    aftermath: Option<&Aftermath>,
+    record: &Record,
+) -> Option<String> {
+    let outage = AvailabilityRule::last_outage(results.get(AvailabilityRule.name())?, aftermath?.served_after_ms?)?;
+    (outage > record.fail_over + record.client_start).then(|| {
+        format!("the load ended during an outage of {}, so only a longer test can judge it", duration_of(outage))
+    })
+}
 
 /// Returns a warning if clients completed less than half of the requested operations per second. A client waits after
 /// a refusal, so many refusals are named as the reason.

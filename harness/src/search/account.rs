@@ -89,7 +89,7 @@ impl Undecided {
             Undecided::Interrupted => "did not run to the end",
             Undecided::Unconfirmed => "missed a limit that there was no time to confirm",
             Undecided::NotRecovered => "did not recover after the load, although replays with more time did",
-            Undecided::NotRepeated => "missed a limit that replays kept",
+            Undecided::NotRepeated => "missed a limit that replays with other seeds kept",
             Undecided::Overloaded => "missed a limit under a load that the system need not bear",
         }
     }

@@ -21,10 +21,8 @@ fn availability(outcome: &Outcome) -> Option<&CheckResult> {
 
 /// Returns the length of the last outage, if only its time after the load makes it longer than a fail-over may take.
 pub(super) fn late_service(test: &Test, outcome: &Outcome) -> Option<Duration> {
-    let result = availability(outcome).filter(|result| result.violations.is_empty())?;
     let after_load = outcome.results.as_ref()?.aftermath.as_ref()?.served_after_ms.unwrap_or(test.recovery_ms);
-    let outage = Duration::from_millis(result.counts.get(AvailabilityRule::LAST_WAIT)? + after_load);
-    (outage > test.fail_over()).then_some(outage)
+    AvailabilityRule::last_outage(availability(outcome)?, after_load).filter(|outage| *outage > test.fail_over())
 }
 
 impl Search<'_> {

@@ -9,7 +9,14 @@ use super::{
     state::Doubt,
 };
 use crate::{
-    exit::Failure, nemesis::Round, series::Proposal, shrink::RECOVERY, span::TIME_LIMIT_MAX, statistics::Rate,
+    checker::{AvailabilityRule, Checker, Results},
+    exit::Failure,
+    nemesis::Round,
+    series::Proposal,
+    shrink::RECOVERY,
+    span::TIME_LIMIT_MAX,
+    statistics::Rate,
+    store::{RunDir, read_json},
     test::Test,
 };
 use std::{fs, path::Path, time::Duration};
@@ -23,6 +30,12 @@ const CALM_PARTS: u32 = 10;
 /// The greatest number of doubts in a search that has failed already. Further missed limits are only counted.
 const DOUBTS_MAX: usize = 4;
 
+/// An outage of so many times the limit is no bad luck in an election.
+const LONG_FAIL_OVERS: u32 = 2;
+/// Nor is a limit that at least so many trials have missed, if they are at least one of `OFTEN_PARTS`.
+const OFTEN: u64 = 3;
+const OFTEN_PARTS: u64 = 10;
+
 /// The replays of a doubt.
 pub(super) struct Replays {
     test: Test,
@@ -31,6 +44,8 @@ pub(super) struct Replays {
     /// How often the last of them has missed the limit.
     shown: u32,
     is_running: bool,
+    /// Whether they keep the seed of their simulation.
+    is_exact: bool,
 }
 
 /// The next replay of a doubt.
@@ -85,8 +100,22 @@ impl Search<'_> {
         let has_time = test.deterministic || self.cost(&test) * CALM_PARTS <= self.left();
         let calm = (has_time && !whole.faults.is_empty()).then(|| Round { faults: Vec::new(), ..whole });
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
-        self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false });
+        let is_exact = test.deterministic && !self.may_be_chance(doubt, &test);
+        self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false, is_exact });
         Ok(())
+    }
+
+    /// Returns whether a correct system could miss a limit in this way with one unlucky seed.
+    fn may_be_chance(&self, doubt: &Doubt, test: &Test) -> bool {
+        let run = RunDir::new(doubt.folder(&self.folder).join(saved::RUN));
+        let longest = read_json::<Results>(&run.results()).ok().and_then(|results| {
+            results.checkers.get(AvailabilityRule.name())?.counts.get(AvailabilityRule::LONGEST).copied()
+        });
+        let is_long = doubt.limits.iter().any(|limit| limit.symptom.checker == AvailabilityRule.name())
+            && longest.is_some_and(|ms| Duration::from_millis(ms) >= test.fail_over() * LONG_FAIL_OVERS);
+        let missed = 1 + self.state.account.kinds.get(&Undecided::NotRepeated).map_or(0, |group| group.trials);
+        let is_frequent = missed >= OFTEN && missed * OFTEN_PARTS >= self.state.account.passed + missed;
+        !(doubt.is_after_load || is_long || is_frequent)
     }
 
     pub(super) fn usual_recovery_ms(&self, test: &Test) -> u64 {
@@ -110,11 +139,9 @@ impl Search<'_> {
     /// replays, so they may exceed their share.
     pub(super) fn next_replay(&self) -> Option<Replay> {
         let waiting = self.replays.iter().filter(|(_, replays)| !replays.is_running);
-        let replays = waiting.filter_map(|(number, Replays { test, rounds, shown, .. })| {
+        let replays = waiting.filter_map(|(number, Replays { test, rounds, shown, is_exact, .. })| {
             let mut trial = trial(test, rounds.last()?, 1);
-            // An outage may be the chance of one seed. A cluster that stays broken for a longer time is none.
-            let is_lasting = self.state.doubts.iter().any(|doubt| doubt.number == *number && doubt.is_after_load);
-            if !(test.deterministic && is_lasting) {
+            if !is_exact {
                 trial.test.seed = self.next_seed();
             }
             (self.cost(&trial.test) <= self.left()).then_some(Replay {

@@ -4,7 +4,7 @@ use super::{Search, State};
 use crate::{
     copy::{copy_file, copy_folder},
     exit::Failure,
-    nemesis::{PlannedFault, Round},
+    nemesis::{PlannedFault, Round, for_schedule},
     series::Proposal,
     shell::{from_here, quote},
     store::{RunDir, read_json, replace_json},
@@ -121,7 +121,9 @@ impl Search<'_> {
         rounds: (&Round, u32),
     ) -> Result<(), Failure> {
         let test = Test { fail_fast: true, ..trial(test, rounds.0, rounds.1).test };
-        let text = self.variants.first().planner.test_file(head, &test, rounds).map_err(Failure::trouble)?;
+        let space = self.variants.first();
+        let round = Round { faults: for_schedule(&rounds.0.faults, &*space.system), length: rounds.0.length };
+        let text = space.planner.test_file(head, &test, (&round, rounds.1)).map_err(Failure::trouble)?;
         fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))
     }
 

@@ -115,7 +115,7 @@ impl Space {
 
     /// Returns whether the first trial removes the leader.
     pub(super) fn measures_fail_over(&self) -> bool {
-        self.measuring_kind().is_some()
+        self.measuring_kind().is_some() && self.profile.may_name_leader()
     }
 
     /// Returns the kind of fault with which the first trial removes the leader.

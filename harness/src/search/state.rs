@@ -338,6 +338,10 @@ impl State {
             let findings = plural(due, "accepted finding was", "accepted findings were");
             gaps += &format!("; {findings} not replayed without the accepted nemeses, and may not need them");
         }
+        for kind in [Undecided::NotRepeated, Undecided::Overloaded] {
+            let group = self.account.kinds.get(&kind).filter(|group| group.trials > 0);
+            gaps.extend(group.map(|group| format!("; {} {}", plural(group.trials, "trial", "trials"), kind.phrase())));
+        }
         if self.account.excused_by_crash > 0 {
             let trials = plural(self.account.excused_by_crash, "trial", "trials");
             gaps += &format!("; in {trials}, an outage or another missed limit was put down to an accepted crash");
