@@ -126,12 +126,13 @@ impl Search<'_> {
         // Without a gap, the kill has hit no leader.
         let gap = Some(first.longest_gap).filter(|gap| *gap > limit / 25);
         let fail_over = gap.unwrap_or(limit / 4).clamp(limit / 10, limit);
+        let has_hit_leader = space.measures_fail_over() && space.profile.may_name_leader();
         let in_ms = |time: Duration| Span(Duration::from_millis(time.as_millis() as u64));
         Ok(Some(Measurements {
             // The first trial may have waited for a node in vain.
             overhead: in_ms(first.overhead.min(SLOWER_MAX * second.overhead)),
             fail_over: in_ms(fail_over),
-            is_measured: space.measures_fail_over() && first.has_resumed && gap == Some(fail_over),
+            is_measured: has_hit_leader && first.has_resumed && gap == Some(fail_over),
             shows_leader: first.shows_leader || second.shows_leader,
             is_simulated: self.is_simulating(),
             restart: first.restart.map(Span),

@@ -55,6 +55,14 @@ pub(super) struct Replay {
     pub is_alone: bool,
 }
 
+/// Returns the length of the longest outage that broke the limit. If that is the last one, its time after the load counts, too.
+fn longest_outage(results: &Results) -> Option<Duration> {
+    let counts = &results.checkers.get(AvailabilityRule.name())?.counts;
+    let (longest, last) = (*counts.get(AvailabilityRule::LONGEST)?, *counts.get(AvailabilityRule::LAST_WAIT)?);
+    let after_load = results.aftermath.as_ref().and_then(|it| it.served_after_ms).filter(|_| last >= longest);
+    Some(Duration::from_millis(longest + after_load.unwrap_or(0)))
+}
+
 impl Search<'_> {
     /// Notes the missed limits of a trial. `has_served` says whether its cluster came up.
     pub(super) fn doubt(
@@ -108,12 +116,11 @@ impl Search<'_> {
     /// Returns whether a correct system could miss a limit in this way with one unlucky seed.
     fn may_be_chance(&self, doubt: &Doubt, test: &Test) -> bool {
         let run = RunDir::new(doubt.folder(&self.folder).join(saved::RUN));
-        let longest = read_json::<Results>(&run.results()).ok().and_then(|results| {
-            results.checkers.get(AvailabilityRule.name())?.counts.get(AvailabilityRule::LONGEST).copied()
-        });
+        let longest = read_json::<Results>(&run.results()).ok().and_then(|results| longest_outage(&results));
         let is_long = doubt.limits.iter().any(|limit| limit.symptom.checker == AvailabilityRule.name())
-            && longest.is_some_and(|ms| Duration::from_millis(ms) >= test.fail_over() * LONG_FAIL_OVERS);
-        let missed = 1 + self.state.account.kinds.get(&Undecided::NotRepeated).map_or(0, |group| group.trials);
+            && longest.is_some_and(|outage| outage >= test.fail_over() * LONG_FAIL_OVERS);
+        let missed =
+            doubt.trials.max(1) + self.state.account.kinds.get(&Undecided::NotRepeated).map_or(0, |group| group.trials);
         let is_frequent = missed >= OFTEN && missed * OFTEN_PARTS >= self.state.account.passed + missed;
         !(doubt.is_after_load || is_long || is_frequent)
     }
@@ -181,7 +188,13 @@ impl Search<'_> {
                 replays.shown = 0;
             }
             if replays.rounds.is_empty() || replays.shown > 0 {
-                self.dismiss(position)?;
+                // Other trials may have missed the limit since these replays began.
+                let doubt = doubt.clone();
+                if replays.test.deterministic && !replays.is_exact && !self.may_be_chance(&doubt, &replays.test) {
+                    self.begin_replays(&doubt)?;
+                } else {
+                    self.dismiss(position)?;
+                }
                 return Ok(others);
             }
         } else if replays.shown < ALONE {

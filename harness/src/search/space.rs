@@ -58,7 +58,7 @@ pub struct Space {
     pub system: Arc<dyn System>,
     pub workloads: Vec<String>,
     pub(super) kinds: Vec<&'static FaultKind>,
-    profile: Profile,
+    pub(super) profile: Profile,
 }
 
 impl Space {
@@ -115,7 +115,7 @@ impl Space {
 
     /// Returns whether the first trial removes the leader.
     pub(super) fn measures_fail_over(&self) -> bool {
-        self.measuring_kind().is_some() && self.profile.may_name_leader()
+        self.measuring_kind().is_some()
     }
 
     /// Returns the kind of fault with which the first trial removes the leader.
