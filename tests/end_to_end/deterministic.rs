@@ -41,7 +41,8 @@ fn the_own_store_repeats_with_and_without_a_bug() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn faults_of_packets_clocks_and_disks_have_their_evidence_in_a_simulation() {
-    for nemeses in ["loss,delay,duplicate,reorder", "corrupt,reset,rate,clients", "clock,disk,file-crash"] {
+    // Together, `disk` and `file-crash` can leave no majority during any crash, and then the run proves nothing.
+    for nemeses in ["loss,delay,duplicate,reorder", "corrupt,reset,rate,clients", "clock,disk", "file-crash"] {
         repeats(&format!("test --system raft-black-box --nodes 3 --nemesis {nemeses} --time-limit 12s --rate 40"), 0);
     }
 }
