@@ -76,6 +76,18 @@ fn a_node_may_refuse_a_damaged_file_at_once_or_later() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_node_keeps_what_it_wrote_with_a_damaged_file_however_it_ends() {
+    let kill = r#"nemesis = "kill", nodes = ["n1"], start = "2500ms", duration = "100ms""#;
+    let flip = FLIP.replace("200ms", "3s");
+    for (stop, faults) in [("pass", &[&flip, kill][..]), ("threading.Timer(1.5, os._exit, [1]).start()", &[&flip])] {
+        let server = format!("if open(DATA + '/id', 'rb').read() != b'good': {stop}\nserve(on_disk())");
+        let system = SmallSystem::new(&server).node(r#"files = {id = "good"}"#).faults(faults);
+        system.test("--schedule faults.toml --time-limit 7s --deterministic --seed 1", 0);
+    }
+}
+
+#[test]
 #[ignore = "needs a sandbox, FUSE and Python"]
 fn no_process_of_a_node_sees_another_one_die() {
     let server = r#"

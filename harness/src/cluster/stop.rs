@@ -176,7 +176,7 @@ impl Cluster {
     }
 
     /// Undoes the damage over which a node has written nothing.
-    pub(super) fn heal_wounds(&self, node: &str) {
+    pub(crate) fn heal_wounds(&self, node: &str) {
         if let Some(damage) = self.ends().damage.get_mut(node) {
             damage.retain(|wound| !wound.as_ref().is_some_and(|wound| wound.heal().unwrap_or_default()));
         }

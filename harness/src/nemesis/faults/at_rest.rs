@@ -1,7 +1,8 @@
 //! Damage at rest: while a node is down, one bit in a file is flipped, a file is truncated, or all files are removed. A
 //! node must not serve with such data, because it may have lost a vote or an entry that other nodes rely on. The
 //! evidence is that the node terminates by itself. To undo the fault, the data is restored to its state at the time of
-//! the kill, so the node returns like one that was down for a long time.
+//! the kill, so the node returns like one that was down for a long time. A node that may have worked meanwhile keeps
+//! what it has written.
 //!
 //! Within the contract (`contract.rs`), a node can detect the damage, and no more nodes are hit than the cluster can
 //! lose. Beyond the contract, nothing is restored: a node that refuses to start stays down, and a node that starts
@@ -121,18 +122,30 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         return;
     }
     for (node, start) in nodes.iter().zip(&starts) {
-        if context.mends(node) && start.needs_its_data(damage) {
+        if let Some(repair) = start.repair(damage).filter(|_| context.mends(node)) {
             let _ = cluster.kill(node).await;
-            match mount(cluster, node).and_then(|()| put_back(&cluster.spec(node).data)) {
-                Ok(()) if start.is_spoilt => cluster.forget_damage(node),
-                Ok(()) => {}
-                Err(error) => notes.push(format!("{node}: its data cannot be put back: {error}")),
+            if let Err(error) = undo(cluster, node, start, repair) {
+                notes.push(format!("{node}: its data cannot be put back: {error}"));
             }
             store(cluster, node);
         }
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;
     notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+fn undo(cluster: &Cluster, node: &str, start: &Start, repair: Repair) -> io::Result<()> {
+    mount(cluster, node)?;
+    match repair {
+        Repair::Place => cluster.heal_wounds(node),
+        Repair::AllFiles => {
+            put_back(&cluster.spec(node).data)?;
+            if start.is_spoilt {
+                cluster.forget_damage(node);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Makes the files of a dead node visible. A power failure may have unmounted its disk.
@@ -157,7 +170,7 @@ async fn lose(
     let (mut survivors, mut lost) = (Vec::new(), Vec::new());
     for (node, start) in nodes.iter().zip(starts) {
         // The other nodes may have refused this one only now, after its start.
-        let is_alive = start.is_accepted && context.cluster.state(node) != ProcessState::Dead;
+        let is_alive = start.is_accepted() && context.cluster.state(node) != ProcessState::Dead;
         if is_alive { &mut survivors } else { &mut lost }.push(node.clone());
     }
     bring_all_back(context, &survivors, fault, notes).await;
@@ -169,6 +182,14 @@ async fn lose(
     }
 }
 
+/// What goes back to its state before the damage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Repair {
+    /// The damaged bytes, unless the node has written over them.
+    Place,
+    AllFiles,
+}
+
 /// The outcome of a start with damaged data.
 #[derive(Default)]
 struct Start {
@@ -176,8 +197,8 @@ struct Start {
     has_copy: bool,
     /// Whether the data was damaged.
     is_spoilt: bool,
-    /// Whether the node runs with the damaged data.
-    is_accepted: bool,
+    /// Whether the node has answered with the damaged data.
+    has_answered: bool,
     /// How the process ended, if it did.
     end: Option<ExitStatus>,
     what: String,
@@ -191,11 +212,18 @@ impl Start {
         self.end.is_some_and(|end| end.signal() != Some(9))
     }
 
-    /// Returns whether the data is to be restored, whatever ended the process. A node that accepted its damaged data
-    /// has written more since, so it must not go back to an older state. After a loss of all files, the data is always
-    /// restored.
-    fn needs_its_data(&self, damage: Damage) -> bool {
-        self.has_copy && (!self.is_accepted || damage == Damage::Loss)
+    fn is_accepted(&self) -> bool {
+        self.has_answered && !self.is_refused()
+    }
+
+    /// A node that has not refused to start may have voted or acknowledged writes, so it must not go back to an older
+    /// state. A node without any files was a different node.
+    fn repair(&self, damage: Damage) -> Option<Repair> {
+        if damage == Damage::Loss || !self.is_spoilt || self.is_refused() && !self.has_answered {
+            self.has_copy.then_some(Repair::AllFiles)
+        } else {
+            (!self.is_accepted()).then_some(Repair::Place)
+        }
     }
 }
 
@@ -284,18 +312,17 @@ async fn go_on(
     };
     // Wait for an answer however short the fault is. A process that still exists may not have read its data yet, but a
     // node that answers has.
-    let answers = cluster.wait_answering(node, cluster.restart_limit()).await.is_ok();
+    start.has_answered = cluster.wait_answering(node, cluster.restart_limit()).await.is_ok();
     // A node learns that it has lost all its data only from the others, after its start.
     let must_end = damage == Damage::Loss && !is_lasting && !is_unknown(planned);
     let has_time = || if must_end { context.may_wait(planned) } else { context.now() < planned.end_ns };
     let end_within = async |time| cluster.await_own_end(node, pid, time).await.map(|end| end.status);
     start.end = end_within(Duration::ZERO).await;
-    while answers && start.end.is_none() && has_time() {
+    while start.has_answered && start.end.is_none() && has_time() {
         start.end = end_within(Duration::from_nanos(POLL_NS)).await;
     }
-    start.is_accepted = answers && start.end.is_none();
     // If the damage remains, the node may still detect it later.
-    if start.is_accepted && damage != Damage::Loss && !is_lasting && !is_unknown(planned) {
+    if start.is_accepted() && damage != Damage::Loss && !is_lasting && !is_unknown(planned) {
         cluster.no_longer_expect(node, OwnEnd::Failed);
         cluster.forget_damage(node);
     }
@@ -415,21 +442,21 @@ mod tests {
     }
 
     #[test]
-    fn whoever_did_not_go_on_with_damaged_data_gets_back_what_it_had() {
-        let start = |end: Option<i32>| Start {
-            is_spoilt: true,
-            has_copy: true,
-            is_accepted: end.is_none(),
-            end: end.map(ExitStatus::from_raw),
-            ..Start::default()
-        };
-        let (refused, killed, accepted) = (start(Some(1 << 8)), start(Some(9)), start(None));
-        assert!(refused.is_refused() && refused.needs_its_data(Damage::Flip));
-        assert!(!killed.is_refused() && killed.needs_its_data(Damage::Flip), "it could not look at its data yet");
-        assert!(
-            !accepted.is_refused() && !accepted.needs_its_data(Damage::Flip) && accepted.needs_its_data(Damage::Loss)
-        );
-        let unharmed = Start::default();
-        assert!(!unharmed.needs_its_data(Damage::Loss), "there may be no copy, or one from before");
+    fn a_node_that_may_have_worked_keeps_what_it_has_written() {
+        let (refused, killed) = (Some(1 << 8), Some(9));
+        for (has_answered, end, repair) in [
+            (false, refused, Some(Repair::AllFiles)),
+            (false, killed, Some(Repair::Place)),
+            (false, None, Some(Repair::Place)),
+            (true, refused, Some(Repair::Place)),
+            (true, killed, None),
+            (true, None, None),
+        ] {
+            let end = end.map(ExitStatus::from_raw);
+            let start = Start { is_spoilt: true, has_copy: true, has_answered, end, ..Start::default() };
+            assert_eq!(start.repair(Damage::Flip), repair, "{has_answered} {end:?}");
+            assert_eq!(start.repair(Damage::Loss), Some(Repair::AllFiles));
+        }
+        assert_eq!(Start::default().repair(Damage::Loss), None, "there may be no copy, or one from before");
     }
 }

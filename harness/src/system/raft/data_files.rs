@@ -14,11 +14,13 @@ const HEADER_BYTES: u64 = 80;
 /// The position in the header of the index of the last entry in the snapshot that the log begins after, or 0 if there is
 /// none. The entry's term follows. Both are little-endian.
 const SNAPSHOT_AT: usize = 56;
+/// The position in the header of the sequence of the first record. A batch has the number of its first record.
+const FIRST_SEQUENCE_AT: usize = 12;
 /// The header of a record: its length, its first bytes, and the positions of two of its fields.
 const RECORD_HEADER_BYTES: usize = 32;
 const RECORD_MAGIC: &[u8] = b"WWR";
 const BODY_LENGTH: Range<usize> = 4..8;
-const BATCH: Range<usize> = 20..28;
+const BATCH_AT: usize = 20;
 
 impl DataFiles for RaftSystem {
     /// The parts are `snapshot`, `identity`, `header` (of the newest log segment), `middle` (the first half of the
@@ -55,8 +57,13 @@ fn last_batch(segment: &[u8]) -> u64 {
     let (mut at, mut last) = (HEADER_BYTES as usize, (0, None));
     while let Some(header) = segment.get(at..at + RECORD_HEADER_BYTES).filter(|header| header.starts_with(RECORD_MAGIC))
     {
-        if last.1 != Some(&header[BATCH]) {
-            last = (at as u64, Some(&header[BATCH]));
+        let batch = number(header, BATCH_AT);
+        // A file that is used again has older records after its own.
+        if batch < number(segment, FIRST_SEQUENCE_AT) {
+            break;
+        }
+        if last.1 != batch {
+            last = (at as u64, batch);
         }
         at += RECORD_HEADER_BYTES + u32::from_le_bytes(header[BODY_LENGTH].try_into().expect("four bytes")) as usize;
     }
@@ -65,9 +72,12 @@ fn last_batch(segment: &[u8]) -> u64 {
 
 /// Returns the name of the snapshot that the log begins after, according to the header of its newest segment.
 fn snapshot_before(segment: &[u8]) -> Option<String> {
-    let number = |at: usize| Some(u64::from_le_bytes(*segment.get(at..)?.first_chunk()?));
-    let (index, term) = (number(SNAPSHOT_AT)?, number(SNAPSHOT_AT + 8)?);
+    let (index, term) = (number(segment, SNAPSHOT_AT)?, number(segment, SNAPSHOT_AT + 8)?);
     (index > 0).then(|| format!("snapshot-{index:020}-{term:020}.snap"))
+}
+
+fn number(bytes: &[u8], at: usize) -> Option<u64> {
+    Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
 /// Returns the last file, in alphabetical order, whose name begins and ends in this way.
@@ -120,7 +130,13 @@ mod tests {
             assert_eq!(locate(part).expect(part), (name.to_owned(), range));
         }
         let record = |batch: u8| [&b"WWR\x01\x08\0\0\0"[..], &[7; 12], &[batch; 8], &[7; 12]].concat();
-        for (batches, middle) in [([1, 2, 3, 4], Some(80..160)), ([1, 2, 2, 2], Some(80..120)), ([1; 4], None)] {
+        for (batches, middle) in [
+            ([7, 8, 9, 10], Some(80..160)),
+            ([7, 8, 8, 8], Some(80..120)),
+            ([7; 4], None),
+            ([7, 8, 3, 4], Some(80..120)),
+            ([1, 2, 3, 4], None),
+        ] {
             write("wal-2.log", &[vec![7; 80], batches.map(record).concat()].concat());
             assert_eq!(locate("middle").ok().map(|(_, range)| range), middle);
         }
