@@ -46,8 +46,10 @@ const RESTART_LIMIT_MIN: Duration = Duration::from_secs(15);
 const STATUS_TIMEOUT_MIN: Duration = Duration::from_millis(300);
 /// How long after its start a command may end because its program goes on in the background.
 const DETACHING: Duration = Duration::from_secs(2);
-/// How long a node may take to accept a fault inside of it. The fault itself may delay the answer.
+/// How long a node may take to end a fault inside of it, or to report on it. The fault itself may delay the answer.
 const INNER_FAULT_TIMEOUT: Duration = Duration::from_secs(1);
+/// A node that is held or paused obeys late. The request that ends a fault must not overtake the one that injects it.
+const INJECTION_TIMEOUT: Duration = Duration::from_secs(15);
 /// How often to check whether a node answers.
 const POLL: Duration = Duration::from_millis(10);
 
@@ -499,8 +501,9 @@ impl Cluster {
             };
         }
         let faults = self.system.inner_faults().ok_or(io::ErrorKind::Unsupported)?;
+        let limit = if matches!(request, InnerRequest::Inject(_)) { INJECTION_TIMEOUT } else { INNER_FAULT_TIMEOUT };
         match self.state(node) {
-            ProcessState::Running => faults.request(self.control_address(node), request, INNER_FAULT_TIMEOUT).await,
+            ProcessState::Running => faults.request(self.control_address(node), request, limit).await,
             state => Err(io::Error::new(io::ErrorKind::NotConnected, format!("{node} is {state}"))),
         }
     }

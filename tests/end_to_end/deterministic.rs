@@ -163,3 +163,20 @@ fn a_wiped_node_gets_its_data_back_after_a_power_failure() {
     ]);
     system.run("test --system raft-wire --schedule faults.toml --deterministic --time-limit 4s --rate 20 --seed 1", 0);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_held_node_does_not_crash_after_the_end_of_the_fault() {
+    let system = SmallSystem::new("").faults(&[
+        "nemesis = 'hold', kind = 'call', call = 'sync', skip = 0, nodes = ['n1'], start = '1s', duration = '3s'",
+        "nemesis = 'crash', point = 'before-append-sync', passing = 1, nodes = ['n1'], start = '2s', duration = '500ms'",
+        "nemesis = 'crash', point = 'before-append-sync', passing = 1, nodes = ['n2'], start = '5s', duration = '1s'",
+    ]);
+    // Only with some seeds does the held thread keep the node from reading the command.
+    for seed in 1..=4 {
+        system.run(
+            &format!("test --schedule faults.toml --nodes 3 --deterministic --rate 20 --time-limit 8s --seed {seed}"),
+            0,
+        );
+    }
+}

@@ -125,12 +125,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     }
     context.keep_in_force(&planned, fault).await;
 
-    for node in &nodes {
-        // Cancel the fault in nodes that have not died, so that they do not die later.
-        if !fault.nodes_down.contains(node)
-            && cluster.inner_fault(node, &InnerRequest::End(NodePart::Disk)).await.is_ok()
-        {
-            cluster.no_longer_expect(node, OwnEnd::Killed);
+    // Cancel the fault in nodes that have not died, so that they do not die later.
+    for living in Vec::from_iter(nodes.iter().filter(|node| !fault.nodes_down.contains(node)).filter_map(victim)) {
+        if context.take_back(&living, NodePart::Disk).await.is_ok() && cluster.pid(&living.node) == Some(living.pid) {
+            cluster.no_longer_expect(&living.node, OwnEnd::Killed);
         }
     }
     bring_all_back(context, &nodes, fault, &mut notes).await;

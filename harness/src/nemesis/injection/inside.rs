@@ -38,7 +38,7 @@ impl NemesisContext<'_> {
         self.choose_awaited("ran", |node| self.listens(node), planned, fault).await
     }
 
-    /// Injects the same fault in all of these nodes, and returns those that accepted it. The errors of the others are
+    /// Injects the same fault in all of these nodes, and returns those that may obey. The errors of the others are
     /// added to `notes`.
     pub async fn inject_inside(&self, nodes: &[String], fault: &InnerFault, notes: &mut Vec<String>) -> Vec<Victim> {
         let request = InnerRequest::Inject(fault.clone());
@@ -69,6 +69,10 @@ impl NemesisContext<'_> {
             match answer {
                 // A node may end because of the fault as soon as it has answered.
                 Ok(_) if is_same || now.is_none() || self.is_lasting(node, request) => {
+                    return Ok(Victim { node: node.to_owned(), pid });
+                }
+                // The node may still obey, so the fault has to be taken back.
+                Err(error) if is_same && error.kind() == io::ErrorKind::TimedOut => {
                     return Ok(Victim { node: node.to_owned(), pid });
                 }
                 Err(error) if is_same && error.kind() != io::ErrorKind::ConnectionRefused => {
