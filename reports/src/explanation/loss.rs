@@ -27,6 +27,7 @@ pub fn explain<'a>(records: &Records<'a>, missing: &Missing<'a>) -> Blame<'a> {
         .or_else(|| sign::find(records, &answers, &sign::IN_TRACES))
         .or_else(|| case.crash())
         .or_else(|| case.new_leader())
+        .or_else(|| case.second_leader())
         .or_else(|| case.hit())
         .or_else(|| case.follower())
         .or_else(|| case.without_nodes());
@@ -143,6 +144,22 @@ impl<'a> Case<'a, '_> {
         let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, former)));
         let later = format!(". {reader} was first seen as the new leader at {}{}", at(seen), after.unwrap_or_default());
         Some(self.blame(answer, ["", &later], fault))
+    }
+
+    /// The node that acknowledged the write acted as a leader, although the reader had replaced it.
+    fn second_leader(&self) -> Option<Blame<'a>> {
+        let (known, records, (_, reader)) = (&self.missing.known, self.records, self.reader()?);
+        let keeper = known.node.filter(|keeper| records.leads_beside(keeper, reader, known.period()))?;
+        // A leader whose term changes has several periods without a gap.
+        let led =
+            Vec::from_iter(records.leaderships().filter(|(node, span)| *node == reader && span.start <= known.end));
+        let seen = led.chunk_by(|(_, one), (_, next)| one.end >= next.start).next_back()?[0].1.start;
+        records.last_leader(seen).filter(|(former, _)| *former == keeper)?;
+        let hit = records.in_force((seen.saturating_sub(records.recently()), seen)).filter(|fault| hits(fault, keeper));
+        let fault = hit.max_by_key(|fault| fault.healed.unwrap_or(u64::MAX));
+        let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, Some(keeper))));
+        let then = format!(", as a second leader. {reader} had led since {}{}", at(seen), after.unwrap_or_default());
+        Some(self.blame(known, [&then, ""], fault))
     }
 
     /// A fault hit the node that acknowledged the write at that time, or the reader before its answer.

@@ -237,10 +237,12 @@ impl<'a> Subject<'a> {
         let lacks = |read: &&(&Operation, View)| read.1 == View::Lacks;
         let gone = since().next_back().filter(lacks);
         let stays = gone.is_none() && since().rfind(|(it, _)| is_readers(it)).filter(lacks).is_none();
-        // A node that is cut off may still have a write that the others have lost.
-        let speaks_for_all = |it: &Operation| {
-            let mut faults = records.in_force((it.call_time, it.end_time.unwrap_or(u64::MAX)));
-            !is_final(violation) && faults.all(|fault| fault.links_cut.is_empty())
+        // A node that is cut off, or a second leader, may still have a write that the others have lost.
+        let speaks_for_all = |it: &'a Operation| {
+            let period = (it.call_time, it.end_time.unwrap_or(u64::MAX));
+            let is_second =
+                records.node_of(it).zip(reader).is_some_and(|(it, reader)| records.leads_beside(it, reader, period));
+            !is_final(violation) && !is_second && records.in_force(period).all(|fault| fault.links_cut.is_empty())
         };
         let back = since().find(|(it, view)| stays && is_proof(it, *view) && (is_readers(it) || speaks_for_all(it)));
         let is_shown = views.iter().any(|(it, view)| *view == View::Shows && it.call_time > missed.start);

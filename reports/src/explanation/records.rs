@@ -91,6 +91,12 @@ impl<'a> Records<'a> {
         states.find(|state| state.role != State::Down && !state.is_paused)
     }
 
+    /// Returns whether a node acted as a leader in a period in which another one led, too, and not in an earlier term.
+    pub fn leads_beside(&self, node: &str, other: &str, period: (u64, u64)) -> bool {
+        let term = |node| self.active_state(node, period).filter(|it| it.role == State::Leader).map(|it| it.term);
+        node != other && term(node).zip(term(other)).is_some_and(|(own, others)| own <= others)
+    }
+
     /// Returns the position of a node's log.
     pub fn log(&self, node: &str, moment: u64) -> Option<&'a LogPosition> {
         self.logs.iter().find(|log| log.node == node)?.at(moment)
@@ -166,7 +172,10 @@ impl<'a> Records<'a> {
 
     /// Returns the fault that had ended the process of a node which was down, or started, at this moment.
     pub fn killer(&self, node: &str, moment: u64) -> Option<&'a Fault> {
-        self.in_force((moment, moment)).filter(|fault| kills(fault, node)).max_by_key(|fault| fault.started)
+        // Another fault may keep the node down after that one is over.
+        let down = self.life(node).down.iter().find(|(end, start)| (*end..=*start).contains(&moment));
+        let since = down.map_or(moment, |(end, _)| *end);
+        self.in_force((since, moment)).filter(|fault| kills(fault, node)).max_by_key(|fault| fault.started)
     }
 
     /// Returns whether a node has no majority without these nodes: neither of all nodes, nor of those that elect.

@@ -624,3 +624,28 @@ fn of_several_restarts_the_first_is_blamed_for_a_loss_and_the_others_are_counted
     assert_eq!((node, fault), ("n1", Some(0)));
     assert!(text.contains("at 0.200 s after a fault that killed n1. It restarted 1 more time before"), "{text}");
 }
+
+#[test]
+fn a_write_that_only_a_second_leader_has_is_put_down_to_the_fail_over() {
+    let run = Run {
+        faults: vec![fault(0, "kill", &["n1"], (100, 300)), partition(1, "n1", (150, 200))],
+        down: vec![("n1", (100, 300))],
+        lanes: led(&[("n1", 0, (0, 100)), ("n3", 0, (250, 320)), ("n3", 1, (320, 999)), ("n1", 1, (310, 999))]),
+        history: vec![write(400, "n1", 5), read(500, "n3", Value::Null), read(600, "n1", json!(5))],
+        ..Run::default()
+    };
+    let text = "n1 acknowledged `write 5` at 0.402 s, as a second leader. n3 had led since 0.250 s, after a fault that \
+                killed n1. n3 answered without it at 0.502 s.";
+    assert_eq!(told(&run.explain("Linearizability", &[400, 500])), ("n1", Some(0), text));
+}
+
+#[test]
+fn a_loss_is_put_down_to_the_fault_that_ended_the_node_and_not_to_one_that_kept_it_down() {
+    let run = Run {
+        faults: vec![fault(0, "kill", &["n1"], (10, 400)), fault(1, "power", &["n1"], (200, 250))],
+        down: vec![("n1", (10, 20)), ("n1", (200, 400))],
+        history: vec![write(100, "n1", 5), read(500, "n1", Value::Null)],
+        ..Run::default()
+    };
+    assert_eq!(told(&run.explain("Linearizability", &[100, 500])).1, Some(1));
+}
