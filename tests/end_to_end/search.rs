@@ -74,7 +74,16 @@ fn wrong_options_are_refused_before_anything_starts() {
 fn a_correct_store_has_no_finding() {
     let system = single("serve(on_disk())");
     let said = valid_search(&system, "search --system system.toml --nemesis kill,power,pause --seed 1");
-    assert!(said.contains("no finding in"), "{said}");
+    assert!(said.contains("no finding in") && !said.contains("the checker processes judged no"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_search_says_if_no_trial_was_long_enough_to_judge_availability() {
+    let system = single("serve(on_disk())").replace("system.toml", "'1s'", "'1m'");
+    let options = "--workload set --nemesis kill --rate 50 --time-limit 3s --seed 1";
+    let said = valid_search(&system, &format!("search --system system.toml {options}"));
+    assert!(said.contains("the checker availability judged no trial"), "{said}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::{
     trials::Task,
 };
 use crate::{
-    checker::{AvailabilityRule, Checker, Results},
+    checker::{AvailabilityRule, Checker, Results, judge},
     exit::Failure,
     nemesis::{Round, Sighting},
     series::{Outcome, Proposal},
@@ -66,7 +66,9 @@ impl Search<'_> {
         }
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
-        match late.filter(|_| task.is_drawn() && !has_crash && !shown.has_open && !is_cut_short) {
+        // The other trials repeat one whose outage or finding is known.
+        let is_new = task.is_drawn() || is_bearable && !matches!(task, Task::Longer);
+        match late.filter(|_| is_new && !has_crash && !shown.has_open && !is_cut_short) {
             Some(_) if is_bearable => self.plan_longer(proposal, outcome),
             Some(outage) => {
                 let reason = format!("no operation succeeded for {}, until after the load", duration_of(outage));
@@ -149,6 +151,9 @@ impl Search<'_> {
         // A trial with a finding has its gaps among the warnings.
         let gaps = BTreeSet::from_iter(results.warnings.iter().chain([&results.reason]).flat_map(|it| unchecked(it)));
         gaps.into_iter().for_each(|gap| *state.unchecked.entry(gap).or_default() += 1);
+        for (name, result) in &results.checkers {
+            *state.judged_by.entry(name.clone()).or_default() += u64::from(judge::is_judged(result));
+        }
         state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
         for kind in proposal.faults.iter().map(|fault| fault.kind) {
             self.untried.retain(|other| *other != kind);

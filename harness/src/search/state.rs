@@ -95,6 +95,9 @@ pub struct State {
     /// The number of trials that skipped a check, by the sentence that names it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unchecked: BTreeMap<String, u64>,
+    /// For each checker that has run, the number of trials in which it had something to judge.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub judged_by: BTreeMap<String, u64>,
     /// The entries of `--accept` that match no finding.
     #[serde(default)]
     pub unused: Vec<String>,
@@ -254,6 +257,7 @@ impl State {
         }
         other.turns.into_iter().for_each(|(name, turns)| *self.turns.entry(name).or_default() += turns);
         other.unchecked.into_iter().for_each(|(gap, trials)| *self.unchecked.entry(gap).or_default() += trials);
+        other.judged_by.into_iter().for_each(|(name, trials)| *self.judged_by.entry(name).or_default() += trials);
         self.controls.extend(other.controls);
         for doubt in other.doubts {
             self.last_doubt += 1;
@@ -327,6 +331,8 @@ impl State {
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
         gaps.extend(commands.map(|name| format!("; the command {name} never succeeded")));
+        let idle = self.judged_by.iter().filter(|(_, trials)| **trials == 0);
+        gaps.extend(idle.map(|(name, _)| format!("; the checker {name} judged no trial")));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
         gaps.extend(
             self.unchecked.iter().map(|(gap, trials)| format!("; in {}, {gap}", plural(*trials, "trial", "trials"))),

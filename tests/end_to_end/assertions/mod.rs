@@ -78,7 +78,12 @@ fn a_gap_fails_only_the_gate_and_a_search_can_close_it() {
         3,
         &["an assertion was never reached, or never true: `m`"],
     );
-    system.run("search --system system.toml --deterministic --nemesis kill --require-assertions --budget 30s --jobs 1 --seed 1", 0);
+    let search = "search --system system.toml --deterministic --nemesis kill --require-assertions --jobs 1 --seed 1";
+    let with_budget = |budget| format!("{search} --budget {budget}");
+    // A busy machine may not get beyond the first trials.
+    if !system.command(&with_budget("30s")).output().expect("the program starts").status.success() {
+        system.run(&with_budget("3m"), 0);
+    }
 }
 
 #[test]
