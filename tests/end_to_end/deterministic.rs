@@ -180,3 +180,19 @@ fn a_held_node_does_not_crash_after_the_end_of_the_fault() {
         );
     }
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn another_fault_may_end_a_node_before_or_while_its_power_fails() {
+    let hold =
+        "nemesis = 'hold', kind = 'call', call = 'rename', skip = 0, nodes = ['n1'], start = '1s', duration = '2s'";
+    let power = "nemesis = 'power', kind = 'subset', sync = 1, nodes = ['n1'], start = '1100ms', duration = '500ms'";
+    let kill = "nemesis = 'kill', nodes = ['n1'], start = '1500ms', duration = '100ms'";
+    let (late_power, flip) =
+        (power.replace("sync = 1", "sync = 1000"), kill.replace("'kill'", "'disk', kind = 'bit-flip'"));
+    for faults in [&[hold, power, kill][..], &[&late_power, &flip]] {
+        let test =
+            "test --schedule faults.toml --nodes 3 --deterministic --rate 30 --concurrency 2 --time-limit 6s --seed 1";
+        SmallSystem::new("").faults(faults).run(test, 0);
+    }
+}

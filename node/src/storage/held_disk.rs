@@ -175,8 +175,9 @@ impl HeldDisk {
             written.push((path, after_crash(before, &file.changes, loss, &mut chances(seed, Some(*number)))));
         }
         for (path, bytes) in written {
-            // Create a new file instead of overwriting the one that has this name now.
-            let new = path.with_extension("after-power-failure");
+            // Create a new file instead of overwriting the one that has this name now. A kill may leave it behind, so
+            // its name is like none that the node reads.
+            let new = path.with_file_name("after-power-failure");
             std::fs::write(&new, bytes)?;
             std::fs::rename(new, path)?;
         }

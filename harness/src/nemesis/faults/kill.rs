@@ -134,7 +134,7 @@ pub(super) async fn bring_back(context: &NemesisContext<'_>, node: &str) -> Retu
         return Return::Left(format!("{node} is left {}", cluster.state(node)));
     }
     if !context.reservations.release(node, Reservation::Killed) {
-        return Return::Held(format!("{node} stays dead for another fault"));
+        return Return::Held(format!("{node} is left to another fault"));
     }
     let (start, mut is_started) = (cluster.now(), false);
     if let Err(error) = cluster.restart_processes(node) {

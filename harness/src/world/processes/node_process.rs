@@ -48,12 +48,20 @@ struct Process {
     child: Option<Child>,
     /// The reasons for which the process may end.
     asked: Asked,
-    /// The ID and the exit status of the last process that has ended.
-    last: Option<(u32, ExitStatus)>,
+    /// The ID and the exit status of each process that has ended, the oldest first.
+    ended: Vec<(u32, ExitStatus)>,
     /// The offsets in the two files at which the output of the process begins.
     stdout_from: u64,
     stderr_from: u64,
     unexpected: Vec<UnexpectedExit>,
+}
+
+impl Process {
+    /// Returns the exit status of a process. The running one may have the ID of an earlier one.
+    fn status_of(&self, pid: u32) -> Option<ExitStatus> {
+        let is_running = self.child.as_ref().is_some_and(|child| child.id() == pid);
+        self.ended.iter().rfind(|(ended, _)| *ended == pid && !is_running).map(|(_, status)| *status)
+    }
 }
 
 /// The reasons for which a process may end. Several faults can hit a node at once, and it is not known which one ends
@@ -144,7 +152,7 @@ impl NodeProcess {
         match &process.child {
             Some(child) if is_stopped(child.id()) => ProcessState::Stopped,
             Some(_) => ProcessState::Running,
-            None if process.last.is_some() => ProcessState::Dead,
+            None if !process.ended.is_empty() => ProcessState::Dead,
             None => ProcessState::NotStarted,
         }
     }
@@ -173,7 +181,7 @@ impl NodeProcess {
     /// Returns how the last process has ended, if the harness has killed it or has asked it to terminate.
     pub fn asked_end(&self) -> Option<Ended> {
         let process = self.look();
-        let (pid, status) = process.last.filter(|_| process.asked.to_end || process.asked.killed)?;
+        let (pid, status) = *process.ended.last().filter(|_| process.asked.to_end || process.asked.killed)?;
         Some(Ended { node: self.node.clone(), pid, status, is_killed: process.asked.killed })
     }
 
@@ -221,7 +229,7 @@ impl NodeProcess {
     }
 
     pub fn last_status(&self) -> Option<ExitStatus> {
-        self.look().last.map(|(_, status)| status)
+        self.look().ended.last().map(|(_, status)| *status)
     }
 
     /// Returns the last lines that the process has printed: on standard error, or else on standard output, where some
@@ -246,7 +254,7 @@ impl NodeProcess {
             if let Ok(Some(status)) = child.try_wait() {
                 self.record(ProcessState::Dead);
                 process.child = None;
-                process.last = Some((pid, status));
+                process.ended.push((pid, status));
                 if !process.asked.explains(status) {
                     let last_output = self.last_output_of(&process);
                     let (node, noticed) = (self.node.clone(), Instant::now());
@@ -283,9 +291,7 @@ impl NodeProcess {
         // Most processes end quickly, so the first checks follow each other closely.
         let mut pause = Duration::from_micros(200);
         loop {
-            if let Some((last, status)) = self.look().last
-                && last == pid
-            {
+            if let Some(status) = self.look().status_of(pid) {
                 return Some(status);
             }
             if start.elapsed() >= limit {
