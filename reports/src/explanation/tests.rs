@@ -630,7 +630,7 @@ fn a_write_that_only_a_second_leader_has_is_put_down_to_the_fail_over() {
     let run = Run {
         faults: vec![fault(0, "kill", &["n1"], (100, 300)), partition(1, "n1", (150, 200))],
         down: vec![("n1", (100, 300))],
-        lanes: led(&[("n1", 0, (0, 100)), ("n3", 0, (250, 320)), ("n3", 1, (320, 999)), ("n1", 1, (310, 999))]),
+        lanes: led(&[("n1", 0, (0, 100)), ("n3", 0, (250, 310)), ("n3", 1, (310, 999)), ("n1", 1, (310, 999))]),
         history: vec![write(400, "n1", 5), read(500, "n3", Value::Null), read(600, "n1", json!(5))],
         ..Run::default()
     };
