@@ -60,6 +60,10 @@ pub struct RaftMessages {
     electors: Nodes,
     /// Whether an entry may name other voters than the founders. Many logs begin with one that names these.
     has_other_voters: bool,
+    /// Whether an answer has shown that `matched` is an index. Some nodes send a length, or the next index.
+    is_matched_an_index: bool,
+    /// Whether an acknowledgement has named its request.
+    are_answers_numbered: bool,
     /// The greatest commit index that was checked.
     committed: Index,
     findings: Vec<Finding>,
@@ -84,6 +88,11 @@ struct Counts {
     unsent_changes: u64,
     /// The acknowledgements that only an unrecorded snapshot can justify.
     unfounded: u64,
+    /// The agreements to an earlier term that only a restart can justify.
+    forgotten_terms: u64,
+    /// The answers to requests for votes, and to appends, that say neither yes nor no.
+    unread_votes: u64,
+    unread_acknowledgements: u64,
 }
 
 #[derive(Clone, Default)]
@@ -92,6 +101,10 @@ struct Peer {
     role: Option<Role>,
     /// Its vote or acknowledgement with the greatest term.
     promise: Option<Message>,
+    /// Its request with the greatest term. A refusal does not count, because it may only repeat the term of its request.
+    request: Option<Message>,
+    /// The number of its processes so far; 0 if the record does not show them.
+    starts: u64,
     /// Whether it has lost data without a mistake of its own.
     is_excused: bool,
     events: [Occurrences; EVENTS.len()],
@@ -122,10 +135,15 @@ impl RaftMessages {
             return;
         }
         let request = self.requests.answered_by(&message);
-        let role = match (message.body, request.map(|request| request.message.body)) {
+        let bodies = (message.body, request.map(|request| request.message.body));
+        self.counts.unread_votes += u64::from(matches!(bodies, (Body::Other, Some(Body::VoteRequest { .. }))));
+        self.counts.unread_acknowledgements += u64::from(matches!(bodies, (Body::Other, Some(Body::Append { .. }))));
+        let role = match bodies {
             (Body::PreVote, _) => return self.note_request(message, None),
             (_, Some(Body::PreVote)) => return,
             (Body::Other, None) => return self.peers[message.to].has_got_unknown |= message.term > 0,
+            // Neither a term nor a request says that this is an answer of Raft.
+            (Body::Vote { .. } | Body::Accepted { .. } | Body::Refused { .. }, None) if message.term == 0 => return,
             (Body::VoteRequest { last }, _) => {
                 self.add_vote_request(message, last);
                 Some(Role::Candidate)
@@ -149,6 +167,9 @@ impl RaftMessages {
         };
         self.counts.messages += 1;
         let peer = &mut self.peers[message.from];
+        if role.is_some_and(|role| role != Role::Follower) && peer.request.is_none_or(|it| it.term < message.term) {
+            peer.request = Some(message);
+        }
         // A request for a vote may be recorded after its election.
         if message.term > peer.term
             || peer.role.is_none()
@@ -179,7 +200,7 @@ impl RaftMessages {
     /// Notes that a node has a new process. If it `has_lost_data`, it need not keep what it has promised.
     pub fn note_start(&mut self, node: Node, has_lost_data: bool) {
         let peer = &mut self.peers[node];
-        (peer.role, peer.is_excused) = (None, peer.is_excused || has_lost_data);
+        (peer.role, peer.starts, peer.is_excused) = (None, peer.starts + 1, peer.is_excused || has_lost_data);
     }
 
     /// Returns the role and the term that the messages of a node have shown last.

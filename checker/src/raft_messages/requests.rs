@@ -1,6 +1,6 @@
 //! Pairs answers with their requests. What a node had promised before a request was sent, it had promised before it answered.
 
-use super::{Body, Message, Node, RaftMessages, term::Shown};
+use super::{Body, Index, Message, Node, RaftMessages, Term, term::Shown};
 use rustc_hash::FxHashMap;
 
 /// A request is forgotten after one to two times as many later ones. Its answer then promises nothing.
@@ -13,26 +13,38 @@ pub(super) struct Request {
     pub held: Option<Shown>,
     /// The receiver's vote or acknowledgement in a later term.
     pub later_promise: Option<Message>,
+    /// The receiver's own request in a later term.
+    pub later_request: Option<Message>,
     /// Whether an append with another length had the same number.
     pub has_twin: bool,
 }
 
 #[derive(Default)]
 pub(super) struct Requests {
-    /// The newer and the older requests by their sender, receiver and number; `None` if the number was used for two.
-    kept: [FxHashMap<(Node, Node, u64), Option<Request>>; 2],
+    /// The newer and the older requests by their sender, receiver and key; `None` if the key was used for two.
+    kept: [FxHashMap<(Node, Node, Key), Option<Request>>; 2],
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Key {
+    Id(u64),
+    /// The last entry of an append that was the first one of its term to bring that entry to its receiver.
+    End(Term, Index),
 }
 
 impl Requests {
     pub fn answered_by(&self, answer: &Message) -> Option<Request> {
         let is_answer =
             matches!(answer.body, Body::Vote { .. } | Body::Accepted { .. } | Body::Refused { .. } | Body::Other);
-        let key = (answer.to, answer.from, answer.id.filter(|_| is_answer)?);
-        *self.kept.iter().find_map(|kept| kept.get(&key))?
+        self.get(answer, Key::Id(answer.id.filter(|_| is_answer)?))
     }
 
-    fn add(&mut self, id: u64, new: Request) {
-        let key = (new.message.from, new.message.to, id);
+    pub fn get(&self, answer: &Message, key: Key) -> Option<Request> {
+        *self.kept.iter().find_map(|kept| kept.get(&(answer.to, answer.from, key)))?
+    }
+
+    fn add(&mut self, key: Key, new: Request) {
+        let key = (new.message.from, new.message.to, key);
         let merged = match self.kept.iter().find_map(|kept| kept.get(&key)) {
             None => Some(new),
             Some(old) => old.filter(|old| old.message.term == new.message.term).and_then(|old| {
@@ -57,8 +69,14 @@ impl Requests {
 impl RaftMessages {
     pub(super) fn note_request(&mut self, message: Message, held: Option<Shown>) {
         if let Some(id) = message.id {
-            let later_promise = self.peers[message.to].promise.filter(|promise| promise.term > message.term);
-            self.requests.add(id, Request { message, held, later_promise, has_twin: false });
+            self.note_request_as(Key::Id(id), message, held);
         }
+    }
+
+    pub(super) fn note_request_as(&mut self, key: Key, message: Message, held: Option<Shown>) {
+        let peer = &self.peers[message.to];
+        let [later_promise, later_request] =
+            [peer.promise, peer.request].map(|it| it.filter(|it| it.term > message.term));
+        self.requests.add(key, Request { message, held, later_promise, later_request, has_twin: false });
     }
 }

@@ -20,6 +20,8 @@ pub(super) struct TermRecord {
     /// The indices of the changes of members that this leader has made.
     pub changes: Vec<Index>,
     pub commit: Option<Shown>,
+    /// The greatest committed index for whose quorum the leader has needed its own copy.
+    pub counted: Option<Shown>,
     pub followers: BTreeMap<Node, Follower>,
 }
 
@@ -35,6 +37,8 @@ pub(super) struct Candidate {
 pub(super) struct Follower {
     /// The greatest index that the leader has sent it, or asked it about.
     pub sent: Option<Shown>,
+    /// The least index at which an append to it has ended.
+    pub least_end: Option<Index>,
     /// The greatest index that its answers may have acknowledged, and the greatest that they surely have.
     pub claimed: Option<Shown>,
     pub held: Option<Shown>,
@@ -56,6 +60,11 @@ impl TermRecord {
             .map(|(node, _)| *node)
             .chain(self.leader.as_ref().map(|it| it.from))
             .fold(0, |all, node| all | 1 << node)
+    }
+
+    /// Returns the greatest index that a node has surely stored in this term.
+    pub fn held_by(&self, node: Node) -> Option<Shown> {
+        self.counted.filter(|(_, commit)| commit.from == node).or_else(|| self.followers.get(&node)?.held)
     }
 
     /// Returns the least index at which the leader of this `term` may have an entry of its own.

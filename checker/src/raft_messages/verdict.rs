@@ -104,6 +104,18 @@ impl RaftMessages {
                     counts.unfounded
                 )
             }),
+            (counts.forgotten_terms > 0).then(|| {
+                format!(
+                    "{} agreements to an earlier term, which are wrong unless a restart came before the later term was stored",
+                    counts.forgotten_terms
+                )
+            }),
+            (counts.unread_votes > 0).then(|| {
+                format!("{} answers to requests for votes, because they lack `vote_granted`", counts.unread_votes)
+            }),
+            (counts.unread_acknowledgements > 0).then(|| {
+                format!("{} answers to appends, because they lack `success`", counts.unread_acknowledgements)
+            }),
             (2 * counts.entries_without_content > counts.commits.max(self.entries.len() as u64))
                 .then(|| "the contents of entries, because their `term` or `op` was not recognised".to_owned()),
             (excused != 0).then(|| format!("the promises of {}, whose data a fault has removed", self.names(excused))),

@@ -3,9 +3,12 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use whitewater_checker::raft_messages::{
-    Cluster, RaftMessages,
-    decode::{Connection, JsonReader, Protocol},
+use whitewater_checker::{
+    CheckResult,
+    raft_messages::{
+        Cluster, RaftMessages,
+        decode::{Connection, JsonReader, Protocol},
+    },
 };
 
 #[derive(Clone, Default)]
@@ -51,10 +54,28 @@ impl Record {
         self.answer(json!({"success": true}))
     }
 
-    fn broken(&self) -> Vec<String> {
+    /// Adds an acknowledgement that does not name its request.
+    fn matched(self, envelope: [i64; 3], index: i64) -> Record {
+        self.ask(envelope, json!({"success": true, "match_index": index}))
+    }
+
+    /// Returns the result if each node has had so many processes.
+    fn judged(&self, starts: usize) -> CheckResult {
         let (mut checker, mut reader) = (checker(), JsonReader::new(&BTreeMap::new()));
+        (0..3 * starts).for_each(|start| checker.note_start(start % 3, false));
         self.0.iter().for_each(|line| reader.read_line(&line.to_string(), |_| 0, &mut checker));
-        checker.judge(0).unwrap_or_default().violations.into_iter().map(|it| it.property).collect()
+        checker.judge(0).unwrap_or_default()
+    }
+
+    fn broken(&self) -> Vec<String> {
+        self.judged(1).violations.into_iter().map(|it| it.property).collect()
+    }
+
+    #[track_caller]
+    fn assert_unchecked(&self, starts: usize, words: &str) {
+        let result = self.judged(starts);
+        let unchecked = result.summary.split_once("not checked: ").map_or("", |(_, rest)| rest);
+        assert!(result.violations.is_empty() && unchecked.contains(words), "{}", result.summary);
     }
 }
 
@@ -158,4 +179,76 @@ fn a_success_needs_the_entry_before_and_the_same_term() {
 fn a_late_append_may_have_the_commit_index_of_the_leaders_next_term() {
     let again = begun().elect([1, 2, 2], (1, 1)).append([1, 2, 2], (1, 1), &[(2, "b")], 1).accepted();
     assert_eq!(again.append([1, 3, 1], (0, 0), &[(1, "a")], 2).broken(), [""; 0]);
+}
+
+/// The same as [`begun`], with acknowledgements that do not name their requests.
+fn begun_without_numbers() -> Record {
+    let elected = Record::default().stand([1, 3, 1], (0, 0)).elect([1, 2, 1], (0, 0));
+    elected.append([1, 2, 1], (0, 0), &[(1, "a")], 0).matched([2, 1, 1], 1).append([1, 2, 1], (1, 1), &[], 1)
+}
+
+#[test]
+fn an_acknowledgement_without_a_number_answers_the_append_that_brought_its_entry() {
+    assert_rule("True Acknowledgement", [2, 3], |to| {
+        begun_without_numbers().append([1, to, 1], (1, 1), &[(1, "b")], 1).matched([to, 1, 1], 2)
+    });
+    let append = |record: Record| record.append([1, 2, 1], (1, 1), &[(1, "b")], 1);
+    // An answer to the first of two appends may be recorded after the vote.
+    assert_rule("Current Term", [append(begun_without_numbers()), begun_without_numbers()], |before| {
+        append(before.elect([3, 2, 2], (2, 1))).matched([2, 1, 1], 2)
+    });
+}
+
+#[test]
+fn a_length_in_place_of_the_matched_index_accuses_no_node() {
+    let sent = Record::default().elect([1, 2, 1], (0, 0)).append([1, 2, 1], (0, 0), &[(1, "a")], 0);
+    let both = sent.append([1, 2, 1], (1, 1), &[(1, "b")], 0).matched([2, 1, 1], 2).matched([2, 1, 1], 3);
+    both.assert_unchecked(1, "`match_index` seems to have another meaning");
+}
+
+#[test]
+fn a_candidate_keeps_its_term_unless_it_restarts() {
+    let record = |success| {
+        begun().stand([2, 3, 2], (1, 1)).append([1, 2, 1], (1, 1), &[(1, "b")], 1).answer(json!({"success": success}))
+    };
+    assert_rule("Current Term", [false, true], record);
+    for starts in [0, 2] {
+        record(true).assert_unchecked(starts, "1 agreements to an earlier term");
+    }
+}
+
+#[test]
+fn a_leader_keeps_an_entry_only_if_its_commit_needed_that_copy() {
+    let sent = || Record::default().stand([1, 3, 1], (0, 0)).elect([1, 2, 1], (0, 0));
+    let committed = |followers: &[i64]| {
+        let copied = |record: Record, to: &i64| record.append([1, *to, 1], (0, 0), &[(1, "a")], 0).accepted();
+        followers.iter().fold(sent(), copied).append([1, 2, 1], (1, 1), &[], 1)
+    };
+    assert_rule("Kept Entries", [&[2, 3][..], &[2]], |followers| committed(followers).stand([1, 3, 2], (0, 0)));
+    assert_rule("Election Restriction", [(1, 1), (0, 0)], |last| committed(&[2]).elect([3, 1, 2], last));
+}
+
+#[test]
+fn an_answer_without_a_term_has_that_of_its_request() {
+    assert_rule("One Vote", [1, 2], |other| {
+        let mut record = begun().elect([1, 3, 2], (1, 1)).elect([other, 3, 2], (1, 1));
+        record.0.iter_mut().filter(|it| it["in_reply_to"].is_u64()).for_each(|it| it["term"] = Value::Null);
+        record
+    });
+}
+
+#[test]
+fn the_result_names_answers_and_lists_that_it_cannot_read() {
+    let (asked, sent) = (begun().stand([2, 3, 2], (1, 1)), begun().append([1, 2, 1], (1, 1), &[(1, "b")], 1));
+    asked.answer(json!({"vote": true})).assert_unchecked(1, "1 answers to requests for votes");
+    sent.clone().answer(json!({"ok": true})).assert_unchecked(1, "1 answers to appends");
+    let batch = sent.ask([2, 1, 1], json!({"all": [{"term": 1, "success": true, "match_index": 2}]}));
+    batch.append([1, 2, 1], (2, 1), &[], 2).assert_unchecked(1, "a list of other messages");
+    assert!(!begun().ask([2, 1, 1], json!({"all": [{"term": 1}]})).judged(1).summary.contains("not checked"));
+}
+
+#[test]
+fn a_short_log_in_a_late_request_may_show_a_term_that_went_back() {
+    let summary = &begun().stand([2, 3, 2], (0, 0)).judged(1).violations[0].summary;
+    assert!(summary.ends_with("it has lost entries, or has gone back to term 1"), "{summary}");
 }

@@ -9,7 +9,11 @@ use std::{
     io::{self, BufRead, BufReader, Read, Write},
     path::Path,
     process::{Child, Command, Stdio},
-    sync::{Mutex, mpsc},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering::Relaxed},
+        mpsc,
+    },
     thread::{self, JoinHandle},
     time::Duration,
 };
@@ -25,6 +29,9 @@ pub(super) struct Decoder {
     /// `None` after a packet was not passed on. The messages before it can still be judged.
     input: Mutex<Option<mpsc::SyncSender<String>>>,
     output: JoinHandle<()>,
+    /// The times of the last line that it has got, and of the last one that it has printed, in ns.
+    last_input: AtomicU64,
+    last_output: Arc<AtomicU64>,
 }
 
 impl Decoder {
@@ -44,6 +51,8 @@ impl Decoder {
         let (mut stdin, stdout) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
         let (input, lines) = mpsc::sync_channel::<String>(WAITING_MAX);
         thread::Builder::new().spawn(move || lines.iter().try_for_each(|line| stdin.write_all(line.as_bytes())))?;
+        let last_output = Arc::new(AtomicU64::new(monotonic_ns()));
+        let printed = Arc::clone(&last_output);
         let output = thread::Builder::new().spawn(move || {
             let (mut stdout, mut line) = (BufReader::new(stdout), Vec::new());
             while (&mut stdout).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).is_ok_and(|count| count > 0) {
@@ -52,16 +61,31 @@ impl Decoder {
                     |time| time.unwrap_or_else(monotonic_ns),
                     &mut lock(&checker),
                 );
+                printed.store(monotonic_ns(), Relaxed);
                 line.clear();
             }
         })?;
-        Ok(Decoder { child: Mutex::new(child), input: Mutex::new(Some(input)), output })
+        Ok(Decoder {
+            child: Mutex::new(child),
+            input: Mutex::new(Some(input)),
+            output,
+            last_input: 0.into(),
+            last_output,
+        })
     }
 
     pub fn send(&self, [src, dest]: [&str; 2], is_opener: bool, Segment { connection, bytes, .. }: &Segment) {
         let data = BASE64_STANDARD.encode(bytes);
-        let line = json!({"t": monotonic_ns(), "src": src, "dest": dest, "connection": connection, "opener": is_opener, "data": data});
+        let time = monotonic_ns();
+        self.last_input.store(time, Relaxed);
+        let line =
+            json!({"t": time, "src": src, "dest": dest, "connection": connection, "opener": is_opener, "data": data});
         lock(&self.input).take_if(|input| input.try_send(format!("{line}\n")).is_err());
+    }
+
+    /// Returns for how long the traffic has gone on after the last printed message.
+    pub fn silence(&self) -> Duration {
+        Duration::from_nanos(self.last_input.load(Relaxed).saturating_sub(self.last_output.load(Relaxed)))
     }
 
     pub async fn finish(&self) -> Result<(), String> {

@@ -24,9 +24,13 @@ use std::{
     io,
     process::Command,
     sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
 };
 use streams::{Segment, Streams};
 use tokio::sync::Notify;
+
+/// A decoder may print nothing for a moment, because a message is incomplete, or is none of Raft.
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 type Shared = Arc<Mutex<RaftMessages>>;
 
@@ -135,6 +139,11 @@ impl Monitor {
     /// Returns how often a node has sent each kind of rare message.
     pub fn events(&self, node: &str) -> impl Iterator<Item = (&'static str, Occurrences)> + use<> {
         self.checker().events(self.position(node))
+    }
+
+    /// Returns whether the user's decoder has printed nothing for the last part of the traffic.
+    pub fn has_silent_decoder(&self) -> bool {
+        self.decoder.as_ref().is_some_and(|decoder| decoder.silence() > SILENCE_MAX)
     }
 
     /// Waits until all messages are decoded.

@@ -30,5 +30,8 @@ pub(super) async fn judge(cluster: &Cluster, clock: Clock, remarks: &mut Vec<Str
         Some(reason) if result.verdict == Verdict::Valid => return Some(CheckResult::unfit(reason)),
         _ => remarks.extend(checker.unchecked().iter().map(|phrase| format!("{NAME} did not check {phrase}"))),
     }
+    if monitor.has_silent_decoder() {
+        remarks.push(format!("{NAME} did not check the last traffic, because the decoder printed nothing for it"));
+    }
     Some(result)
 }

@@ -3,18 +3,22 @@
 use super::{CURRENT_TERM, KEPT_ENTRIES, TRUE_ACKNOWLEDGEMENT};
 use crate::raft_messages::{
     Body, Index, Message, Node, Position, RaftMessages, Term,
-    requests::Request,
+    requests::{Key, Request},
     term::{TermRecord, raise},
 };
+
+/// Returns how a message has shown that its sender has an entry. It completes "n1 had … entry 3".
+pub(super) fn deed(promise: Message) -> &'static str {
+    if matches!(promise.body, Body::Append { .. }) { "counted itself to commit" } else { "acknowledged" }
+}
 
 impl RaftMessages {
     pub(in crate::raft_messages) fn add_acknowledgement(&mut self, answer: Message, request: Option<Request>) {
         let term = request.map_or(answer.term, |request| request.message.term);
-        let Some((sent, longest)) = self.terms.get(&term).and_then(|record| record.followers.get(&answer.from)?.sent)
-        else {
-            return;
-        };
+        let follower = self.terms.get(&term).and_then(|record| record.followers.get(&answer.from));
+        let Some(((sent, longest), least_end)) = follower.and_then(|it| it.sent.zip(it.least_end)) else { return };
         self.counts.acknowledgements += 1;
+        self.are_answers_numbered |= answer.id.is_some() && answer.body != Body::Other;
         // Many followers accept a heartbeat or a part of a snapshot without a look at their log.
         let (asked, compared) = match request.filter(|request| !request.has_twin).map(|request| request.message.body) {
             Some(Body::Append { prev, count, .. }) => {
@@ -24,6 +28,7 @@ impl RaftMessages {
             _ => (None, None),
         };
         let mut stated = if let Body::Accepted { matched } = answer.body { matched } else { None };
+        self.is_matched_an_index |= stated.is_some_and(|matched| matched <= least_end);
         // A follower may answer with its own commit index. A leader that knows its request need not use the number.
         if let Some(matched) = stated
             .take_if(|matched| *matched > sent && !self.may_be_committed(*matched))
@@ -33,17 +38,21 @@ impl RaftMessages {
             let summary = format!(
                 "{follower} acknowledged entry {matched} in term {term}, but {leader} had sent it nothing beyond entry {sent}"
             );
-            match self.counts.acknowledgements {
-                1 => self.note_gap(format!("`match_index` seems to have another meaning: at once, {summary}")),
-                _ => self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [longest, answer]),
+            match self.counts.acknowledgements == 1 || matched == sent + 1 && !self.is_matched_an_index {
+                true => self.note_gap(format!("`match_index` seems to have another meaning: {summary}")),
+                false => self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [longest, answer]),
             }
         }
         let is_promise = answer.body != Body::Other;
         let held = if answer.id.is_some() { compared.map(|end| end.min(stated.unwrap_or(end))) } else { stated };
-        if let Some(request) = request.filter(|_| !self.peers[answer.from].is_excused) {
+        // An answer without a number follows the append that first brought its entry, unless it has a commit index.
+        let brought = held.filter(|_| answer.id.is_none() && self.is_matched_an_index);
+        let brought = brought.and_then(|held| self.requests.get(&answer, Key::End(term, held)));
+        let request = request.or(brought.filter(|_| held.is_some_and(|held| !self.may_be_committed(held))));
+        if let Some(request) = request.or(brought).filter(|_| !self.peers[answer.from].is_excused) {
             if answer.term > term && request.later_promise.is_some() {
                 return;
-            } else if is_promise && answer.term <= term && held.is_some() && held == compared {
+            } else if is_promise && answer.term <= term && held.is_some() && (held == compared || brought.is_some()) {
                 self.check_comparison(request.message, answer);
             }
         }
@@ -113,11 +122,8 @@ impl RaftMessages {
             }
             _ => return,
         };
-        self.accuse(
-            KEPT_ENTRIES,
-            format!("{} had acknowledged entry {held}, but {lack}", self.name(node)),
-            [promise, asked, answer],
-        );
+        let summary = format!("{} had {} entry {held}, but {lack}", self.name(node), deed(promise));
+        self.accuse(KEPT_ENTRIES, summary, [promise, asked, answer]);
     }
 
     pub(super) fn note_promise(&mut self, promise: Message, request: Option<Request>) {
@@ -125,21 +131,22 @@ impl RaftMessages {
         if peer.promise.as_ref().is_none_or(|known| known.term < promise.term) {
             peer.promise = Some(promise);
         }
-        if let Some(Request { message: asked, later_promise: Some(later), .. }) = request.filter(|_| !peer.is_excused) {
-            let summary = format!(
-                "{} was in term {}, and then agreed to a request of term {}",
-                self.name(promise.from),
-                later.term,
-                asked.term
-            );
-            self.accuse(CURRENT_TERM, summary, [later, asked, promise]);
-        }
+        let Some(request) = request.filter(|_| !peer.is_excused) else { return };
+        // A node may send a request before it has stored the term, and lose that in a restart.
+        let keeps_term = self.cluster.is_cautious || peer.starts == 1;
+        let Some(later) = request.later_promise.or(request.later_request.filter(|_| keeps_term)) else {
+            self.counts.forgotten_terms += u64::from(request.later_request.is_some());
+            return;
+        };
+        let (node, asked) = (self.name(promise.from), request.message);
+        let summary = format!("{node} was in term {}, and then agreed to a request of term {}", later.term, asked.term);
+        self.accuse(CURRENT_TERM, summary, [later, asked, promise]);
     }
 
-    /// Returns the last committed entry that a node has acknowledged before a term. No leader may remove it.
+    /// Returns the last committed entry that a node has stored before a term. No leader may remove it.
     pub(super) fn committed_at(&self, node: Node, term: Term) -> Option<(Position, Message)> {
         let each = self.terms.range(..term).filter_map(|(_, record)| {
-            let (held, promise) = record.followers.get(&node)?.held?;
+            let (held, promise) = record.held_by(node)?;
             Some((record.at_least(held.min(record.commit?.0)), promise))
         });
         each.max_by_key(|(position, _)| position.index)

@@ -112,6 +112,10 @@ impl RaftMessages {
             let is_last = index >= record.first_own(term) && record.changes.last().is_none_or(|last| *last <= index);
             let is_single = voters.is_some_and(|voters| voters.old == 0) && self.may_have_changed();
             self.counts.unsent_changes += u64::from(is_last && is_single && !self.is_quorum(voters, agreed));
+            let is_needed = self.is_quorum(voters, agreed) && !self.is_quorum(voters, agreed & !(1 << message.from));
+            if is_needed && record.at_least(index).term == term && !self.may_have_changed() {
+                self.term(term).counted = Some((index, message));
+            }
             return;
         }
         let deed = format!("{} committed entry {index} in term {term}", self.name(message.from));

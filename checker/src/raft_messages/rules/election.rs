@@ -1,6 +1,6 @@
 //! Votes and leaders.
 
-use super::{ELECTION_QUORUM, KEPT_ENTRIES, ONE_LEADER, ONE_VOTE, RESTRICTION};
+use super::{ELECTION_QUORUM, KEPT_ENTRIES, ONE_LEADER, ONE_VOTE, RESTRICTION, acknowledgement::deed};
 use crate::raft_messages::{
     Body, Message, Node, Numbering, Position, RaftMessages, requests::Request, term::Candidate,
 };
@@ -23,12 +23,14 @@ impl RaftMessages {
         }
         let last = self.renumbered(last);
         if let Some((held, promise)) = self.held_before(from, term).filter(|(held, _)| last.index < held.index) {
-            let (node, held, last) = (self.name(from), held.index, last.index);
-            self.accuse(
-                KEPT_ENTRIES,
-                format!("{node} had acknowledged entry {held}, but its log then ended at entry {last}"),
-                [promise, message],
+            let (node, deed, earlier) = (self.name(from), deed(promise), promise.term);
+            // The request may be older than the promise, and have waited for its connection.
+            let summary = format!(
+                "{node} {deed} entry {} in term {earlier}, but stood for term {term} with a log that ended at entry {}: \
+                 it has lost entries, or has gone back to term {earlier}",
+                held.index, last.index
             );
+            self.accuse(KEPT_ENTRIES, summary, [promise, message]);
         }
     }
 
@@ -59,9 +61,10 @@ impl RaftMessages {
         if let Some((last, (held, promise))) = last.map(|last| self.renumbered(last)).zip(self.held_before(from, term))
             && last < held
         {
-            let (voter, candidate) = (self.name(from), self.name(to));
-            let summary =
-                format!("{voter} had acknowledged {held}, and voted for {candidate}, whose log ends at {last}");
+            let (voter, candidate, deed, earlier) = (self.name(from), self.name(to), deed(promise), promise.term);
+            let summary = format!(
+                "{voter} {deed} {held} in term {earlier}, but voted in term {term} for {candidate}, whose log ends at {last}"
+            );
             self.accuse(RESTRICTION, summary, [promise, request.map_or(asked, |it| it.message), vote]);
         }
     }

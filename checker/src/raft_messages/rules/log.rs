@@ -3,6 +3,7 @@
 use super::{APPEND_ONLY, COMPLETENESS, MATCHING};
 use crate::raft_messages::{
     Body, Change, Entry, Index, Message, Position, RaftMessages, Term, Voters,
+    requests::Key,
     term::{Follower, TermRecord, raise},
 };
 use std::sync::Arc;
@@ -46,9 +47,14 @@ impl RaftMessages {
             self.term(term).followers.insert(to, Follower { inherited, ..Follower::default() });
         }
         let follower = self.term(term).followers.entry(to).or_default();
+        let has_new = !entries.is_empty() && follower.sent.is_none_or(|(sent, _)| sent < end);
         raise(&mut follower.sent, end, message);
+        follower.least_end = Some(follower.least_end.map_or(end, |least| least.min(end)));
         let held = follower.held.into_iter().chain(follower.inherited).max_by_key(|(index, _)| *index);
         self.note_request(message, held.filter(|_| is_leader));
+        if has_new && !self.are_answers_numbered {
+            self.note_request_as(Key::End(term, end), message, None);
+        }
         // A thread of a deposed leader may still send, and read a log that the next leader has changed. That may be itself.
         let is_part =
             |later: &TermRecord| later.followers.contains_key(&from) || later.leader.is_some_and(|it| it.from == from);

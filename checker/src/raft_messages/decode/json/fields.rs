@@ -35,7 +35,7 @@ fields! {
     PrevIndex "prev_log_index" "prevlogidx previndex",
     PrevTerm "prev_log_term" "prevterm",
     Entries "entries" "",
-    Commit "leader_commit" "leadercommitindex commitindex commit",
+    Commit "leader_commit" "leadercommitindex leadercommitidx commitindex commitidx commit",
     Success "success" "",
     Matched "match_index" "",
     Error "error" "err reason",

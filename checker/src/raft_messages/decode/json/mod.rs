@@ -79,7 +79,8 @@ impl JsonReader {
             .or_else(|| fields.has(Entries).then(|| start(fields, PrevTerm, PrevIndex)).flatten());
         let kinds = [prev.is_some() && fields.has(Entries), fields.has(Granted), fields.has(Success)];
         let body = match (fields.truth(Granted), fields.truth(Success), prev) {
-            _ if term.is_none() => Body::Other,
+            // The request of an answer has its term.
+            _ if term.is_none() && !is_answer => Body::Other,
             _ if kinds.iter().filter(|is_kind| **is_kind).count() > 1 => {
                 checker.confusion.get_or_insert("a message has the fields of several types".to_owned());
                 return;
@@ -110,6 +111,9 @@ impl JsonReader {
             }
             _ => Body::Other,
         };
+        if body == Body::Other && self.has_messages(fields) {
+            checker.note_gap("a message has a list of other messages, which is not unpacked".to_owned());
+        }
         let is_request =
             matches!(body, Body::PreVote | Body::VoteRequest { .. } | Body::Append { .. } | Body::Snapshot { .. });
         if self.learns_nodes && is_request {
@@ -119,6 +123,19 @@ impl JsonReader {
         if fields.text(Type) != Some("error") {
             checker.add(Message { time, from, to, term: term.unwrap_or(0), id, body }, &entries);
         }
+    }
+
+    /// Returns whether an unknown field, or the content, is a list with a message of Raft.
+    fn has_messages(&mut self, fields: &Fields<'_>) -> bool {
+        use Field::*;
+        let values = fields.others.iter().map(|(_, value)| *value).chain(fields.raw(Content));
+        let lists = values.filter(|value| value.starts_with('[') && value.contains('{'));
+        let mut items = lists.flat_map(|list| serde_json::from_str::<Vec<&RawValue>>(list).unwrap_or_default());
+        items.any(|item| {
+            let is_raft =
+                |it: Fields<'_>| it.has(Term) && [Granted, Success, LastIndex, PrevIndex].iter().any(|f| it.has(*f));
+            self.names.read(item.get(), true).is_ok_and(is_raft)
+        })
     }
 
     fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> Entry {
