@@ -78,18 +78,28 @@ impl Conflict<'_, CasRegister> {
             };
             readers().any(|(later, other)| later.call > reader.ret && is_newer(other))
         };
+        let is_replaced = |reader: &Entry<_>, seen| {
+            written(seen).is_some_and(|(_, replaced)| {
+                let mut others = writes.iter().filter(|(value, _)| **value != seen).filter_map(|(_, write)| *write);
+                others.any(|(call, ret)| replaced <= call && ret < reader.call)
+            })
+        };
         let again: Vec<_> = readers().filter(|(it, value)| *value == old && it.call >= wrong.call).collect();
         if again.iter().any(|(reader, _)| is_stale(reader, old)) {
-            return Some(WrongAnswer::Stale);
+            // An update that has come back may still be missing in the end.
+            let last = all.iter().rfind(|it| it.required).and_then(|it| Some((it, model.needs(&it.op)?)));
+            return last.is_none_or(|(last, seen)| !is_replaced(last, seen)).then_some(WrongAnswer::Stale);
         }
-        let is_built_on = again.iter().any(|(reader, _)| model.makes(&reader.op).is_some());
-        let is_last = all[at..].iter().all(|entry| model.needs(&entry.op) == Some(old));
         // After two concurrent writes, either of two different answers may be the wrong one.
-        let is_replaced = written(old).is_some_and(|(_, replaced)| {
-            let mut others = writes.iter().filter(|(value, _)| **value != old).filter_map(|(_, write)| *write);
-            others.any(|(call, ret)| replaced <= call && ret < wrong.call)
-        });
-        let stays = is_replaced && (again.len() > 2 || is_last);
+        let follows = |entry: &Entry<_>| {
+            let is_later = model.needs(&entry.op) == Some(old) || written(old).is_none_or(|(_, ret)| ret <= entry.call);
+            let has_happened = |made| entry.required || readers().any(|(_, seen)| seen == made);
+            let is_other = entry.call != wrong.call && entry.call < wrong.ret;
+            is_other && is_later && model.makes(&entry.op).is_some_and(|made| made != old && has_happened(made))
+        };
+        let is_built_on = again.iter().any(|(reader, _)| model.makes(&reader.op).is_some()) && all.iter().any(follows);
+        let is_last = all[at..].iter().all(|entry| model.needs(&entry.op) == Some(old));
+        let stays = is_replaced(wrong, old) && (again.len() > 2 || is_last);
         (is_built_on || stays && !readers().any(|(reader, value)| is_stale(reader, value))).then_some(WrongAnswer::Lost)
     }
 }

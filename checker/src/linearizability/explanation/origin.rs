@@ -283,7 +283,7 @@ fn likely(attempts: &[Described]) -> &'static str {
         })
     };
     if attempts.iter().all(is_mismatch) {
-        "the client tried again after a first attempt that had succeeded"
+        "the request was executed twice, or by replicas whose data differ"
     } else if attempts.iter().any(may_be_timeout) {
         "the client reports `fail` for a timeout"
     } else {

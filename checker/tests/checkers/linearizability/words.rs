@@ -95,7 +95,7 @@ fn value_of_a_failed_compare_and_set_is_an_aborted_read() {
     assert_eq!(
         told.summary,
         "process 1 read 7 from the register at event 3 although process 0 was told at event 1 that its cas 5 → 7 had failed \
-         (mismatch): an aborted read, likely because the client tried again after a first attempt that had succeeded"
+         (mismatch): an aborted read, likely because the request was executed twice, or by replicas whose data differ"
     );
     assert_eq!(context(&told), [("cas 5 → 7 met 6", "fail")]);
     // The compare-and-set found a value that only itself would have written.
@@ -103,7 +103,7 @@ fn value_of_a_failed_compare_and_set_is_an_aborted_read() {
     assert_eq!(
         told.summary,
         "process 0's compare-and-set of the register from 5 met 7 at event 3 although no other operation tried to write 7: \
-         likely the client tried again after a first attempt that had succeeded"
+         likely the request was executed twice, or by replicas whose data differ"
     );
 }
 
@@ -364,6 +364,7 @@ fn later_operations_show_the_class_of_a_wrong_answer() {
         (CasRegister, "write 1; read null; read null; read null; write 2; read 2", "lost"),
         (CasRegister, "write 1; write 2; cas [1,3]; write 4", "lost"),
         (CasRegister, "write 1; write 2; read 1; write 3; read 3", ""),
+        (CasRegister, "write 1; read null; read 1; read null; read null", ""),
         (CasRegister, "write 1; read 7", "invented"),
         (Set, "add 1; add 2; read [1]; read [1,2]", "stale"),
         (Set, "add 1; add 2; read [1]; add 3; read [1,3]", "lost"),
@@ -392,6 +393,8 @@ fn a_value_that_stays_after_concurrent_writes_shows_no_loss() {
     let mut operations = vec![operation(0, "write", json!(1), 0, 2), operation(1, "write", json!(2), 1, 3)];
     let reads = (2..).zip([1, 2, 2, 2]).map(|(n, value)| operation(n, "read", json!(value), 2 * n, 2 * n + 1));
     operations.extend(reads);
+    assert_eq!(WrongAnswer::marked_in(&violation(ObjectKind::CasRegister, Value::Null, &operations)), None);
+    operations.push(operation(6, "cas", json!([2, 3]), 12, 13));
     assert_eq!(WrongAnswer::marked_in(&violation(ObjectKind::CasRegister, Value::Null, &operations)), None);
 }
 
