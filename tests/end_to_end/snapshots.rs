@@ -63,7 +63,8 @@ fn a_node_that_was_away_gets_a_snapshot_and_all_start_from_theirs() {
         "the session is in the snapshot: it is not done twice"
     );
     for node in &nodes {
-        assert!(node.number("snapshot") > had, "{}", node.name);
+        // A majority has answered, but this node may still be starting.
+        eventually("the node has started from a snapshot", || (node.number("snapshot") > had).then_some(()));
         eventually("only the newest snapshot is kept", || {
             let files = std::fs::read_dir(node.data()).unwrap().map(|entry| entry.unwrap().file_name());
             let count = files.filter(|name| name.to_string_lossy().starts_with("snapshot-")).count();
