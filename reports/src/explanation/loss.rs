@@ -34,6 +34,15 @@ pub fn explain<'a>(records: &Records<'a>, missing: &Missing<'a>) -> Blame<'a> {
     blame.unwrap_or_else(|| Blame { answer: answers[0].clone(), sign: None })
 }
 
+/// Returns the words before `a fault`, for the answer at this time to a request that has met the fault.
+fn beside(fault: &Fault, time: u64) -> &'static str {
+    if fault.healed.is_some_and(|healed| healed < time) {
+        "in a request that had begun before the end of"
+    } else {
+        "under"
+    }
+}
+
 impl<'a> Case<'a, '_> {
     /// Returns the period in which the write went missing.
     fn period(&self) -> (u64, u64) {
@@ -176,7 +185,7 @@ impl<'a> Case<'a, '_> {
             let fault = faults.max_by_key(|fault| fault.started)?;
             let is_readers = reader.is_some_and(|it| records.isolates(fault, it) && !records.isolates(fault, keeper));
             let answer = self.missing.missed.as_ref().filter(|_| self.is_back() || is_readers).unwrap_or(known);
-            let then = format!(", under a fault that {}", deed(records, fault, answer.node));
+            let then = format!(", {} a fault that {}", beside(fault, known.end), deed(records, fault, answer.node));
             Some(self.blame(answer, [&then, ""], Some(fault)))
         });
         at_write.or_else(|| {
@@ -206,7 +215,7 @@ impl<'a> Case<'a, '_> {
         let answer = missed.as_ref().unwrap_or(known);
         let led = leader.map(|leader| format!(", while {leader} led")).unwrap_or_default();
         if let Some(fault) = at_write.find(|fault| isolates(fault)) {
-            let then = format!("{led}, under a fault that {}", deed(records, fault, leader));
+            let then = format!("{led}, {} a fault that {}", beside(fault, known.end), deed(records, fault, leader));
             return Some(self.blame(answer, [&then, ""], Some(fault)));
         }
         let faults: Vec<&Fault> = records.in_force(self.period()).collect();

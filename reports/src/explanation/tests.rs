@@ -245,6 +245,15 @@ fn a_write_that_was_lost_is_the_mistake_of_the_node_that_acknowledged_it_without
 }
 
 #[test]
+fn a_write_that_outlasted_a_fault_was_not_acknowledged_under_it() {
+    let history = vec![write(10, "n1", 3), write(200, "n1", 5), read(400, "n2", json!(3))];
+    let run = Run { faults: vec![partition(0, "n1", (100, 201))], history, ..Run::default() };
+    let explained = run.explain("Linearizability", &[10, 200, 400]);
+    let text = told(&explained).2;
+    assert!(text.contains("at 0.202 s, in a request that had begun before the end of a fault that cut n1"), "{text}");
+}
+
+#[test]
 fn a_new_leader_answered_before_it_had_its_data_while_a_slower_node_still_started() {
     let mut run = Run {
         faults: vec![fault(0, "kill", &NODES, (100, 900))],
