@@ -5,6 +5,7 @@ mod directory;
 mod history;
 mod named;
 mod states;
+mod subject;
 
 pub use certainty::Certainty;
 pub(crate) use directory::empty_folder;
@@ -12,6 +13,7 @@ pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};
 pub use states::StateChange;
+pub use subject::Subject;
 pub use whitewater_checker::reader::*;
 
 use std::path::{Path, PathBuf};
@@ -68,6 +70,10 @@ impl RunDir {
     /// Returns the path of the [`Certainty`]. Only a deterministic finding of a search has it.
     pub fn certainty(&self) -> PathBuf {
         self.0.join("certainty.json")
+    }
+    /// Returns the path of the [`Subject`]. Only a finding of a search has it.
+    pub fn subject(&self) -> PathBuf {
+        self.0.join("subject.json")
     }
     /// Returns the path of the events of the nodes. Only the trials of a search have it.
     pub fn events(&self) -> PathBuf {

@@ -43,6 +43,19 @@ fn printed_and_decoded_messages_show_two_leaders() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_verdict_names_a_decoder_that_stops_printing() {
+    let talking = SERVER.replace(
+        "time.sleep(999)",
+        "while True: time.sleep(0.5); socket.create_connection((other, 7001)).sendall(b'{}')",
+    );
+    let first_only = "import base64, json, sys\nprint(base64.b64decode(json.loads(input())['data']).decode(), flush=True)\nsys.stdin.read()";
+    let system = two_leaders("messages = ['python3', 'decoder.py']\nnames.term = 'epoch'");
+    let system = system.file("server.py", &talking).file("decoder.py", first_only);
+    assert_says(&system, "--nodes 2 --nemesis none", 0, &["printed nothing"]);
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn the_messages_of_our_node_show_a_wrong_quorum() {
     let (system, test) = (
@@ -65,4 +78,19 @@ fn a_raft_for_maelstrom_is_checked_without_a_setting() {
     assert!(system.test(options, 0).contains("messages keep the rules of Raft"));
     let hasty = system.replace("raft.py", "it >= index", "it >= index - 1");
     assert!(hasty.test(options, 1).contains("could count only"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn each_finding_of_one_run_is_explained_by_its_own_violation() {
+    let system = two_leaders("messages = 'printed'\nnames.term = 'epoch'\n[logs]\nviolations = ['ERROR *']")
+        .file("server.py", &format!("print('ERROR boom'){SERVER}"));
+    system.run("search --system system.toml --deterministic --nodes 2 --nemesis partition --fail-fast --seed 1", 1);
+    let findings = super::search::state(system.folder())["findings"].as_array().expect("a list").clone();
+    assert!(findings.len() > 1, "{findings:?}");
+    for finding in findings {
+        let explain = format!("explain runs/search/findings/{}/run --format json", finding["number"]);
+        let summary = finding["cases"][0]["summary"].to_string();
+        assert!(system.run(&explain, 0).contains(&format!("\"summary\":{summary}")), "{finding}");
+    }
 }

@@ -12,12 +12,12 @@ use crate::{
 
 /// The number of trials that have to show the violation.
 const RUNS: u32 = 4;
-/// The length of a period that is not halved any more, in ns.
-const PERIOD_NS: u64 = 20_000_000;
 
 pub(super) struct Halving {
     test: Test,
     round: Round,
+    /// The time by which the violation had happened, in ns.
+    end: u64,
     found: Certainty,
     /// The trials from the present time that have shown the violation.
     shown: u32,
@@ -25,9 +25,11 @@ pub(super) struct Halving {
 }
 
 impl Halving {
-    pub fn new(kind: String, (test, round): (Test, Round)) -> Halving {
+    /// `time` is that of the violation, if it is known.
+    pub fn new(kind: String, time: Option<u64>, (test, round): (Test, Round)) -> Halving {
         Halving {
             test,
+            end: (round.length.as_nanos() as u64).min(time.unwrap_or(u64::MAX)),
             round,
             found: Certainty { kind, runs: RUNS, ..Certainty::default() },
             shown: 0,
@@ -38,8 +40,12 @@ impl Halving {
     /// Returns the time from which the next trial goes on, unless the result is known.
     fn time(&self) -> Option<u64> {
         let Some(open) = self.found.open else { return self.found.certain.is_none().then_some(0) };
-        let certain = self.found.certain.unwrap_or(self.round.length.as_nanos() as u64);
-        (certain - open > PERIOD_NS).then(|| open.midpoint(certain))
+        let certain = self.found.certain.unwrap_or(self.end);
+        if certain - open > Certainty::PERIOD_NS {
+            return Some(open.midpoint(certain));
+        }
+        // The moment may lie just before the violation.
+        (self.found.certain.is_none() && open < self.end).then_some(self.end)
     }
 
     fn note(&mut self, has_shown: bool) {
@@ -93,9 +99,9 @@ mod tests {
     use std::time::Duration;
 
     /// Before the moment, every second trial shows the violation.
-    fn measured(moment: u64) -> (Option<u64>, Option<u64>) {
+    fn measured(moment: u64, violation: Option<u64>) -> (Option<u64>, Option<u64>) {
         let round = Round { faults: Vec::new(), length: Duration::from_secs(8) };
-        let (mut halving, mut is_lucky) = (Halving::new(String::new(), (Test::example(), round)), false);
+        let (mut halving, mut is_lucky) = (Halving::new(String::new(), violation, (Test::example(), round)), false);
         while let Some(time) = halving.time() {
             is_lucky = !is_lucky;
             halving.note(time >= moment || is_lucky);
@@ -105,8 +111,13 @@ mod tests {
 
     #[test]
     fn the_moment_lies_between_the_two_times() {
-        assert_eq!(measured(2_510_000_000), (Some(2_500_000_000), Some(2_515_625_000)));
-        assert_eq!(measured(0), (None, Some(0)));
-        assert_eq!(measured(u64::MAX).1, None);
+        assert_eq!(measured(2_510_000_000, None), (Some(2_500_000_000), Some(2_515_625_000)));
+        assert_eq!(measured(0, None), (None, Some(0)));
+        assert_eq!(measured(u64::MAX, None).1, None);
+    }
+
+    #[test]
+    fn the_moment_is_not_after_the_violation() {
+        assert_eq!(measured(1_999_000_000, Some(2_000_000_000)), (Some(1_984_375_000), Some(2_000_000_000)));
     }
 }

@@ -11,6 +11,7 @@ use crate::{
     exit::Failure,
     nemesis::Round,
     series::Proposal,
+    store::{RunDir, Subject, replace_json},
     test::Test,
 };
 use std::{
@@ -68,7 +69,7 @@ impl Search<'_> {
                 ),
             };
             self.say(&line);
-            saved::keep_run(run, &self.folder_of(number, position))?;
+            self.keep_run(run, number, position)?;
             self.save_first_test(number, position)?;
             self.join(number)?;
         }
@@ -77,6 +78,15 @@ impl Search<'_> {
 
     fn folder_of(&mut self, number: u32, position: usize) -> PathBuf {
         self.state.finding(number).folder(&self.folder, position)
+    }
+
+    /// Makes a run that of a case.
+    fn keep_run(&mut self, run: &Path, number: u32, position: usize) -> Result<(), Failure> {
+        let folder = self.folder_of(number, position);
+        saved::keep_run(run, &folder)?;
+        let Observed { symptom, summary, .. } = &self.state.finding(number).cases[position].observed;
+        let subject = Subject { checker: symptom.checker.clone(), summary: summary.clone() };
+        replace_json(&RunDir::new(folder.join(saved::RUN)).subject(), &subject).map_err(Failure::trouble)
     }
 
     /// Saves the test of a case, and lets it be shrunk if it is the first one of its finding. In a real trial, the
@@ -176,7 +186,7 @@ impl Search<'_> {
         self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
         if is_replay && first.symptom.is_safety() && shrinking.test.is_cued() && reduction.replays.shown > 0 {
             let folder = self.folder_of(number, 0);
-            self.halvings.insert(number, Halving::new(first.identity.to_string(), self.recorded(&folder)?));
+            self.halvings.insert(number, Halving::new(first.identity.to_string(), first.time, self.recorded(&folder)?));
         }
         self.shrinking.insert(number, shrinking);
         self.join(number)?;
@@ -197,7 +207,7 @@ impl Search<'_> {
                 None => finding.cases.push(earlier),
             }
         }
-        saved::keep_run(run, &self.folder_of(number, 0))
+        self.keep_run(run, number, 0)
     }
 
     /// Joins the findings that this one explains, or that explain it.

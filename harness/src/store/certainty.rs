@@ -13,3 +13,8 @@ pub struct Certainty {
     /// The latest time before that from which a run has not.
     pub open: Option<u64>,
 }
+
+impl Certainty {
+    /// The length of a period between the two times that is not halved any more.
+    pub const PERIOD_NS: u64 = 20_000_000;
+}

@@ -44,7 +44,7 @@ use harness::{
         checker::{Violation, Witness},
         exit::Exit,
         history::Operation,
-        store::{Certainty, RunDir, read_json},
+        store::{Certainty, RunDir, Subject, read_json},
         test::Test,
     },
 };
@@ -58,7 +58,7 @@ const AVAILABILITY: &str = "Availability";
 /// The subject of an explanation.
 #[derive(Clone, Debug)]
 pub enum Question {
-    /// The first violation, or what the run shows if there is none.
+    /// The violation for which a search has kept the run, or the first one, or what the run shows if there is none.
     Run,
     /// The first violation of the object with this key.
     Key(String),
@@ -154,7 +154,12 @@ impl Explanation {
 /// Returns the violation that the question is about, with the name of its checker.
 fn chosen<'a>(run: &'a Run, question: &Question) -> Result<Option<(&'a str, &'a Violation)>, String> {
     let violations = run.violations();
-    let Question::Key(wanted) = question else { return Ok(violations.first().copied()) };
+    let Question::Key(wanted) = question else {
+        let subject = read_json::<Subject>(&run.dir.subject()).ok();
+        let kept = subject
+            .and_then(|it| violations.iter().find(|(name, one)| *name == it.checker && one.summary == it.summary));
+        return Ok(kept.or(violations.first()).copied());
+    };
     let keys = |violation: &'a Violation| match &violation.witness {
         Witness::Operations { key, .. } => key.split(", ").collect(),
         _ => Vec::new(),
@@ -220,8 +225,13 @@ fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Op
         let begun = run.faults.iter().filter(|fault| is_between(fault.started)).map(|fault| fault.summary.as_str());
         let begun = Some(Vec::from_iter(begun).join(", ")).filter(|faults| !faults.is_empty());
         format!(
-            "; one from {} did not{}",
+            "; one from {} did not{}{}",
             at(open),
+            if certain.saturating_sub(open) > Certainty::PERIOD_NS {
+                ". The search ended before it had narrowed this down"
+            } else {
+                ""
+            },
             begun.map(|it| format!(". Begun between: {it}")).unwrap_or_default()
         )
     });
