@@ -82,8 +82,8 @@ impl<'a> Fields<'a> {
     }
 
     pub fn number(&self, field: Field) -> Option<i64> {
-        let text = self.text(field)?;
-        text.strip_suffix(".0").unwrap_or(text).parse().ok().filter(|number| (-1..NUMBER_MAX).contains(number))
+        let unusual = || self.text(field).and_then(|text| text.strip_suffix(".0").unwrap_or(text).parse().ok());
+        self.raw(field)?.parse().ok().or_else(unusual).filter(|number| (-1..NUMBER_MAX).contains(number))
     }
 
     pub fn truth(&self, field: Field) -> Option<bool> {

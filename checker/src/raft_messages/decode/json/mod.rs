@@ -20,12 +20,16 @@ pub struct JsonReader {
     pub learns_nodes: bool,
     /// The type and the unknown fields of the first request for a vote.
     first_request: Option<BTreeSet<(String, String)>>,
+    /// The last list of entries that was read, and its text. A leader sends the same one to each follower.
+    entries: Vec<Entry>,
+    entries_text: String,
 }
 
 impl JsonReader {
     /// `renamed` has further names for some of [`FIELDS`].
     pub fn new(renamed: &BTreeMap<String, Vec<String>>) -> JsonReader {
-        JsonReader { names: Names::new(renamed), learns_nodes: false, first_request: None }
+        let (first_request, entries, entries_text) = Default::default();
+        JsonReader { names: Names::new(renamed), learns_nodes: false, first_request, entries, entries_text }
     }
 
     /// Takes the body of any message between two nodes.
@@ -74,7 +78,7 @@ impl JsonReader {
         checker.peers[from].has_sent = true;
         let position = |term, index| Some(Position { term: fields.number(term)?, index: fields.number(index)? });
         let (term, is_answer) = (fields.number(Term), fields.raw(ReplyTo).is_some_and(|id| id != "0"));
-        let (mut entries, last) = (Vec::new(), position(LastTerm, LastIndex));
+        let last = position(LastTerm, LastIndex);
         let prev = position(PrevTerm, PrevIndex)
             .or_else(|| fields.has(Entries).then(|| start(fields, PrevTerm, PrevIndex)).flatten());
         let kinds = [prev.is_some() && fields.has(Entries), fields.has(Granted), fields.has(Success)];
@@ -93,12 +97,10 @@ impl JsonReader {
             _ if is_answer => Body::Other,
             (.., Some(prev)) if fields.has(Entries) || fields.has(Commit) => {
                 let unknown = fields.others.iter().find(|(_, value)| !fields.has(Entries) && value.starts_with('['));
-                let list = serde_json::from_str::<Vec<&RawValue>>(fields.raw(Entries).unwrap_or("[]"));
-                if list.is_err() || unknown.is_some() {
+                if !self.read_entries(fields.raw(Entries).unwrap_or("[]"), checker) || unknown.is_some() {
                     checker.note_gap("the list `entries` of an append was not recognised".to_owned());
                 }
-                entries.extend(list.iter().flatten().map(|entry| self.entry(entry.get(), checker)));
-                Body::Append { prev, count: entries.len() as i64, commit: fields.number(Commit) }
+                Body::Append { prev, count: self.entries.len() as i64, commit: fields.number(Commit) }
             }
             _ if let Some(last) = position(SnapshotTerm, SnapshotIndex) => Body::Snapshot { last },
             _ if fields.has(Entries) => {
@@ -121,7 +123,8 @@ impl JsonReader {
         }
         let id = fields.text(if is_request { Id } else { ReplyTo }).map(|id| id.parse().unwrap_or_else(|_| hash(id)));
         if fields.text(Type) != Some("error") {
-            checker.add(Message { time, from, to, term: term.unwrap_or(0), id, body }, &entries);
+            let entries = if matches!(body, Body::Append { .. }) { &self.entries[..] } else { &[] };
+            checker.add(Message { time, from, to, term: term.unwrap_or(0), id, body }, entries);
         }
     }
 
@@ -136,6 +139,22 @@ impl JsonReader {
                 |it: Fields<'_>| it.has(Term) && [Granted, Success, LastIndex, PrevIndex].iter().any(|f| it.has(*f));
             self.names.read(item.get(), true).is_ok_and(is_raft)
         })
+    }
+
+    /// Returns whether the text is a list.
+    fn read_entries(&mut self, text: &str, checker: &mut RaftMessages) -> bool {
+        if text == self.entries_text {
+            return true;
+        }
+        self.entries.clear();
+        self.entries_text.clear();
+        let Ok(list) = serde_json::from_str::<Vec<&RawValue>>(text) else { return false };
+        for entry in list {
+            let entry = self.entry(entry.get(), checker);
+            self.entries.push(entry);
+        }
+        self.entries_text.push_str(text);
+        true
     }
 
     fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> Entry {
