@@ -58,6 +58,72 @@ pub enum Body {
     Other,
 }
 
+/// The messages that say more than a [`Body`] can, or less. raft-rs and etcd/raft send them.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Form<'a> {
+    Append {
+        prev: Position,
+        entries: &'a [LogEntry],
+        commit: Option<Index>,
+    },
+    /// It names no entry. `commit` may be less than the leader's commit index.
+    Heartbeat {
+        commit: Option<Index>,
+    },
+    /// It says nothing about the log of its sender, so it justifies no commit.
+    HeartbeatAnswer,
+    /// `rejected` is the `prev.index` of the append. No entry after `hint` can match, up to that one.
+    Refusal {
+        rejected: Index,
+        hint: Option<Index>,
+    },
+    /// `voters` are those in force at `last`.
+    Snapshot {
+        last: Position,
+        voters: Option<Voters>,
+    },
+}
+
+/// An [`Entry`] that may have any kind of change.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct LogEntry {
+    pub term: Option<Term>,
+    /// A hash.
+    pub content: Option<u64>,
+    pub change: Option<MemberChange>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum MemberChange {
+    To(Voters),
+    Edit(Edit),
+    /// The old voters of a joint configuration lose their votes.
+    LeaveJoint,
+    Unknown,
+}
+
+/// A change that names only the nodes which it concerns.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Edit {
+    /// New voters, which may have been learners.
+    pub voters: Nodes,
+    /// Nodes that get the log, and have no vote.
+    pub learners: Nodes,
+    pub removed: Nodes,
+    /// Whether the voters so far are needed too, until [`MemberChange::LeaveJoint`].
+    pub enters_joint: bool,
+}
+
+impl From<&Entry> for LogEntry {
+    fn from(entry: &Entry) -> LogEntry {
+        let change = entry.change.map(|change| match change {
+            Change::To(voters) => MemberChange::To(voters),
+            Change::Unknown => MemberChange::Unknown,
+        });
+        LogEntry { term: entry.term, content: entry.content, change }
+    }
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Entry {
     pub term: Option<Term>,
@@ -66,7 +132,7 @@ pub struct Entry {
     pub change: Option<Change>,
 }
 
-/// A change of the members, which holds from its entry on (section 6).
+/// A change of the members (section 6).
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Change {
     To(Voters),

@@ -19,7 +19,8 @@ mod verdict;
 pub use message::{Body, Change, Entry, Index, Message, Node, Nodes, Position, Term, Voters};
 
 use crate::history::{Occurrences, trace::Role};
-use requests::Requests;
+use message::{Edit, Form, LogEntry, MemberChange};
+use requests::{Key, Request, Requests};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 use term::TermRecord;
@@ -131,10 +132,43 @@ impl RaftMessages {
 
     /// Adds a message as it leaves its node, with its entries if it is an append.
     pub fn add(&mut self, message: Message, entries: &[Entry]) {
+        let entries = Vec::from_iter(entries.iter().map(LogEntry::from));
+        self.add_message(message, &entries, self.requests.answered_by(&message));
+    }
+
+    /// Adds a message as [`RaftMessages::add`] does. `form` takes the place of the body of `envelope`.
+    fn add_form(&mut self, envelope: Message, form: Form<'_>) {
+        if envelope.from == envelope.to {
+            return;
+        }
+        let with = |body| Message { body, ..envelope };
+        match form {
+            Form::Append { prev, entries, commit } => {
+                self.add_message(with(Body::Append { prev, count: entries.len() as i64, commit }), entries, None);
+            }
+            Form::Heartbeat { commit } => {
+                let heartbeat = with(Body::Append { prev: Position::default(), count: 0, commit });
+                self.add_heartbeat(heartbeat, commit);
+                self.note_sender(heartbeat, Some(Role::Leader));
+            }
+            Form::HeartbeatAnswer => self.note_sender(with(Body::Other), Some(Role::Follower)),
+            Form::Refusal { rejected, hint } => {
+                let refusal = with(Body::Refused { last: hint });
+                let by_index = || self.requests.get(&refusal, Key::Prev(refusal.term, rejected));
+                self.add_message(refusal, &[], self.requests.answered_by(&refusal).or_else(by_index));
+            }
+            Form::Snapshot { last, voters } => {
+                self.add_message(with(Body::Snapshot { last }), &[], None);
+                self.has_other_voters |= voters.is_some_and(|voters| voters != Voters::of(self.cluster.founders));
+            }
+        }
+    }
+
+    /// `request` is the one that the message answers.
+    fn add_message(&mut self, message: Message, entries: &[LogEntry], request: Option<Request>) {
         if message.from == message.to {
             return;
         }
-        let request = self.requests.answered_by(&message);
         let bodies = (message.body, request.map(|request| request.message.body));
         self.counts.unread_votes += u64::from(matches!(bodies, (Body::Other, Some(Body::VoteRequest { .. }))));
         self.counts.unread_acknowledgements += u64::from(matches!(bodies, (Body::Other, Some(Body::Append { .. }))));
@@ -165,6 +199,11 @@ impl RaftMessages {
                 Some(Role::Follower)
             }
         };
+        self.note_sender(message, role);
+    }
+
+    /// Counts a message, and notes the term of its sender, and the role if the message shows one.
+    fn note_sender(&mut self, message: Message, role: Option<Role>) {
         self.counts.messages += 1;
         let peer = &mut self.peers[message.from];
         if role.is_some_and(|role| role != Role::Follower) && peer.request.is_none_or(|it| it.term < message.term) {

@@ -30,6 +30,8 @@ pub(super) enum Key {
     Id(u64),
     /// The last entry of an append that was the first one of its term to bring that entry to its receiver.
     End(Term, Index),
+    /// The entry before an append that was the first one of its term to begin so late for its receiver.
+    Prev(Term, Index),
 }
 
 impl Requests {

@@ -37,6 +37,8 @@ pub(super) struct Candidate {
 pub(super) struct Follower {
     /// The greatest index that the leader has sent it, or asked it about.
     pub sent: Option<Shown>,
+    /// The greatest index after which an append to it has begun.
+    pub greatest_prev: Option<Index>,
     /// The least index at which an append to it has ended.
     pub least_end: Option<Index>,
     /// The greatest index that its answers may have acknowledged, and the greatest that they surely have.

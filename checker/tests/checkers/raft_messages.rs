@@ -252,3 +252,24 @@ fn a_short_log_in_a_late_request_may_show_a_term_that_went_back() {
     let summary = &begun().stand([2, 3, 2], (0, 0)).judged(1).violations[0].summary;
     assert!(summary.ends_with("it has lost entries, or has gone back to term 1"), "{summary}");
 }
+
+#[test]
+fn a_heartbeat_shows_a_leader_and_its_answer_justifies_no_commit() {
+    let beat = |commit: i64| json!({"heartbeat": "request", "leader_commit": commit});
+    assert_rule("Election Safety", [1, 2], |leader| begun().ask([leader, 3, 1], beat(0)));
+    assert_rule("Commit Quorum", [1, 2], |commit| {
+        let sent = begun().append([1, 2, 1], (1, 1), &[(1, "b")], 1).ask([1, 2, 1], beat(1));
+        sent.ask([2, 1, 1], json!({"heartbeat": "answer", "success": true})).ask([1, 2, 1], beat(commit))
+    });
+}
+
+#[test]
+fn the_hint_of_a_refusal_shows_a_loss_unless_the_refusal_may_be_older() {
+    let refusal = |rejected: i64, hint: i64| json!({"success": false, "rejected_index": rejected, "reject_hint": hint});
+    assert_rule("Kept Entries", [1, 0], |hint| {
+        begun_without_numbers().append([1, 2, 1], (2, 1), &[(1, "c")], 1).ask([2, 1, 1], refusal(2, hint))
+    });
+    let probed = begun_without_numbers().append([1, 3, 1], (1, 1), &[], 1);
+    let repaired = probed.append([1, 3, 1], (0, 0), &[(1, "a")], 1).matched([3, 1, 1], 1);
+    assert_eq!(repaired.append([1, 3, 1], (1, 1), &[], 1).ask([3, 1, 1], refusal(1, 0)).broken(), [""; 0]);
+}

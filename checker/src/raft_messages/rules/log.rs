@@ -2,7 +2,7 @@
 
 use super::{APPEND_ONLY, COMPLETENESS, MATCHING};
 use crate::raft_messages::{
-    Body, Change, Entry, Index, Message, Position, RaftMessages, Term, Voters,
+    Body, Index, LogEntry, MemberChange, Message, Node, Position, RaftMessages, Term, Voters,
     requests::Key,
     term::{Follower, TermRecord, raise},
 };
@@ -17,7 +17,7 @@ pub(in crate::raft_messages) struct KnownEntry {
 }
 
 impl RaftMessages {
-    pub(in crate::raft_messages) fn add_replication(&mut self, message: Message, entries: &[Entry]) {
+    pub(in crate::raft_messages) fn add_replication(&mut self, message: Message, entries: &[LogEntry]) {
         let Message { from, to, term, .. } = message;
         let is_leader = self.note_leader(message);
         let (prev, end, commit) = match message.body {
@@ -34,7 +34,7 @@ impl RaftMessages {
             }
             _ => return,
         };
-        let founders = Change::To(Voters::of(self.cluster.founders));
+        let founders = MemberChange::To(Voters::of(self.cluster.founders));
         self.has_other_voters |= entries.iter().any(|entry| entry.change.is_some_and(|it| it != founders));
         let snapshot = matches!(message.body, Body::Snapshot { .. }).then_some((None, end));
         for (term, index) in entries.iter().map(|entry| entry.term).zip(prev.index + 1..).chain(snapshot) {
@@ -46,19 +46,22 @@ impl RaftMessages {
             let inherited = self.committed_at(to, term).map(|(held, promise)| (held.index, promise));
             self.term(term).followers.insert(to, Follower { inherited, ..Follower::default() });
         }
+        let are_answers_numbered = self.are_answers_numbered;
         let follower = self.term(term).followers.entry(to).or_default();
         let has_new = !entries.is_empty() && follower.sent.is_none_or(|(sent, _)| sent < end);
         raise(&mut follower.sent, end, message);
         follower.least_end = Some(follower.least_end.map_or(end, |least| least.min(end)));
         let held = follower.held.into_iter().chain(follower.inherited).max_by_key(|(index, _)| *index);
-        self.note_request(message, held.filter(|_| is_leader));
-        if has_new && !self.are_answers_numbered {
+        let held = held.filter(|_| is_leader);
+        if !are_answers_numbered && follower.greatest_prev < Some(prev.index) {
+            follower.greatest_prev = Some(prev.index);
+            self.note_request_as(Key::Prev(term, prev.index), message, held);
+        }
+        self.note_request(message, held);
+        if has_new && !are_answers_numbered {
             self.note_request_as(Key::End(term, end), message, None);
         }
-        // A thread of a deposed leader may still send, and read a log that the next leader has changed. That may be itself.
-        let is_part =
-            |later: &TermRecord| later.followers.contains_key(&from) || later.leader.is_some_and(|it| it.from == from);
-        if !is_leader || self.terms.range(term + 1..).any(|(_, later)| is_part(later)) {
+        if !is_leader || self.is_deposed(from, term) {
             self.counts.changes += entries.iter().filter(|entry| entry.change.is_some()).count() as u64;
             return;
         }
@@ -69,7 +72,22 @@ impl RaftMessages {
         commit.inspect(|commit| self.add_commit(message, *commit));
     }
 
-    fn add_entries(&mut self, message: Message, prev: Position, entries: &[Entry]) {
+    pub(in crate::raft_messages) fn add_heartbeat(&mut self, message: Message, commit: Option<Index>) {
+        let is_leader = self.note_leader(message);
+        if let Some(commit) = commit.filter(|_| is_leader && !self.is_deposed(message.from, message.term)) {
+            self.add_commit(message, commit - self.numbering.unwrap_or_default().commit);
+        }
+    }
+
+    /// A thread of a deposed leader may still send, and read a log that the next leader has changed. That may be itself.
+    fn is_deposed(&self, leader: Node, term: Term) -> bool {
+        let is_part = |later: &TermRecord| {
+            later.followers.contains_key(&leader) || later.leader.is_some_and(|first| first.from == leader)
+        };
+        self.terms.range(term + 1..).any(|(_, later)| is_part(later))
+    }
+
+    fn add_entries(&mut self, message: Message, prev: Position, entries: &[LogEntry]) {
         self.note_position(prev, message);
         let mut voters =
             self.entries.get(&prev).map_or_else(|| self.voters_at(prev).map(Arc::new), |known| known.voters.clone());
@@ -77,10 +95,8 @@ impl RaftMessages {
         for (place, (index, entry)) in (prev.index + 1..).zip(entries).enumerate() {
             let term_before = std::mem::replace(&mut term_before, entry.term.map(|term| term.max(0)));
             match entry.change {
-                Some(Change::To(new)) => voters = Some(Arc::new(new)),
-                Some(Change::Unknown) => {
-                    (voters, self.counts.unknown_changes) = (None, self.counts.unknown_changes + 1)
-                }
+                Some(MemberChange::To(new)) => voters = Some(Arc::new(new)),
+                Some(_) => (voters, self.counts.unknown_changes) = (None, self.counts.unknown_changes + 1),
                 None => {}
             }
             self.counts.entries_without_content +=

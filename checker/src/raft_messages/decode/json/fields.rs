@@ -38,12 +38,19 @@ fields! {
     Commit "leader_commit" "leadercommitindex leadercommitidx commitindex commitidx commit",
     Success "success" "",
     Matched "match_index" "",
+    Rejected "rejected_index" "",
+    Hint "reject_hint" "",
+    Heartbeat "heartbeat" "",
     Error "error" "err reason",
     SnapshotIndex "last_included_index" "",
     SnapshotTerm "last_included_term" "",
     Content "op" "operation command cmd data payload",
     Voters "voters" "",
     OldVoters "old_voters" "",
+    AddVoter "add_voter" "",
+    AddLearner "add_learner" "",
+    RemoveNode "remove_node" "",
+    Joint "joint" "",
     Members "members" "config configuration peers servers",
     Gap "gap" "",
     Ignored "ignored" "id",
@@ -61,7 +68,6 @@ pub(super) struct Names {
     spellings: FxHashMap<String, Vec<Field>>,
 }
 
-#[derive(Default)]
 pub(super) struct Fields<'a> {
     known: [Option<&'a str>; FIELDS.len()],
     pub others: Vec<(Cow<'a, str>, &'a str)>,
@@ -116,7 +122,7 @@ impl Names {
 
     /// Reads an object, and if `is_deep` also those in it. An outer field hides an inner one.
     pub fn read<'a>(&mut self, text: &'a str, is_deep: bool) -> serde_json::Result<Fields<'a>> {
-        let mut fields = Fields::default();
+        let mut fields = Fields { known: [None; FIELDS.len()], others: Vec::new() };
         self.read_into(&mut fields, ("", text), if is_deep { DEPTH_MAX } else { usize::from(self.has_paths) })
             .map(|()| fields)
     }

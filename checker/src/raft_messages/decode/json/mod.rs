@@ -5,7 +5,9 @@ mod fields;
 pub use fields::FIELDS;
 
 use super::hash;
-use crate::raft_messages::{Body, Change, Entry, Message, Node, Nodes, Position, RaftMessages, Voters};
+use crate::raft_messages::{
+    Body, Edit, Form, LogEntry, MemberChange, Message, Node, Nodes, Position, RaftMessages, Voters,
+};
 use fields::{Field, Fields, Names, plain};
 use serde_json::{Value, value::RawValue};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +23,7 @@ pub struct JsonReader {
     /// The type and the unknown fields of the first request for a vote.
     first_request: Option<BTreeSet<(String, String)>>,
     /// The last list of entries that was read, and its text. A leader sends the same one to each follower.
-    entries: Vec<Entry>,
+    entries: Vec<LogEntry>,
     entries_text: String,
 }
 
@@ -85,6 +87,10 @@ impl JsonReader {
         let body = match (fields.truth(Granted), fields.truth(Success), prev) {
             // The request of an answer has its term.
             _ if term.is_none() && !is_answer => Body::Other,
+            _ if let Some(form) = heartbeat(fields) => {
+                let envelope = Message { time, from, to, term: term.unwrap_or(0), id: None, body: Body::Other };
+                return checker.add_form(envelope, form);
+            }
             _ if kinds.iter().filter(|is_kind| **is_kind).count() > 1 => {
                 checker.confusion.get_or_insert("a message has the fields of several types".to_owned());
                 return;
@@ -93,7 +99,7 @@ impl JsonReader {
             (Some(is_granted), ..) => Body::Vote { is_granted },
             (_, Some(true), _) => Body::Accepted { matched: fields.number(Matched) },
             (_, Some(false), _) if fields.text(Error).is_some_and(|it| !it.is_empty()) => return,
-            (_, Some(false), _) => Body::Refused { last: None },
+            (_, Some(false), _) => Body::Refused { last: fields.number(Hint) },
             _ if is_answer => Body::Other,
             (.., Some(prev)) if fields.has(Entries) || fields.has(Commit) => {
                 let unknown = fields.others.iter().find(|(_, value)| !fields.has(Entries) && value.starts_with('['));
@@ -122,9 +128,22 @@ impl JsonReader {
             checker.cluster.founders |= 1 << from | 1 << to;
         }
         let id = fields.text(if is_request { Id } else { ReplyTo }).map(|id| id.parse().unwrap_or_else(|_| hash(id)));
-        if fields.text(Type) != Some("error") {
-            let entries = if matches!(body, Body::Append { .. }) { &self.entries[..] } else { &[] };
-            checker.add(Message { time, from, to, term: term.unwrap_or(0), id, body }, entries);
+        if fields.text(Type) == Some("error") {
+            return;
+        }
+        let message = Message { time, from, to, term: term.unwrap_or(0), id, body };
+        match body {
+            Body::Append { prev, commit, .. } => {
+                checker.add_form(message, Form::Append { prev, entries: &self.entries, commit });
+            }
+            Body::Snapshot { last } => {
+                let voters = self.voters(fields, checker);
+                checker.add_form(message, Form::Snapshot { last, voters });
+            }
+            Body::Refused { last: hint } if let Some(rejected) = fields.number(Rejected) => {
+                checker.add_form(message, Form::Refusal { rejected, hint });
+            }
+            _ => checker.add(message, &[]),
         }
     }
 
@@ -157,26 +176,52 @@ impl JsonReader {
         true
     }
 
-    fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> Entry {
-        let Ok(fields) = self.names.read(text, false) else { return Entry::default() };
-        let mut nodes = |field| {
-            let names = serde_json::from_str::<Vec<&RawValue>>(fields.raw(field).unwrap_or("[]")).ok()?;
-            names
-                .iter()
-                .try_fold(0, |all, name| Some(all | 1 << self.node(name.get().trim_matches('"'), checker).ok()?))
-        };
-        let is_change = fields.raw(Field::Members).is_some()
-            || fields.text(Field::Type).is_some_and(|it| plain(it).contains("conf"));
-        let change = match fields.raw(Field::Voters).map(|_| (nodes(Field::Voters), nodes(Field::OldVoters))) {
-            Some((Some(new @ 1..), Some(old))) => Some(Change::To(Voters { new, old })),
-            Some(_) => Some(Change::Unknown),
-            None => is_change.then_some(Change::Unknown),
-        };
-        Entry {
+    fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> LogEntry {
+        let Ok(fields) = self.names.read(text, false) else { return LogEntry::default() };
+        LogEntry {
             term: fields.number(Field::Term),
             content: fields.raw(Field::Content).and_then(|it| it.parse().ok()).as_ref().map(content),
-            change,
+            change: self.change(&fields, checker),
         }
+    }
+
+    fn change(&self, entry: &Fields<'_>, checker: &mut RaftMessages) -> Option<MemberChange> {
+        let has = |field| entry.raw(field).is_some();
+        if has(Field::Voters) {
+            Some(self.voters(entry, checker).map_or(MemberChange::Unknown, MemberChange::To))
+        } else if entry.text(Field::Joint) == Some("leave") {
+            Some(MemberChange::LeaveJoint)
+        } else if has(Field::AddVoter) || has(Field::AddLearner) || has(Field::RemoveNode) {
+            Some(self.edit(entry, checker).map_or(MemberChange::Unknown, MemberChange::Edit))
+        } else {
+            let is_named = entry.text(Field::Type).is_some_and(|kind| plain(kind).contains("conf"));
+            (is_named || has(Field::Members)).then_some(MemberChange::Unknown)
+        }
+    }
+
+    fn voters(&self, fields: &Fields<'_>, checker: &mut RaftMessages) -> Option<Voters> {
+        fields.raw(Field::Voters).filter(|list| list.starts_with('['))?;
+        let new = self.nodes(fields, Field::Voters, checker).filter(|new| *new != 0)?;
+        Some(Voters { new, old: self.nodes(fields, Field::OldVoters, checker)? })
+    }
+
+    fn edit(&self, entry: &Fields<'_>, checker: &mut RaftMessages) -> Option<Edit> {
+        Some(Edit {
+            voters: self.nodes(entry, Field::AddVoter, checker)?,
+            learners: self.nodes(entry, Field::AddLearner, checker)?,
+            removed: self.nodes(entry, Field::RemoveNode, checker)?,
+            enters_joint: entry.text(Field::Joint) == Some("enter"),
+        })
+    }
+
+    /// Reads a field with the name of a node, or with a list of names. Returns `None` if one is unknown.
+    fn nodes(&self, fields: &Fields<'_>, field: Field, checker: &mut RaftMessages) -> Option<Nodes> {
+        let names = match fields.raw(field) {
+            None => Vec::new(),
+            Some(list) if list.starts_with('[') => serde_json::from_str::<Vec<&RawValue>>(list).ok()?,
+            Some(name) => vec![serde_json::from_str(name).ok()?],
+        };
+        names.iter().try_fold(0, |all, name| Some(all | 1 << self.node(name.get().trim_matches('"'), checker).ok()?))
     }
 
     /// An unknown field that differs between two requests may mark a pre-vote, or another group with terms of its own.
@@ -195,6 +240,15 @@ impl JsonReader {
                 "requests for votes differ in `{name}`, which may mark pre-votes or several groups; [raft.names] can map it to `pre_vote` or `ignored`"
             ));
         }
+    }
+}
+
+/// Other protocols have heartbeats too, and all their nodes send them. So the `type` does not suffice.
+fn heartbeat(fields: &Fields<'_>) -> Option<Form<'static>> {
+    match fields.text(Field::Heartbeat)? {
+        "request" => Some(Form::Heartbeat { commit: fields.number(Field::Commit) }),
+        "answer" => Some(Form::HeartbeatAnswer),
+        _ => None,
     }
 }
 
