@@ -93,10 +93,11 @@ pub fn option(name: &str, value: &str) -> String {
     if value == "true" { format!(" --{name}") } else { format!(" --{name} {}", quote(value)) }
 }
 
-/// Returns the command with which the user started this program: that of cargo, which sets the variable `CARGO`, or the
-/// program's name.
+/// Returns the command with which the user started this program: that of Cargo, or the program's name.
 pub fn start_command() -> &'static str {
-    match (std::env::var_os("CARGO").is_some(), cfg!(debug_assertions)) {
+    // A test or a script of another package inherits the variables of Cargo, but `cargo run` would start that package.
+    let is_own_package = std::env::var_os("CARGO_PKG_NAME").is_some_and(|name| name == "whitewater");
+    match (is_own_package && std::env::var_os("CARGO").is_some(), cfg!(debug_assertions)) {
         (true, true) => "cargo run --",
         (true, false) => "cargo run --release --",
         (false, _) => "whitewater",
