@@ -1,8 +1,12 @@
 //! One line in the format of Antithesis's SDKs, version 1.1.
 
+use super::text;
 use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
+use std::collections::BTreeMap;
 
+const ASSERT: &str = "antithesis_assert";
+const SETUP: &str = "antithesis_setup";
 /// The greatest length of a message, a place or details, in characters.
 const CHARACTERS_MAX: usize = 1000;
 
@@ -15,11 +19,40 @@ pub enum Kind {
     Unreachable,
 }
 
-#[derive(Deserialize)]
-pub struct Line<'a> {
-    #[serde(borrow)]
-    pub antithesis_assert: Option<Assertion<'a>>,
-    pub antithesis_setup: Option<Value>,
+/// The keys of a line, with values that are not parsed yet. An SDK writes one key: the name of an event. Its value may be
+/// anything, also with numbers and depths that no `Value` can have.
+pub struct Line<'a>(BTreeMap<String, &'a RawValue>);
+
+impl<'a> Line<'a> {
+    pub fn parse(text: &'a str) -> Result<Line<'a>, String> {
+        serde_json::from_str(text).map(Line).map_err(|error| error.to_string())
+    }
+
+    fn inner(&self, key: &str) -> Option<Line<'a>> {
+        Line::parse(self.0.get(key)?.get()).ok()
+    }
+
+    pub fn completes_setup(&self) -> bool {
+        let is_complete = |line: &Line, key| line.0.get(key).is_some_and(|status| status.get() == r#""complete""#);
+        // The SDK for TypeScript writes the status without an object around it.
+        is_complete(self, SETUP) || self.inner(SETUP).is_some_and(|setup| is_complete(&setup, "status"))
+    }
+
+    /// Returns `None` for any other event, and an error for an assertion that is not written as one.
+    pub fn assertion(&self) -> Result<Option<Assertion<'a>>, String> {
+        if let Some(assertion) = self.0.get(ASSERT) {
+            return serde_json::from_str(assertion.get()).map(Some).map_err(|error| error.to_string());
+        }
+        let has_fields = |line: &Line| line.0.contains_key("condition") && line.0.contains_key("message");
+        let is_misspelt = |key: &String| {
+            let letters = key.to_lowercase().replace(['_', '-', ' '], "");
+            letters.starts_with("antithesisas") && self.inner(key).is_some_and(|inner| has_fields(&inner))
+        };
+        match has_fields(self) || self.0.keys().any(is_misspelt) {
+            true => Err(format!("an assertion needs the key `{ASSERT}`")),
+            false => Ok(None),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -84,20 +117,16 @@ impl Assertion<'_> {
 
 /// Returns whether an incomplete line has a field of a failed assertion, and none that rules a failure out.
 pub fn begins_as_failure(part: &str) -> bool {
-    let part = String::from_iter(part.split_whitespace());
+    // The details may have any keys.
+    let part = String::from_iter(text::up_to_depth(part, 2).split_whitespace());
     let has = |field: &str| part.contains(field);
     let is_unreachable = has(r#"_type":"Unreachable"#) || has(r#"_type":"reachability"#) && has(r#""must_hit":f"#);
     let is_harmless = [r#""hit":f"#, r#"_type":"sometimes"#, r#"_type":"Sometimes"#].into_iter().any(has);
-    (has(r#""condition":f"#) || is_unreachable) && !is_harmless
+    has(ASSERT) && (has(r#""condition":f"#) || is_unreachable) && !is_harmless
 }
 
-/// Puts `NaN` and `Infinity` in quotes. Python writes them, although JSON lacks them.
-pub fn with_finite_numbers(line: &str) -> String {
-    let (mut is_in_text, mut result) = (false, String::new());
-    for piece in line.split_inclusive('"') {
-        let quoted = || piece.replace("NaN", "\"NaN\"").replace("Infinity", "\"Infinity\"").replace("-\"I", "\"-I");
-        result += &if is_in_text { piece.to_owned() } else { quoted() };
-        is_in_text ^= piece.bytes().rev().skip(1).take_while(|byte| *byte == b'\\').count() % 2 == 0;
-    }
-    result
+/// Returns whether a text that cannot be read is the rest of other events, so that it hides no assertion.
+pub fn has_only_events(text: &str) -> bool {
+    let outer = text::up_to_depth(text, 1);
+    text.starts_with("{\"") && !text.contains("antithesis_as") && !outer.contains("\"condition\"")
 }

@@ -3,15 +3,17 @@
 mod line;
 #[cfg(test)]
 mod tests;
+mod text;
 
 pub use crate::service::REACHED as GATE;
+pub use text::is_whole_object;
 
 use crate::{
     CheckResult, Situation, Violation, Witness,
     history::{Fault, Occurrences},
 };
 use line::{Kind, Line, clipped};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub const NAME: &str = "assertions";
 /// The beginning of the name of each [`Situation`] that stands for an assertion.
@@ -48,6 +50,8 @@ pub struct Assertions {
     cut: u64,
     /// The first reason why a failure may have gone unseen.
     doubt: Option<String>,
+    /// The names of the programs that may have lines in a buffer.
+    silent: BTreeSet<String>,
     /// The first program to report that the set-up is complete.
     pub setup: Option<Source>,
 }
@@ -61,13 +65,26 @@ impl Assertions {
         if text.is_empty() || self.add_object(text, source, time).is_ok() {
             return;
         }
-        let text = line::with_finite_numbers(text);
-        let Err(error) = self.add_object(&text, source, time) else { return };
+        let text = text::repaired(text);
+        // The line break of one program may come after the next line of another one.
+        let mut rest = text.as_str();
+        while let Some(end) = text::end_of_object(rest)
+            && self.add_object(&rest[..end], source, time).is_ok()
+        {
+            rest = rest[end..].trim_start();
+        }
+        if !rest.is_empty() {
+            self.add_broken(rest, is_whole, source, time);
+        }
+    }
+
+    /// Adds the assertions in a line that cannot be read as a whole.
+    fn add_broken(&mut self, text: &str, is_whole: bool, source: &Source, time: u64) {
         // The next program appends to a line that a killed one has begun.
         let mut end = text.len();
         for start in text.rmatch_indices(START).map(|(start, _)| start).filter(|start| *start > 0).chain([0]) {
             let (part, may_be_cut) = (&text[start..end], end < text.len() || !is_whole);
-            if may_be_cut && part.parse::<serde_json::Value>().is_err_and(|error| error.is_eof()) {
+            if may_be_cut && text::is_cut(part) {
                 self.cut += 1;
                 if line::begins_as_failure(part) {
                     self.doubt(format!(
@@ -76,22 +93,21 @@ impl Assertions {
                         clipped(part)
                     ));
                 }
-            } else if self.add_object(part, source, time).is_err() {
-                self.doubt(format!("{} wrote a line that cannot be read ({error}): {}", source.name, clipped(&text)));
+            } else if let Err(error) = self.add_object(part, source, time)
+                && !line::has_only_events(part)
+            {
+                self.doubt(format!("{} wrote a line that cannot be read ({error}): {}", source.name, clipped(text)));
             }
             end = start;
         }
     }
 
     fn add_object(&mut self, text: &str, source: &Source, time: u64) -> Result<(), String> {
-        let line: Line = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        if line.antithesis_setup.is_some_and(|setup| setup["status"] == "complete") {
+        let line = Line::parse(text)?;
+        if line.completes_setup() {
             self.setup.get_or_insert_with(|| source.clone());
         }
-        let Some(assertion) = line.antithesis_assert else {
-            let is_meant = text.contains("\"condition\"") && text.contains("\"message\"");
-            return if is_meant { Err("an assertion needs the key `antithesis_assert`".to_owned()) } else { Ok(()) };
-        };
+        let Some(assertion) = line.assertion()? else { return Ok(()) };
         let name = assertion.name()?;
         let result = assertion.result(name.1)?.filter(|holds| *holds || name.1 != Kind::Sometimes);
         let most = ASSERTIONS_MAX + if result == Some(false) { ASSERTIONS_MAX / 10 } else { 0 };
@@ -112,6 +128,19 @@ impl Assertions {
     /// Notes that lines may be lost.
     pub fn doubt(&mut self, reason: String) {
         self.doubt.get_or_insert(reason);
+    }
+
+    /// Notes that a program was killed, or still runs, with a file to which it has written nothing.
+    pub fn note_silence(&mut self, source: &Source) {
+        self.silent.insert(source.name.clone());
+    }
+
+    /// Returns a remark on these programs. They may have had nothing to report, so it changes no verdict.
+    pub fn silence(&self) -> Option<String> {
+        let names = Vec::from_iter(self.silent.iter().take(NAMED_MAX).map(String::as_str)).join(", ");
+        (!names.is_empty()).then(|| {
+            format!("{names} kept a file for assertions open and wrote nothing; lines in a buffer are not seen")
+        })
     }
 
     /// Returns each message with how often it was reached on a node, or beside the nodes.

@@ -40,11 +40,37 @@ fn each_kind_has_its_verdict_and_its_gap() {
 }
 
 #[test]
+fn no_event_of_an_sdk_is_unknown_or_hides_a_failure() {
+    let deep = "[".repeat(1000) + &"]".repeat(1000);
+    let like_failure = r#"{"message": "m", "condition": false}"#;
+    let nested = line(r#""condition": false"#);
+    for details in [like_failure, nested.trim(), &deep, "null", "7", "1e999", "[nan, -nan, -inf]", r#"{"\ud800": 1}"#] {
+        for name in ["event", "", "message", "condition", r"\udc80", "antithesis_guidance", "antithesis_setup"] {
+            assert_eq!(verdict(&read(format!("{{\"{name}\": {details}}}\n").as_bytes())), None, "{name} {details}");
+        }
+        let failure = line(&format!(r#""details": {details}, "condition": false"#));
+        assert_eq!(verdict(&read(failure.as_bytes())), Some(Invalid), "{details}");
+        let setup = format!(r#"{{"antithesis_setup": {{"details": {details}, "status": "complete"}}}}"#);
+        assert!(read(setup.as_bytes()).setup.is_some(), "{details}");
+    }
+    assert!(read(br#"{"antithesis_setup":"complete"}"#).setup.is_some());
+    assert_eq!(verdict(&read(nested.replace(r#""m""#, r#""\ud83d""#).as_bytes())), Some(Invalid));
+    assert_eq!(verdict(&read(format!("{}{{\"event\": 1}}\n", nested.trim()).as_bytes())), Some(Invalid));
+    assert_eq!(verdict(&read(br#"{"event": {"condition": false, "mess"#)), Some(Valid));
+    assert_eq!(verdict(&read(b"{\"event\": {\"a{\"event\": 1}\n")), None);
+    for mistake in [like_failure.to_owned(), nested.replace("_assert", "_asert"), format!("[{}]", nested.trim())] {
+        assert_eq!(verdict(&read(mistake.as_bytes())), Some(Unknown), "{mistake}");
+    }
+}
+
+#[test]
 fn a_cut_line_that_may_be_a_failure_is_never_valid() {
     for (fields, expected) in [
         (r#""condition": false"#, Unknown),
         (r#""assert_type": "reachability", "must_hit": false"#, Unknown),
         (r#""condition": true"#, Valid),
+        (r#""condition": true, "details": {"condition": false}"#, Valid),
+        (r#""condition": false, "details": {"hit": false}"#, Unknown),
         (r#""hit": false, "condition": false"#, Valid),
         (r#""assert_type": "sometimes", "condition": false"#, Valid),
     ] {
