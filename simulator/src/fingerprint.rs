@@ -14,7 +14,8 @@ const CHECKPOINTS_MAX: usize = 4096;
 /// A summary of all that happened in a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint {
-    /// The hash of the time, thread, number and result of each call, and of all bytes that were written or sent.
+    /// The hash of the time, thread, number and error of each call, and of the bytes in the output of the simulation and
+    /// in the files to which programs can only append.
     pub hash: String,
     pub calls: u64,
     /// The length of the run in virtual time.
@@ -22,7 +23,8 @@ pub struct Fingerprint {
     /// The hash so far, after each `step_ns` of virtual time.
     pub checkpoints: Vec<u32>,
     pub step_ns: i64,
-    /// The programs and other files of the machine that were opened, each with a hash of its content.
+    /// The programs and other files of the machine that were opened, each with a hash of its content. For a file that
+    /// not all users may read, the hash is that of its time.
     pub inputs: BTreeMap<String, String>,
     /// The calls that have failed as on a kernel without them.
     pub missing_calls: BTreeSet<String>,

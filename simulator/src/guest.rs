@@ -2,7 +2,7 @@
 //!
 //! Each network namespace is a *host*, with its own ports and clocks. A host has an address once it has a device.
 
-use crate::{Notice, Relation};
+use crate::{Notice, Relation, Unflushed};
 use nix::{errno::Errno, libc};
 use std::{
     fs::File,
@@ -33,6 +33,8 @@ pub(crate) const HOLD: u64 = 12;
 pub(crate) const END_HOLD: u64 = 13;
 pub(crate) const ADD_ALIAS: u64 = 14;
 pub(crate) const OPEN_APPENDS: u64 = 15;
+pub(crate) const KEEP_AS_LOG: u64 = 16;
+pub(crate) const UNFLUSHED: u64 = 17;
 
 #[allow(unsafe_code)]
 fn request(kind: u64, [a, b, c]: [u64; 3]) -> io::Result<i64> {
@@ -121,6 +123,17 @@ pub fn open_appends() -> io::Result<File> {
 /// recent appends after [`open_cues`].
 pub fn grown_at(file: &File, length: u64) -> Option<u64> {
     is_inside().then(|| request(GROWN_AT, [file.as_raw_fd() as u64, length, 0]).ok())?.map(i64::cast_unsigned)
+}
+
+/// Lets programs only append to this file, however they open it, and adds its bytes to the fingerprint.
+pub fn keep_as_log(file: &File) -> io::Result<()> {
+    request(KEEP_AS_LOG, [file.as_raw_fd() as u64, 0, 0]).map(drop)
+}
+
+/// Returns what the programs have left behind that were killed, or still run, with this [file](crate::Simulation::appended)
+/// open.
+pub fn unflushed(file: &File) -> io::Result<Unflushed> {
+    request(UNFLUSHED, [file.as_raw_fd() as u64, 0, 0]).map(|position| Unflushed::ALL[position as usize])
 }
 
 /// The calls at which a [`Hold`] begins.

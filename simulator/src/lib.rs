@@ -26,9 +26,11 @@ mod kernel;
 mod linux;
 #[cfg(target_arch = "x86_64")]
 mod net;
+mod opening;
 mod simulation;
 
 pub use change::{Change, Moment, Name, Notice};
 pub use clock::{Clock, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, digest};
+pub use opening::{Opening, Unflushed};
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};

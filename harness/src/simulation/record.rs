@@ -82,12 +82,13 @@ impl Record {
             |(path, _): (&String, _)| if path == PROGRAM { "the program whitewater".to_owned() } else { path.clone() };
         let mut changes = Vec::from_iter(old.inputs.iter().filter(is_changed).map(name));
         changes.extend((self.machine != earlier.machine).then(|| format!("the machine (before: {})", earlier.machine)));
-        changes.extend(self.environment.changed_since(&earlier.environment).map(|name| format!("${name}")));
+        let unset = self.environment.missing_since(&earlier.environment).map(|name| format!("${name}"));
         let only = |one: &Fingerprint, other: &Fingerprint| {
             Vec::from_iter(one.inputs.keys().filter(|it| !other.inputs.contains_key(*it)).cloned())
         };
         let lists = [
             ("Changed since then", changes),
+            ("No longer set", unset.collect()),
             ("Only this run has opened", only(new, old)),
             ("Only the earlier run has opened", only(old, new)),
         ];
@@ -104,8 +105,8 @@ impl Record {
             let rdrand =
                 if new.hides_rdrand { "without asking `cpuid` for it" } else { "(this processor cannot hide it)" };
             sentences.push(format!(
-                "No file that the programs have opened has changed. A program may depend on whether a file outside of its data \
-                 folder exists, or on its time. Or it uses the instruction `rdrand` {rdrand}"
+                "No file that the programs have opened has changed. A program may depend on the value of an environment \
+                 variable, on whether a file outside of its data folder exists, or on its time. Or it uses the instruction `rdrand` {rdrand}"
             ));
         }
         sentences.join(". ")

@@ -77,8 +77,12 @@ impl HistoryWriter {
     /// # Errors
     /// If the file cannot be created.
     pub fn create(path: &Path, clock: impl Fn() -> u64 + Send + Sync + 'static) -> io::Result<HistoryWriter> {
+        let file = File::create_new(path)?;
+        if simulator::guest::is_inside() {
+            simulator::guest::keep_as_log(&file)?;
+        }
         let inner = Inner {
-            file: File::create_new(path)?,
+            file,
             buffer: Vec::new(),
             written: 0,
             failed: None,

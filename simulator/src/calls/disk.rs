@@ -26,8 +26,6 @@ use std::{
 
 /// The time of a sync, as on a fast disk.
 const SYNC_TIME: Range<i64> = 100 * MICROSECOND..1000 * MICROSECOND;
-/// Libraries write a long line in parts of at least this length.
-const BUFFER_BYTES_MIN: usize = 1024;
 
 /// The watched file systems, by their device.
 #[derive(Default)]
@@ -45,6 +43,8 @@ pub struct Disk {
     /// The files that were written since they were last closed.
     written: BTreeSet<u64>,
     pub mapped: BTreeMap<u64, MappedFile>,
+    /// The cost of the files that were added to these since the unmapped ones were last removed.
+    pub newly_mapped_bytes: u64,
 }
 
 impl Disks {
@@ -155,7 +155,13 @@ impl Kernel {
     }
 
     pub(super) fn write_file(&mut self, id: FileId, (device, file): Inode, transfer: &Transfer) -> Reply {
-        let flags = descriptor::flags(&self.file(id).twin) | transfer.mode;
+        let is_appended = self.appended.has((device, file));
+        let mut flags = descriptor::flags(&self.file(id).twin);
+        if is_appended && flags & O_APPEND == 0 {
+            flags |= O_APPEND;
+            descriptor::set_flags(&self.file(id).twin, flags);
+        }
+        flags |= transfer.mode;
         if self.call.done == 0 {
             let (bytes, mut twin) = (Bytes::from(self.outgoing(transfer, usize::MAX)?), &self.file(id).twin);
             let offset = match transfer.offset {
@@ -181,14 +187,19 @@ impl Kernel {
             }
             self.call.done = bytes.len();
             if flags & O_APPEND != 0 && !self.disks.has(device) {
-                if bytes.len() >= BUFFER_BYTES_MIN && !bytes.ends_with(b"\n") && self.has_appended(transfer.descriptor)
-                {
+                // Libraries write a line in parts.
+                if !bytes.ends_with(b"\n") && self.appended.is_named((device, file)) {
                     self.call.keeps_turn = true;
                 } else {
                     self.note_append((device, file), offset + bytes.len() as u64);
                 }
             }
-            self.record_output(&bytes);
+            if is_appended {
+                self.appended.note_write(id, &bytes);
+                self.record_report(&bytes);
+            } else {
+                self.record_output(&bytes);
+            }
             self.note_change(device, &change);
             if self.disks.has(device) {
                 return self.ask(device, Moment::After, change);
@@ -207,17 +218,11 @@ impl Kernel {
         }
     }
 
-    /// Returns whether a descriptor stands for a file to which programs can only append.
-    fn has_appended(&self, descriptor: u64) -> bool {
-        let path = std::fs::read_link(format!("/proc/{}/fd/{descriptor}", self.current)).unwrap_or_default();
-        self.is_appended(path.as_os_str().as_encoded_bytes())
-    }
-
     pub(super) fn set_length(&mut self, place: Place, length: u64) -> Reply {
-        if self.has_appended(place.0) {
+        let (device, file) = self.look_up(place, 0)?.inode;
+        if self.appended.has((device, file)) {
             return Ok(0);
         }
-        let (device, file) = self.look_up(place, 0)?.inode;
         self.change(device, Change::SetLength { file, length }, &mut |kernel, _| kernel.perform())
     }
 

@@ -80,6 +80,14 @@ impl Kernel {
                 let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
                 return Ok(self.cues.grown_at(file, b).ok_or(Errno::ENODATA)?);
             }
+            KEEP_AS_LOG => {
+                let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
+                self.appended.add_log(file);
+            }
+            UNFLUSHED => {
+                let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
+                return Ok(self.unflushed(file) as i64);
+            }
             HOLD => return Ok(self.add_hold(a as i32, *Sort::ALL.get(b as usize).ok_or(Errno::EINVAL)?, c) as i64),
             END_HOLD => {
                 let (time, words) = self.end_hold(a).ok_or(Errno::ESRCH)?;

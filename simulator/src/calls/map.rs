@@ -14,7 +14,7 @@ use nix::{
     unistd::{Whence, lseek},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     ops::Range,
     os::{fd::AsRawFd, unix::fs::FileExt},
@@ -24,6 +24,10 @@ pub const WHOLE: Range<u64> = 0..u64::MAX;
 const PAGE_BYTES: usize = 4096;
 /// How often writes are reported without a sync, so that the watcher knows their age.
 const WRITE_BACK_INTERVAL: i64 = 5 * SECOND;
+/// After new files of this size were mapped, the unmapped ones are closed. A small file counts as a larger one, because it
+/// needs a descriptor, too.
+const NEWLY_MAPPED_BYTES_MAX: u64 = 256 << 20;
+const FILE_BYTES_MIN: u64 = NEWLY_MAPPED_BYTES_MAX / 32;
 
 /// A shared map of a process.
 pub struct Map {
@@ -113,15 +117,37 @@ impl Kernel {
             return Err(Stop::Pass);
         }
         let file = File::open(format!("/proc/self/fd/{}", self.file(id).twin.as_raw_fd()))?;
+        self.keep_spare_descriptors(&file);
+        if self.disks.0[&device].newly_mapped_bytes >= NEWLY_MAPPED_BYTES_MAX {
+            self.forget_unmapped(device);
+        }
         let address = self.perform()?;
-        let files = &mut self.disks.0.entry(device).or_default().mapped;
-        let mapped = files.entry(number).or_insert(MappedFile { file, readable: Vec::new(), known: None });
+        let disk = self.disks.0.entry(device).or_default();
+        if !disk.mapped.contains_key(&number) {
+            disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
+        }
+        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, readable: Vec::new(), known: None });
         if has(rights, PROT_WRITE) {
             mapped.make_writable()
         } else {
             mapped.readable.push(address as u64..address as u64 + length)
         }
         Ok(address)
+    }
+
+    /// Reports the last writes to the files that no process has mapped any more, and closes them. munmap(2) causes no stop,
+    /// so they would otherwise keep a descriptor and, even if they are deleted, their space.
+    fn forget_unmapped(&mut self, device: u64) {
+        let threads = self.processes.values().filter_map(|process| process.threads.first());
+        let in_use = BTreeSet::from_iter(threads.flat_map(|thread| maps(*thread)).map(|map| map.inode));
+        let files = self.disks.0[&device].mapped.keys().copied();
+        let unmapped = Vec::from_iter(files.filter(|file| !in_use.contains(&(device, *file))));
+        for file in &unmapped {
+            self.write_back(device, Some(*file), WHOLE);
+        }
+        let disk = self.disks.0.entry(device).or_default();
+        disk.mapped.retain(|file, _| !unmapped.contains(file));
+        disk.newly_mapped_bytes = 0;
     }
 
     /// Notes that the current thread makes some memory writable.

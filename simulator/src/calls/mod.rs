@@ -3,6 +3,7 @@
 #![allow(non_upper_case_globals, reason = "the numbers of the calls have their names from C")]
 
 mod address;
+mod appended;
 mod copy;
 mod descriptor;
 mod disk;
@@ -27,6 +28,7 @@ mod time;
 mod timer;
 mod transfer;
 
+pub use appended::Appended;
 pub use disk::Disks;
 pub use epoll::Epoll;
 pub use futex::Waiter;
@@ -45,7 +47,7 @@ use transfer::Transfer;
 
 /// Returns the reply of a call that fails.
 fn error<T>(code: i32) -> Reply<T> {
-    Err(Errno::from_raw(code).into())
+    Err(Stop::Error(Errno::from_raw(code)))
 }
 
 fn has(flags: u64, flag: i32) -> bool {
@@ -141,6 +143,7 @@ impl Kernel {
             SYS_utime | SYS_utimes => self.set_times(here(a), b, 0),
             SYS_futimesat => self.set_times(Place(a, b), c, 0),
             SYS_utimensat => self.set_times(Place(a, b), c, d),
+            SYS_fchmod => self.change_mode(a),
             SYS_setxattr | SYS_lsetxattr => self.set_attribute(here(a)),
             SYS_fsetxattr => self.set_attribute(Place(a, 0)),
 

@@ -83,7 +83,7 @@ impl Kernel {
     pub(super) fn remove(&mut self, place: Place) -> Reply {
         self.look_up(place, AT_SYMLINK_NOFOLLOW)?;
         let (device, name) = self.split(place)?;
-        if self.is_appended(&name.1) {
+        if self.appended.has_suffix(&name.1) {
             return Ok(0);
         }
         self.change(device, Change::Remove(name), &mut |kernel, _| kernel.perform())

@@ -31,7 +31,11 @@ impl Kernel {
     }
 
     fn open_path(&mut self, place: Place, path: &[u8], flags: i32, mode: u64) -> Reply {
-        let flags = if self.is_appended(path) { flags & !O_TRUNC | O_APPEND } else { flags };
+        if self.appended.has_suffix(path) {
+            let flags = flags & !O_TRUNC | O_APPEND;
+            let number = self.open_watched(place, flags, mode)?;
+            return self.add_opening(number as u64, flags).map(|()| number);
+        }
         if flags & (O_ACCMODE | O_DIRECTORY | O_PATH) == O_RDONLY
             && let Some(text) = self.made_up_file(place.0, path)?
         {
@@ -40,8 +44,18 @@ impl Kernel {
             fs::remove_file(MADE_UP)?;
             return reply;
         }
-        let Some((device, change)) = self.effect_of_open(place, flags)? else {
-            return self.open_file(place, flags, mode);
+        self.open_watched(place, flags, mode)
+    }
+
+    /// Opens a file, and tells the watcher of its disk what that changes.
+    fn open_watched(&mut self, place: Place, flags: i32, mode: u64) -> Reply {
+        let (device, change) = match self.effect_of_open(place, flags)? {
+            None => return self.open_file(place, flags, mode),
+            // A program finds its log under names such as `/dev/stderr`.
+            Some((device, Change::SetLength { file, .. })) if self.appended.has((device, file)) => {
+                return self.open_file(place, flags & !O_TRUNC | O_APPEND, mode);
+            }
+            Some(effect) => effect,
         };
         self.change(device, change, &mut |kernel, change| {
             let descriptor = kernel.open_file(place, flags, mode)?;
@@ -50,10 +64,6 @@ impl Kernel {
             }
             Ok(descriptor)
         })
-    }
-
-    pub(super) fn is_appended(&self, path: &[u8]) -> bool {
-        self.appended.is_some_and(|end| path.ends_with(end.as_bytes()))
     }
 
     fn effect_of_open(&mut self, place: Place, flags: i32) -> Reply<Option<(u64, Change)>> {

@@ -23,7 +23,7 @@ const UNSEEN: Calls = calls!(
 /// The same holds for these, but a thread may call them in a loop, or they may make a stream ready.
 const PASSED: Calls = calls!(
     SYS_access SYS_faccessat SYS_faccessat2 SYS_readlink SYS_readlinkat SYS_getdents SYS_getcwd SYS_chdir SYS_fchdir
-    SYS_chmod SYS_fchmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr
+    SYS_chmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr
     SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr
     SYS_readahead SYS_sync_file_range SYS_mount SYS_umount2 SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create
     SYS_inotify_init SYS_inotify_init1 SYS_inotify_add_watch SYS_inotify_rm_watch SYS_shmget SYS_shmat SYS_shmdt
@@ -74,7 +74,7 @@ const OTHERS: Calls = calls!(
     SYS_rt_sigtimedwait SYS_signalfd SYS_signalfd4 SYS_clone SYS_unshare SYS_setns SYS_exit SYS_exit_group SYS_wait4
     SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
     SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
-    SYS_preadv2 SYS_pwritev2
+    SYS_preadv2 SYS_pwritev2 SYS_fchmod
 
     SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib SYS_io_setup

@@ -178,7 +178,8 @@ impl Kernel {
                 let bytes = self.outgoing(&transfer, STREAM_BYTES_MAX)?;
                 let is_message = transfer.flags.is_some() && self.call.done == 0;
                 let reply = if is_message { self.perform_without_waiting(file) } else { self.put_bytes(file, &bytes) };
-                reply.inspect(|count| self.record_output(&bytes[..bytes.len().min(*count as usize)]))
+                let record = if kind == Kind::Output { Kernel::record_report } else { Kernel::record_output };
+                reply.inspect(|count| record(self, &bytes[..bytes.len().min(*count as usize)]))
             }
             _ => {
                 self.record_output(&self.outgoing(&transfer, STREAM_BYTES_MAX)?);

@@ -9,7 +9,11 @@ use crate::{
     linux::{Tid, descriptor},
     net::{HostId, SocketId},
 };
-use nix::{errno::Errno, libc::*};
+use nix::{
+    errno::Errno,
+    libc::*,
+    sys::resource::{Resource, getrlimit},
+};
 use rustc_hash::FxHashMap;
 use std::{
     collections::BTreeMap,
@@ -20,6 +24,8 @@ use std::{
 };
 
 pub type FileId = u64;
+
+const SPARE_DESCRIPTORS: u64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -64,6 +70,8 @@ pub struct OpenFile {
 pub struct Files {
     open: FxHashMap<FileId, OpenFile>,
     opened: FileId,
+    /// How many descriptors the simulator may have, once that was needed.
+    limit: Option<u64>,
     /// The files of the real kernel for which a thread waits, with the events.
     awaited: BTreeMap<FileId, i16>,
     /// Whether one of them may have become ready.
@@ -73,7 +81,7 @@ pub struct Files {
 }
 
 impl Files {
-    pub(super) fn is_open(&self, id: FileId) -> bool {
+    pub fn is_open(&self, id: FileId) -> bool {
         self.open.contains_key(&id)
     }
 }
@@ -123,6 +131,7 @@ impl Kernel {
                 self.fail(format!("the simulator cannot open a file of {}: {}", self.program(), error.desc()));
             }
         })?;
+        self.keep_spare_descriptors(&twin);
         let (count, epoll, observers, waiters, references) = Default::default();
         self.files.opened += 1;
         self.files
@@ -130,6 +139,21 @@ impl Kernel {
             .insert(self.files.opened, OpenFile { kind, twin, count, epoll, observers, waiters, references });
         self.assign(descriptor as i32, Some(self.files.opened));
         Ok(self.files.opened)
+    }
+
+    /// Ends the simulation if this new file has one of the last descriptors. The simulator needs those for its looks into
+    /// `/proc`, where it takes an error for a process that has ended.
+    pub fn keep_spare_descriptors(&mut self, new: &File) {
+        let most =
+            *self.files.limit.get_or_insert_with(|| getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |it| it.0));
+        if new.as_raw_fd() as u64 + SPARE_DESCRIPTORS >= most {
+            self.fail_for_limit(Errno::EMFILE);
+        }
+    }
+
+    pub(super) fn fail_for_limit(&mut self, error: Errno) {
+        let advice = if error == Errno::EMFILE { "; it needs one for each of all processes (ulimit -Hn)" } else { "" };
+        self.fail(format!("the simulator has reached a limit of this machine: {}{advice}", error.desc()));
     }
 
     /// Notes that a descriptor of the current process now stands for this file, or for an unknown one, or for none.

@@ -3,7 +3,7 @@
 use super::Kernel;
 use crate::{Clock, clock::SECOND, digest, fingerprint::mix};
 use nix::{
-    libc::{S_IFMT, S_IFREG},
+    libc::{S_IFMT, S_IFREG, S_IROTH},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
@@ -25,6 +25,9 @@ pub type Inode = (u64, u64);
 
 /// The hash of a longer input covers only its beginning and its length.
 const HASHED_BYTES_MAX: u64 = 1 << 30;
+
+/// The position of `st_blksize` among the words of a `struct stat`.
+const BLOCK_SIZE: usize = 7;
 
 pub struct Inodes {
     /// The real time of the start, in seconds and ns. Files that were changed before belong to the machine.
@@ -100,6 +103,10 @@ impl Kernel {
                 self.times(inode).map(|time| [time.div_euclid(SECOND), time.rem_euclid(SECOND)])
             }
         };
+        if self.appended.is_named(inode) {
+            // The C library gives a stream a buffer of the size of a block, so it then keeps no line back.
+            status[BLOCK_SIZE] = 1;
+        }
         status[9..15].copy_from_slice(times.as_flattened());
         status[0] = self.inodes.number((device, 0));
         if device == self.inodes.proc {
@@ -127,13 +134,27 @@ impl Kernel {
             && self.inodes.inputs.insert((status.dev(), status.ino()))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
-            let (mut hash, mut offset, mut block) = (status.len(), 0, vec![0; status.len().min(1 << 17) as usize]);
-            while offset < HASHED_BYTES_MAX
-                && let Ok(count @ 1..) = file.read_at(&mut block, offset)
-            {
-                (hash, offset) = (mix(hash, digest(&block[..count])), offset + count as u64);
-            }
+            // The hash of a private file would help to guess the password in it.
+            let is_public = status.mode() & S_IROTH != 0;
+            let hash = if is_public {
+                hash_of(file, status.len())
+            } else {
+                mix(status.mtime() as u64, status.mtime_nsec() as u64)
+            };
             self.recorder.so_far.inputs.insert(path.to_string_lossy().into_owned(), format!("{hash:016x}"));
         }
     }
+}
+
+fn hash_of(file: &File, length: u64) -> u64 {
+    let mut block = vec![0; length.min(1 << 17) as usize];
+    let mut hash = length;
+    let mut offset = 0;
+    while offset < HASHED_BYTES_MAX
+        && let Ok(count @ 1..) = file.read_at(&mut block, offset)
+    {
+        hash = mix(hash, digest(&block[..count]));
+        offset += count as u64;
+    }
+    hash
 }

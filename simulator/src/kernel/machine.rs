@@ -33,8 +33,8 @@ pub const PROCESSORS: u64 = 2;
 /// The file with the memory that all processes share with the simulator. The path has less than 16 bytes.
 pub const SHARED_MEMORY: &str = "/sys/.clock";
 /// The limits of each process, unless the real ones are lower.
-const LIMITS: [(Resource, u64); 5] = [
-    (Resource::RLIMIT_NOFILE, 16384),
+const OPEN_FILES: u64 = 16384;
+const LIMITS: [(Resource, u64); 4] = [
     (Resource::RLIMIT_STACK, 8 << 20),
     (Resource::RLIMIT_CORE, 0),
     (Resource::RLIMIT_SIGPENDING, 16384),
@@ -58,8 +58,16 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
             if resource == Resource::RLIMIT_STACK { hard } else { wanted.min(hard) },
         )?;
     }
+    // The simulator has a duplicate of the files of all processes, so it needs more than one of them.
+    let most = getrlimit(Resource::RLIMIT_NOFILE)?.1;
+    setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
     mount_folders(simulation)?;
     Ok(claim)
+}
+
+/// Returns how many files each program may have open.
+pub(super) fn open_files() -> io::Result<u64> {
+    Ok(getrlimit(Resource::RLIMIT_NOFILE)?.1.min(OPEN_FILES))
 }
 
 /// Binds this process and its children to one processor, because a call is then much faster. Simulations that run at the

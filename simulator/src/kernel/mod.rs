@@ -20,7 +20,7 @@ pub use thread::{Call, Reply, Restart, Stop};
 
 use crate::{
     End, Outcome, START_NS, Simulation,
-    calls::{self, Disks, Timers, Waiter},
+    calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
     fingerprint::Recorder,
     linux::{self, Event, Memory, Tid, processor, vdso::Vdso},
@@ -51,7 +51,7 @@ pub struct Kernel {
     pub processes: BTreeMap<Tid, process::Process>,
     first: Tid,
     first_never_spins: bool,
-    pub appended: Option<&'static str>,
+    pub appended: Appended,
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
@@ -96,7 +96,7 @@ pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
         processes: BTreeMap::new(),
         first: 0,
         first_never_spins: simulation.first_never_spins,
-        appended: simulation.appended,
+        appended: Appended::new(simulation.appended),
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
@@ -138,7 +138,7 @@ impl Kernel {
         command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
-        let tracee = linux::process::start(&mut command, &calls::unseen())?;
+        let tracee = linux::process::start(&mut command, &calls::unseen(), machine::open_files()?)?;
         loop {
             match tracee.wait() {
                 Event::Executed => break,

@@ -70,6 +70,7 @@ impl Kernel {
         descriptors.values().for_each(|file| self.retain(*file));
         let (handle, (threads, is_paused, next, death_signal, used)) =
             (descriptor::of_process(pid)?, Default::default());
+        self.keep_spare_descriptors(&handle);
         let mut lineage = creator.map(|_| self.process().lineage.clone()).unwrap_or_default();
         lineage.push(pid);
         let process = Process {
@@ -205,8 +206,10 @@ impl Kernel {
         if let Some((path, _)) = process.missed.filter(|(_, then)| has_failed && process.used - then < LAST_STEPS) {
             self.recorder.so_far.missing_files.insert(path, true);
         }
+        self.end_openings(false);
         process.descriptors.into_values().for_each(|file| self.release(file));
         threads.into_iter().for_each(|tid| self.remove_thread(tid));
+        self.end_openings(code > 128);
         // There is no status if the parent ignores SIGCHLD, but that parent may wait for the end of all its children.
         let creator = process.creator.and_then(|creator| self.threads.get(&creator)).map(|thread| thread.pid);
         if let Some(parent) = real_status(pid).and_then(|fields| fields[4].parse().ok()).or(creator) {

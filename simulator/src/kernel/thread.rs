@@ -84,6 +84,8 @@ pub enum Stop {
     Gone,
     /// The simulator cannot serve the call. The text says which use of it, or is empty.
     Unsupported(&'static str),
+    /// The simulator itself has no descriptor or memory left. The program must not get this error.
+    Exhausted(Errno),
 }
 
 /// Whether a call is repeated after the handler of a signal.
@@ -95,15 +97,19 @@ pub enum Restart {
     Never = 514,
 }
 
+/// Converts the error of a call that the simulator itself has made.
 impl From<Errno> for Stop {
     fn from(error: Errno) -> Stop {
-        Stop::Error(error)
+        match error {
+            Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM => Stop::Exhausted(error),
+            _ => Stop::Error(error),
+        }
     }
 }
 
 impl From<io::Error> for Stop {
     fn from(error: io::Error) -> Stop {
-        Stop::Error(error.raw_os_error().map_or(Errno::EIO, Errno::from_raw))
+        error.raw_os_error().map_or(Errno::EIO, Errno::from_raw).into()
     }
 }
 
@@ -154,7 +160,7 @@ impl Kernel {
                 Err(Stop::Gone)
             }
             Some(code @ -516..=-512) => Err(Stop::Signal(-code)),
-            Some(error @ -4095..0) => Err(Errno::from_raw(-error as i32).into()),
+            Some(error @ -4095..0) => Err(Stop::Error(Errno::from_raw(-error as i32))),
             Some(result) => Ok(result),
         }
     }

@@ -121,15 +121,15 @@ impl Kernel {
                     call.trim_end()
                 ));
             }
+            Err(Stop::Exhausted(error)) => self.fail_for_limit(error),
             Err(Stop::Park) => {
                 self.park_call();
                 return false;
             }
         }
         let result = match reply {
-            // Addresses can differ between runs that are otherwise the same.
-            Ok(result) if result < 1 << 32 => result,
             Err(Stop::Error(error)) => -(error as i64),
+            // A number of bytes may be the length of a secret.
             _ => 0,
         };
         let name = self.log.as_ref().map(|_| calls::name(number)).unwrap_or_default();
@@ -176,11 +176,22 @@ impl Kernel {
         }
     }
 
-    /// Records bytes that the current thread writes or sends.
+    /// Records that the current thread writes or sends bytes. They may have a secret, so the fingerprint leaves them out:
+    /// whoever has it could otherwise try values until one gives the same.
     pub fn record_output(&mut self, bytes: &[u8]) {
+        self.record_bytes(bytes, 0);
+    }
+
+    /// Records bytes that the reader of the fingerprint gets to see anyway.
+    pub fn record_report(&mut self, bytes: &[u8]) {
+        self.record_bytes(bytes, digest(bytes));
+    }
+
+    fn record_bytes(&mut self, bytes: &[u8], value: u64) {
         self.thread().streak = 0;
-        let (digest, start) = (digest(bytes), bytes[..bytes.len().min(200)].escape_ascii());
-        self.record([-2, digest as i64], format_args!("bytes {digest:x} {start}"));
+        let logged = if self.log.is_some() { digest(bytes) } else { 0 };
+        let start = bytes[..bytes.len().min(200)].escape_ascii();
+        self.record([-2, value as i64], format_args!("bytes {logged:x} {start}"));
     }
 
     /// Writes a path of the current call to the log.

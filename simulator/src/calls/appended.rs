@@ -1,0 +1,90 @@
+//! Files to which programs can only append, so that nothing they have reported gets lost: those with a certain end of their
+//! name, and [logs](crate::guest::keep_as_log).
+
+use crate::{
+    Opening, Unflushed,
+    kernel::{FileId, Inode, Kernel, Kind, Reply, Stop},
+};
+use nix::libc::{O_ACCMODE, O_RDONLY};
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::{collections::BTreeMap, fs::Permissions, os::unix::fs::PermissionsExt};
+
+#[derive(Default)]
+pub struct Appended {
+    /// See [`crate::Simulation::appended`].
+    suffix: Option<&'static str>,
+    logs: FxHashSet<Inode>,
+    /// The files with that suffix, each with what killed programs have left behind.
+    named: FxHashMap<Inode, Unflushed>,
+    /// The openings of these files. Some may be closed by now.
+    openings: BTreeMap<FileId, (Inode, Opening)>,
+}
+
+impl Appended {
+    pub fn new(suffix: Option<&'static str>) -> Appended {
+        Appended { suffix, ..Appended::default() }
+    }
+
+    pub fn has_suffix(&self, path: &[u8]) -> bool {
+        self.suffix.is_some_and(|suffix| path.ends_with(suffix.as_bytes()))
+    }
+
+    pub fn is_named(&self, file: Inode) -> bool {
+        self.named.contains_key(&file)
+    }
+
+    pub fn has(&self, file: Inode) -> bool {
+        self.logs.contains(&file) || self.is_named(file)
+    }
+
+    pub fn add_log(&mut self, file: Inode) {
+        self.logs.insert(file);
+    }
+
+    pub fn note_write(&mut self, id: FileId, bytes: &[u8]) {
+        if let Some((_, opening)) = self.openings.get_mut(&id) {
+            opening.note_write(bytes);
+        }
+    }
+}
+
+impl Kernel {
+    /// Notes that the current thread has opened a file with the suffix.
+    pub(super) fn add_opening(&mut self, descriptor: u64, flags: i32) -> Reply<()> {
+        if flags & O_ACCMODE != O_RDONLY
+            && let (id, Kind::Private(file)) = self.find(descriptor)?
+        {
+            // The next process to write here may be another user.
+            self.file(id).twin.set_permissions(Permissions::from_mode(0o666))?;
+            self.appended.named.entry(file).or_default();
+            self.appended.openings.insert(id, (file, Opening::new(self.current as u32, flags, self.now)));
+        }
+        Ok(())
+    }
+
+    /// Forgets the openings that were closed since the last call. `are_killed` says that a signal has closed them.
+    pub fn end_openings(&mut self, are_killed: bool) {
+        let Appended { openings, named, .. } = &mut self.appended;
+        for (_, (file, opening)) in openings.extract_if(.., |id, _| !self.files.is_open(*id)) {
+            if are_killed {
+                named.entry(file).and_modify(|worst| *worst = opening.unflushed(self.now).max(*worst));
+            }
+        }
+    }
+
+    /// See [`crate::guest::unflushed`].
+    pub(super) fn unflushed(&mut self, file: Inode) -> Unflushed {
+        self.end_openings(false);
+        let open = self.appended.openings.values().filter(|(opened, _)| *opened == file);
+        let killed = self.appended.named.get(&file).copied().unwrap_or_default();
+        open.map(|(_, opening)| opening.unflushed(self.now)).fold(killed, Unflushed::max)
+    }
+
+    /// Serves fchmod(2). An SDK gives up if it cannot set the mode of its file, which may belong to another user.
+    pub(super) fn change_mode(&mut self, descriptor: u64) -> Reply {
+        match self.find(descriptor)? {
+            (_, Kind::Private(file)) if self.appended.is_named(file) => Ok(0),
+            _ => Err(Stop::Pass),
+        }
+    }
+}
