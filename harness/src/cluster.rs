@@ -3,6 +3,7 @@
 pub(crate) mod activity;
 mod clock;
 mod disk;
+mod failures;
 mod leaders;
 mod members;
 mod pipes;
@@ -23,6 +24,7 @@ use crate::{
     store::RunDir,
     system::{InnerRequest, Joining, NodeStatus, Profile, System},
     test::{NetworkKind, NodeSpec, Test},
+    view,
     world::{
         NodeCommands, OwnEnd, ProcessState, ProcessWorld, World, WorldError,
         local::{self, Wiring},
@@ -32,7 +34,7 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io,
+    fs, io,
     net::SocketAddr,
     ops::Deref,
     process::Command,
@@ -153,8 +155,12 @@ impl Cluster {
     ) -> Result<Cluster, WorldError> {
         let (profile, nodes) = (Profile::of(&*system, test), [world.nodes(), world.spares()].concat());
         let may_mount = test.network == NetworkKind::Sandbox && !test.deterministic;
-        let assertions =
-            (profile.may_assert || test.commands.is_some()).then(|| Collector::open(run, &nodes, may_mount));
+        let has_views = view::data(world.client_address(&nodes[0]).ip()).is_some();
+        let assertions = (profile.may_assert || test.commands.is_some())
+            .then(|| Collector::open(run, &nodes, may_mount).map(|collector| collector.in_views(has_views)));
+        if assertions.is_none() {
+            let _only_views_have_it = fs::remove_dir(run.assertions());
+        }
         let unwritten = |source| WorldError::File { node: nodes[0].clone(), path: run.assertions(), source };
         let mut cluster = Cluster {
             world: Box::new(world),
@@ -179,32 +185,45 @@ impl Cluster {
             .as_ref()
             .map(|raft| Monitor::start(raft, cluster.endpoints().into(), cluster.links(), test, run));
         cluster.monitor = monitor.transpose().map_err(WorldError::Unprepared)?;
-        for node in cluster.nodes() {
-            cluster.restart(node)?;
-            cluster.sleep(cluster.profile.first_start_interval).await;
+        let started = tokio::select! {
+            started = cluster.start_nodes() => started,
+            mistake = cluster.await_cannot_start() => Err(WorldError::Unprepared(io::Error::other(mistake))),
+        };
+        match (started, cluster.cannot_start()) {
+            (_, Some(mistake)) => Err(WorldError::Unprepared(io::Error::other(mistake))),
+            (Err(error), None) => Err(error),
+            (Ok(start_time), None) => Ok(Cluster { start_time, ..cluster }),
         }
-        let (start, limit) = (cluster.now(), cluster.start_limit());
+    }
+
+    /// Starts and prepares the nodes. Returns how long they took to answer.
+    async fn start_nodes(&self) -> Result<Duration, WorldError> {
+        for node in self.nodes() {
+            self.restart(node)?;
+            self.sleep(self.profile.first_start_interval).await;
+        }
+        let (start, limit) = (self.now(), self.start_limit());
         let answered = async {
-            for node in cluster.nodes() {
-                cluster.wait_answering_since(node, start, limit).await?;
+            for node in self.nodes() {
+                self.wait_answering_since(node, start, limit).await?;
             }
             Ok::<(), WorldError>(())
         };
         let answered = tokio::select! {
             answered = answered => answered,
-            sentence = cluster.await_mistake() => return Err(WorldError::Protocol(sentence)),
-            never = cluster.restart_stopped() => match never {},
+            sentence = self.await_mistake() => return Err(WorldError::Protocol(sentence)),
+            never = self.restart_stopped() => match never {},
         };
         if let Err(error) = answered {
-            return Err(cluster.explain_start(error).await);
+            return Err(self.explain_start(error).await);
         }
-        if let Some(sentence) = cluster.mistake().await {
+        if let Some(sentence) = self.mistake().await {
             return Err(WorldError::Protocol(sentence));
         }
-        cluster.start_time = cluster.now() - start;
-        cluster.prepare(limit).await?;
-        cluster.settle_disks();
-        Ok(cluster)
+        let start_time = self.now() - start;
+        self.prepare(limit).await?;
+        self.settle_disks();
+        Ok(start_time)
     }
 
     /// Nodes are set up long before their power fails.

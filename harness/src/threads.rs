@@ -92,6 +92,13 @@ pub(crate) fn start_time(pid: u32) -> Option<u64> {
     fs::read_to_string(format!("/proc/{pid}/stat")).ok()?.rsplit_once(')')?.1.split_whitespace().nth(19)?.parse().ok()
 }
 
+/// Returns whether a thread is about to end because of a signal. Its wait status is the 52nd field of `/proc/<pid>/stat`.
+pub(crate) fn is_dying_by_signal(thread: u32) -> bool {
+    let stat = fs::read_to_string(format!("/proc/{thread}/task/{thread}/stat")).unwrap_or_default();
+    let status = stat.rsplit_once(')').and_then(|(_, fields)| fields.split_whitespace().nth(49)?.parse().ok());
+    status.is_some_and(|status| libc::WIFSIGNALED(status))
+}
+
 /// Returns the addresses of the instructions with which the threads of a halted process continue.
 ///
 /// # Errors

@@ -21,6 +21,11 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+/// The short path of the folders of all nodes. That of a Unix socket has at most 107 bytes.
+pub(crate) const NODES: &str = "/run/whitewater";
+/// The path of the folder for assertions. The folders above that of the run may be closed to other users.
+pub(crate) const ASSERTIONS: &str = "/run/whitewater-assertions";
+
 static VIEWS: Mutex<BTreeMap<IpAddr, Arc<View>>> = Mutex::new(BTreeMap::new());
 
 /// The variable by which [`leave_root`] marks a command. The program does not get it.

@@ -24,6 +24,7 @@ mod deterministic;
 mod disks;
 mod endings;
 mod events;
+mod evidence;
 mod examples;
 mod explain;
 mod fail_overs;

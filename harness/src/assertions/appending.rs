@@ -1,20 +1,23 @@
 //! A file system that appends to the files of a folder, whatever offset a program writes at. It ignores truncation, and
 //! passes on only whole lines of each opening, so that the lines of two processes do not mix.
 
-use crate::{disk, lock};
+use super::buffers::{Openings, now};
+use crate::{checker::assertions::is_whole_object, disk, lock, own_failure::FirstError, threads};
 use fuser::{
     BackgroundSession, BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
     INodeNo, LockOwner, OpenFlags, ReplyAttr, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyWrite, Request, TimeOrNow,
     WriteFlags,
 };
 use nix::unistd::{getgid, getuid};
+use simulator::{Opening, Unflushed};
 use std::{
     collections::BTreeMap,
     ffi::OsStr,
     fs::{self, File},
     io::{self, Write},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::Mutex,
+    sync::{Arc, Mutex},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -22,19 +25,42 @@ const TTL: Duration = Duration::from_secs(3600);
 /// The beginning of a longer line is passed on.
 const BEGUN_BYTES_MAX: usize = 1 << 20;
 
-pub(super) fn mount(folder: &Path, at: &Path) -> io::Result<BackgroundSession> {
+pub(super) fn mount(
+    folder: &Path,
+    at: &Path,
+    openings: Arc<Openings>,
+    error: Arc<FirstError>,
+) -> io::Result<BackgroundSession> {
     File::options().read(true).write(true).open(disk::DEVICE)?;
     fs::create_dir(at)?;
     // The root has the inode 1.
-    let system = Appending { paths: Mutex::new(vec![folder.to_owned(); 2]), open: Mutex::default() };
-    disk::serve(system, at, 1).inspect_err(|_| _ = fs::remove_dir(at))
+    let system = Appending { paths: Mutex::new(vec![folder.to_owned(); 2]), open: Mutex::default(), openings, error };
+    // The kernel checks no permissions, so any user may write, and may set the mode of a file as one SDK demands.
+    disk::serve(system, at, 1, &[]).inspect_err(|_| _ = fs::remove_dir(at))
 }
 
 struct Appending {
     /// The real path of each inode.
     paths: Mutex<Vec<PathBuf>>,
-    /// The real file of each opening, and the line that it has begun.
-    open: Mutex<BTreeMap<u64, (File, Vec<u8>)>>,
+    open: Mutex<BTreeMap<u64, Handle>>,
+    openings: Arc<Openings>,
+    error: Arc<FirstError>,
+}
+
+struct Handle {
+    /// The real file.
+    file: File,
+    /// The line that the program has begun.
+    begun: Vec<u8>,
+    /// What the last process to close it has left behind, if it was killed.
+    left: Unflushed,
+}
+
+impl Appending {
+    fn fail(&self, error: &io::Error) -> Errno {
+        self.error.note(error);
+        Errno::EIO
+    }
 }
 
 fn attributes(ino: INodeNo) -> FileAttr {
@@ -54,7 +80,8 @@ fn attributes(ino: INodeNo) -> FileAttr {
         uid,
         gid,
         rdev: 0,
-        blksize: 4096,
+        // The C library gives a stream a buffer of this size, so it keeps no line back.
+        blksize: 1,
         flags: 0,
     }
 }
@@ -93,15 +120,19 @@ impl Filesystem for Appending {
         reply.attr(&TTL, &attributes(ino));
     }
 
-    fn open(&self, _: &Request, ino: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
+    fn open(&self, request: &Request, ino: INodeNo, flags: OpenFlags, _: bool, reply: ReplyOpen) {
         let mut open = lock(&self.open);
         let handle = open.last_key_value().map_or(0, |(last, _)| last + 1);
-        match File::options().create(true).append(true).open(&lock(&self.paths)[ino.0 as usize]) {
-            Ok(file) => {
-                open.insert(handle, (file, Vec::new()));
+        let file = File::options().create(true).append(true).open(&lock(&self.paths)[ino.0 as usize]);
+        match file.and_then(|file| Ok((file.metadata()?.ino(), file))) {
+            Ok((inode, file)) => {
+                open.insert(handle, Handle { file, begun: Vec::new(), left: Unflushed::Nothing });
+                if flags.0 & nix::libc::O_ACCMODE != nix::libc::O_RDONLY {
+                    lock(&self.openings.open).insert(handle, (inode, Opening::new(request.pid(), flags.0, now())));
+                }
                 reply.opened(FileHandle(handle), FopenFlags::FOPEN_DIRECT_IO);
             }
-            Err(_) => reply.error(Errno::EIO),
+            Err(error) => reply.error(self.fail(&error)),
         }
     }
 
@@ -118,14 +149,27 @@ impl Filesystem for Appending {
         reply: ReplyWrite,
     ) {
         let mut open = lock(&self.open);
-        let Some((file, begun)) = open.get_mut(&handle.0) else { return reply.error(Errno::EBADF) };
+        let Some(Handle { file, begun, .. }) = open.get_mut(&handle.0) else { return reply.error(Errno::EBADF) };
+        lock(&self.openings.open).entry(handle.0).and_modify(|(_, opening)| opening.note_write(data));
         let whole = data.iter().rposition(|byte| *byte == b'\n').map(|last| begun.len() + last + 1);
         begun.extend(data);
-        let whole = whole.unwrap_or(if begun.len() > BEGUN_BYTES_MAX { begun.len() } else { 0 });
+        let mut whole = whole.unwrap_or(if begun.len() > BEGUN_BYTES_MAX { begun.len() } else { 0 });
+        // The line break may stay in the program's buffer until its next line.
+        if is_whole_object(&begun[whole..]) {
+            whole = begun.len();
+        }
         match file.write_all(begun.drain(..whole).as_slice()) {
             Ok(()) => reply.written(data.len() as u32),
-            Err(_) => reply.error(Errno::EIO),
+            Err(error) => reply.error(self.fail(&error)),
         }
+    }
+
+    /// The kernel asks for this whenever a process closes a descriptor, also at its end.
+    fn flush(&self, request: &Request, _: INodeNo, handle: FileHandle, _: LockOwner, reply: ReplyEmpty) {
+        let unflushed = lock(&self.openings.open).get(&handle.0).map(|(_, opening)| opening.unflushed(now()));
+        let left = unflushed.filter(|it| *it != Unflushed::Nothing && threads::is_dying_by_signal(request.pid()));
+        lock(&self.open).entry(handle.0).and_modify(|handle| handle.left = left.unwrap_or_default());
+        reply.ok();
     }
 
     fn release(
@@ -138,9 +182,14 @@ impl Filesystem for Appending {
         _: bool,
         reply: ReplyEmpty,
     ) {
-        match lock(&self.open).remove(&handle.0).map(|(mut file, begun)| file.write_all(&begun)) {
-            Some(Err(_)) => reply.error(Errno::EIO),
-            _ => reply.ok(),
+        let Some(Handle { mut file, begun, left }) = lock(&self.open).remove(&handle.0) else { return reply.ok() };
+        let opening = lock(&self.openings.open).remove(&handle.0);
+        if let Some((inode, _)) = opening.filter(|_| left != Unflushed::Nothing) {
+            lock(&self.openings.killed).entry(inode).and_modify(|worst| *worst = left.max(*worst)).or_insert(left);
+        }
+        match file.write_all(&begun) {
+            Ok(()) => reply.ok(),
+            Err(error) => reply.error(self.fail(&error)),
         }
     }
 }

@@ -4,17 +4,24 @@
 //! a new file. Its child processes share that one, so a file system or the simulator lets them only append.
 
 mod appending;
+mod buffers;
 mod reader;
 
 pub use crate::checker::assertions::{Assertions, Source};
 pub use reader::Followed;
 
-use crate::{lock, store::RunDir};
+use crate::{
+    lock,
+    own_failure::{FirstError, OwnFailure, Part},
+    store::RunDir,
+    view,
+};
+use buffers::Openings;
 use reader::Reader;
 use std::{
     fs,
     io::{self, Read},
-    os::unix::fs::symlink,
+    os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
     process::Command,
     sync::{
@@ -25,6 +32,8 @@ use std::{
 
 /// The name of the file for programs without an SDK, and the end of the name of each other file.
 pub const SUFFIX: &str = "sdk.jsonl";
+/// The key of each line with an assertion.
+const KEY: &str = "\"antithesis_assert\"";
 /// The blank line with which the file for programs without an SDK begins. If it is gone, a program has emptied the file.
 const MARK: &[u8; 3] = b" \t\n";
 /// The folder through which files can only be appended to. It exists only while it is mounted.
@@ -38,6 +47,8 @@ const SCANNED_BYTES: u64 = 16 << 20;
 #[derive(Clone)]
 pub struct Outlet {
     folder: PathBuf,
+    /// Whether the program finds that folder at [`view::ASSERTIONS`].
+    has_view: bool,
     node: String,
     file: String,
 }
@@ -45,19 +56,32 @@ pub struct Outlet {
 impl Outlet {
     /// Returns the outlet of the commands in a system file that concern a node, but are not its processes.
     pub fn of_errands(run: &RunDir, node: &str) -> Outlet {
-        Outlet { folder: run.assertions(), node: node.to_owned(), file: format!("{node}.{SUFFIX}") }
+        Outlet { folder: run.assertions(), has_view: false, node: node.to_owned(), file: format!("{node}.{SUFFIX}") }
+    }
+
+    pub(crate) fn in_view(self, has_view: bool) -> Outlet {
+        Outlet { has_view, ..self }
     }
 
     pub fn direct(&self, command: &mut Command) {
-        let mount = Some(self.folder.join(MOUNT)).filter(|mount| mount.exists());
-        command.env("ANTITHESIS_SDK_LOCAL_OUTPUT", mount.as_ref().unwrap_or(&self.folder).join(&self.file));
-        command.env("ANTITHESIS_OUTPUT_DIR", self.folder.join(&self.node));
+        let seen = seen_folder(&self.folder, self.has_view);
+        let served = if self.folder.join(MOUNT).exists() { seen.join(MOUNT) } else { seen.to_owned() };
+        command.env("ANTITHESIS_SDK_LOCAL_OUTPUT", served.join(&self.file));
+        command.env("ANTITHESIS_OUTPUT_DIR", seen.join(&self.node));
     }
+}
+
+fn seen_folder(folder: &Path, has_view: bool) -> &Path {
+    if has_view { Path::new(view::ASSERTIONS) } else { folder }
 }
 
 /// The assertions of a cluster. Dropping it removes the folders to which nothing was written.
 pub struct Collector {
     folder: PathBuf,
+    has_views: bool,
+    /// The files and folders that were opened to all users, each with its permissions before.
+    shared: Vec<(fs::File, fs::Permissions)>,
+    error: Arc<FirstError>,
     reader: Arc<Reader>,
     starts: AtomicU64,
     mount: Option<fuser::BackgroundSession>,
@@ -66,9 +90,14 @@ pub struct Collector {
 impl Collector {
     /// `may_mount` says that this process has a mount namespace of its own, on the real kernel.
     pub fn open(run: &RunDir, nodes: &[String], may_mount: bool) -> io::Result<Collector> {
-        let (folder, reader) = (run.assertions(), Reader::start()?);
+        let folder = run.assertions();
         fs::create_dir_all(&folder)?;
-        let mount = may_mount.then(|| appending::mount(&folder, &folder.join(MOUNT)).ok()).flatten();
+        let openings = Arc::new(Openings::default());
+        let error = Arc::default();
+        let mount = || appending::mount(&folder, &folder.join(MOUNT), Arc::clone(&openings), Arc::clone(&error)).ok();
+        let mount = may_mount.then(mount).flatten();
+        let reader = Reader::start(mount.is_some().then_some(openings))?;
+        let mut written = vec![folder.clone()];
         for node in nodes.iter().map(Some).chain([None]) {
             let place = node.map_or(BESIDE, String::as_str);
             fs::create_dir_all(folder.join(place))?;
@@ -76,6 +105,8 @@ impl Collector {
             let is_served = mount.is_some() && symlink(Path::new("..").join(MOUNT).join(&served), &by_hand).is_ok();
             let real = if is_served { folder.join(served) } else { by_hand.clone() };
             fs::write(&real, MARK)?;
+            written.push(folder.join(place));
+            written.extend((!is_served).then(|| real.clone()));
             let source = |name| Source { node: node.cloned(), name };
             let name = node.cloned().unwrap_or_else(|| "a command".to_owned());
             reader.follow(by_hand, Some(fs::File::open(real)?), source(name));
@@ -87,7 +118,32 @@ impl Collector {
                 );
             }
         }
-        Ok(Collector { folder, reader, starts: AtomicU64::new(1), mount })
+        // Only a program that root has started can become another user.
+        written.retain(|_| nix::unistd::getuid().is_root());
+        let shared = written.iter().map(|path| share(path)).collect::<io::Result<_>>()?;
+        Ok(Collector { folder, has_views: false, shared, error, reader, starts: AtomicU64::new(1), mount })
+    }
+
+    /// Says whether all programs run in [views](crate::view).
+    pub(crate) fn in_views(mut self, has_views: bool) -> Collector {
+        self.has_views = has_views;
+        self
+    }
+
+    pub(crate) fn own_failure(&self) -> Option<OwnFailure> {
+        self.error.failure(Part::Assertions, None)
+    }
+
+    /// Returns and notes the reason if the output of a program says that it may not open its file. Without a view, that
+    /// happens to another user if a folder above that of the run is closed.
+    pub(crate) fn note_refusal(&self, name: &str, output: &str) -> Option<String> {
+        let folder = seen_folder(&self.folder, self.has_views).to_string_lossy();
+        let is_refusal = |line: &&str| line.contains(&*folder) && line.to_lowercase().contains("permission denied");
+        output.lines().find(is_refusal)?;
+        let reason =
+            format!("the user of {name} may not write to {folder}; choose a folder that it can reach with --out");
+        self.so_far().doubt(reason.clone());
+        Some(reason)
     }
 
     /// Gives a program a new file.
@@ -95,7 +151,7 @@ impl Collector {
         let node = source.node.as_deref().unwrap_or(BESIDE).to_owned();
         let file = format!("{node}-{}.{SUFFIX}", self.starts.fetch_add(1, Relaxed));
         let followed = self.reader.follow(self.folder.join(&file), None, source);
-        Outlet { folder: self.folder.clone(), node, file }.direct(command);
+        Outlet { folder: self.folder.clone(), has_view: self.has_views, node, file }.direct(command);
         followed
     }
 
@@ -113,7 +169,13 @@ impl Collector {
     /// Reads all that is written by now. If `is_last`, a line without a line break counts, too.
     pub async fn catch_up(&self, is_last: bool) {
         let reader = Arc::clone(&self.reader);
-        if let Err(error) = tokio::task::spawn_blocking(move || reader.read(is_last)).await {
+        let served = (is_last && self.mount.is_some()).then(|| self.folder.join(MOUNT).join(SUFFIX));
+        let read = move || {
+            // The kernel reports the end of an opening late, but before a request that follows it.
+            served.inspect(|path| _ = nix::sys::statvfs::statvfs(path));
+            reader.read(is_last)
+        };
+        if let Err(error) = tokio::task::spawn_blocking(read).await {
             self.so_far().doubt(format!("they were not read: {error}"));
         }
         if let Some(file) = is_last.then(|| self.misplaced()).flatten() {
@@ -131,6 +193,20 @@ impl Collector {
     }
 }
 
+/// Lets all users write to a file, or create files in a folder. Returns it with its permissions before.
+fn share(path: &Path) -> io::Result<(fs::File, fs::Permissions)> {
+    let file = fs::File::open(path)?;
+    let status = file.metadata()?;
+    let mode = match status.is_dir() {
+        false => 0o666,
+        // No other user of the machine sees it, and in a sticky folder the programs could not share a file.
+        true if simulator::guest::is_inside() => 0o777,
+        true => 0o1777,
+    };
+    file.set_permissions(fs::Permissions::from_mode(mode))?;
+    Ok((file, status.permissions()))
+}
+
 /// Returns this file, or one in this folder, if its beginning has an assertion.
 fn with_assertions(path: PathBuf) -> Option<PathBuf> {
     let (kind, mut start) = (path.symlink_metadata().ok()?, Vec::new());
@@ -138,7 +214,7 @@ fn with_assertions(path: PathBuf) -> Option<PathBuf> {
         return entries(&path).find_map(with_assertions);
     }
     kind.is_file().then(|| fs::File::open(&path)?.take(SCANNED_BYTES).read_to_end(&mut start))?.ok()?;
-    String::from_utf8_lossy(&start).contains("\"antithesis_assert\"").then_some(path)
+    String::from_utf8_lossy(&start).contains(KEY).then_some(path)
 }
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
@@ -154,8 +230,18 @@ pub fn has_content(path: &Path) -> bool {
 impl Drop for Collector {
     fn drop(&mut self) {
         self.mount = None;
+        for (file, permissions) in self.shared.drain(..) {
+            let _stays_shared = file.set_permissions(permissions);
+        }
         let files = entries(&self.folder).map(|path| if path.is_dir() { path.join(SUFFIX) } else { path });
-        files.filter(|file| !has_content(file)).for_each(|file| _ = fs::remove_file(file));
+        for file in files {
+            if !has_content(&file) {
+                let _stays = fs::remove_file(file);
+            } else if simulator::guest::is_inside() {
+                // The simulator has opened it to all users.
+                let _stays_shared = fs::set_permissions(file, fs::Permissions::from_mode(0o644));
+            }
+        }
         entries(&self.folder).chain([self.folder.clone()]).for_each(|folder| _ = fs::remove_dir(folder));
     }
 }

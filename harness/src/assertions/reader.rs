@@ -1,12 +1,21 @@
 //! The thread that follows the files. Their lines have no time, so each gets that at which it is seen.
 
-use super::{Assertions, MARK, Source};
-use crate::{lock, machine::monotonic_ns};
+use super::{
+    Assertions, MARK, Source,
+    buffers::{self, Openings},
+};
+use crate::{
+    checker::assertions::is_whole_object,
+    lock,
+    machine::{self, monotonic_ns},
+};
+use simulator::{Unflushed, guest};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Read, Seek, SeekFrom},
     os::unix::fs::{FileExt, MetadataExt},
     path::PathBuf,
+    process::ExitStatus,
     sync::{Arc, Mutex, OnceLock},
     thread,
     time::Duration,
@@ -17,6 +26,8 @@ const PAUSE: Duration = Duration::from_millis(5);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
 /// A longer line is read in parts, which are no JSON.
 const LINE_BYTES_MAX: u64 = 16 << 20;
+/// After a plain file was empty for so many ns, the process is looked up that has it open.
+const EMPTY_NS: i64 = 100_000_000;
 
 #[derive(Default)]
 pub(super) struct Reader {
@@ -24,6 +35,8 @@ pub(super) struct Reader {
     files: Mutex<Vec<Arc<Followed>>>,
     /// The files of programs that have ended. They are read once more in the end, for processes that were left behind.
     retired: Mutex<Vec<Arc<Followed>>>,
+    /// `None` if programs do not write through a file system of the harness.
+    openings: Option<Arc<Openings>>,
 }
 
 pub struct Followed {
@@ -32,15 +45,29 @@ pub struct Followed {
     kept: Option<File>,
     is_link: bool,
     source: Source,
-    /// The number of bytes in the lines that were read, and the length of the file at that time.
-    progress: Mutex<(u64, u64)>,
+    progress: Mutex<Progress>,
     ended: OnceLock<u64>,
+    /// Is set if the program has ended by itself, and so has emptied its buffers.
+    has_exited: OnceLock<()>,
+    /// When the file was first seen empty, and what the process that had it open would have left behind a little later.
+    empty_since: OnceLock<i64>,
+    holder: OnceLock<Unflushed>,
+}
+
+#[derive(Default)]
+struct Progress {
+    /// The number of bytes in the lines that were read.
+    read: u64,
+    /// The length of the file at that time.
+    seen: u64,
+    /// Whether the next bytes continue a line that is too long to be read, and has no assertion so far.
+    is_in_long_event: bool,
 }
 
 impl Reader {
     /// The thread ends when the reader is dropped.
-    pub fn start() -> io::Result<Arc<Reader>> {
-        let reader = Arc::new(Reader::default());
+    pub fn start(openings: Option<Arc<Openings>>) -> io::Result<Arc<Reader>> {
+        let reader = Arc::new(Reader { openings, ..Reader::default() });
         let weak = Arc::downgrade(&reader);
         thread::Builder::new().name("assertions".to_owned()).spawn(move || {
             while let Some(has_lines) = weak.upgrade().map(|reader| reader.read(false)) {
@@ -58,6 +85,9 @@ impl Reader {
             source,
             progress: Mutex::default(),
             ended: OnceLock::new(),
+            has_exited: OnceLock::new(),
+            empty_since: OnceLock::new(),
+            holder: OnceLock::new(),
         });
         lock(&self.files).push(Arc::clone(&file));
         file
@@ -72,11 +102,31 @@ impl Reader {
         drop(files);
         for (position, file) in due.iter().enumerate() {
             let ended = file.ended.get().copied().filter(|_| position < count);
-            if let Err(error) = file.read(&self.assertions, ended, is_last) {
+            if self.openings.is_none() && !guest::is_inside() {
+                file.find_holder();
+            }
+            let read = file.read(&self.assertions, ended, is_last);
+            if let Err(error) = read.and_then(|()| if is_last { self.note_buffers(file) } else { Ok(()) }) {
+                machine::note(&error);
                 lock(&self.assertions).doubt(format!("lines of {} may be lost: {error}", file.source.name));
             }
         }
         lock(&self.assertions).lines > 0
+    }
+
+    fn note_buffers(&self, followed: &Followed) -> io::Result<()> {
+        let file = match followed.open() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            file => file?,
+        };
+        let is_for_sdk = followed.kept.is_none();
+        let unflushed = match buffers::observed(&file, self.openings.as_deref())? {
+            Some(unflushed) => unflushed,
+            None if followed.has_exited.get().is_some() => Unflushed::Nothing,
+            None => buffers::inferred(&file, followed.holder.get().copied())?,
+        };
+        buffers::note(&mut lock(&self.assertions), &followed.source, unflushed, is_for_sdk);
+        Ok(())
     }
 }
 
@@ -84,6 +134,30 @@ impl Followed {
     /// Notes that the program has ended.
     pub fn retire(&self) {
         self.ended.get_or_init(monotonic_ns);
+    }
+
+    /// Notes that the program has ended in this way.
+    pub(crate) fn retire_after(&self, status: ExitStatus) {
+        if status.code().is_some() {
+            self.has_exited.get_or_init(|| ());
+        }
+        self.retire();
+    }
+
+    fn open(&self) -> io::Result<File> {
+        self.kept.as_ref().map_or_else(|| File::open(&self.path), File::try_clone)
+    }
+
+    fn find_holder(&self) {
+        if self.holder.get().is_none()
+            && lock(&self.progress).seen == 0
+            && let Some(status) = fs::metadata(&self.path).ok().filter(|status| status.len() == 0)
+        {
+            let since = *self.empty_since.get_or_init(buffers::now);
+            if buffers::now() - since > EMPTY_NS {
+                self.holder.get_or_init(|| buffers::holder(&status, since));
+            }
+        }
     }
 
     /// Returns the verb for the way in which a program has destroyed lines of a kept file, if one has.
@@ -98,7 +172,7 @@ impl Followed {
     }
 
     fn read(&self, assertions: &Mutex<Assertions>, ended: Option<u64>, is_last: bool) -> io::Result<()> {
-        let (read, seen) = &mut *lock(&self.progress);
+        let Progress { read, seen, is_in_long_event } = &mut *lock(&self.progress);
         let length = match self.kept.as_ref().map_or_else(|| fs::metadata(&self.path), File::metadata) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             file => file?.len(),
@@ -117,22 +191,27 @@ impl Followed {
         if length == *read || std::mem::replace(seen, length) == length && !is_last {
             return Ok(());
         }
-        let mut file = self.kept.as_ref().map_or_else(|| File::open(&self.path), File::try_clone)?;
+        let mut file = self.open()?;
         let (mut line, time) = (Vec::new(), ended.unwrap_or_else(monotonic_ns));
         file.seek(SeekFrom::Start(*read))?;
         let mut file = BufReader::new(file.take(length - *read));
         while (&mut file).take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
-            if line.len() as u64 == LINE_BYTES_MAX {
+            let is_too_long = line.len() as u64 == LINE_BYTES_MAX;
+            if !is_too_long && !is_last && !line.ends_with(b"\n") && !is_whole_object(&line) {
+                break;
+            }
+            let is_long_event = (*is_in_long_event || is_too_long && line.starts_with(b"{\""))
+                && !String::from_utf8_lossy(&line).contains(super::KEY);
+            *is_in_long_event = is_long_event && is_too_long && !line.ends_with(b"\n");
+            if is_too_long && !is_long_event {
                 lock(assertions).doubt(format!(
                     "{} wrote a line of more than {} MiB",
                     self.source.name,
                     LINE_BYTES_MAX >> 20
                 ));
-            } else if is_last || line.ends_with(b"\n") {
-                let exact = simulator::guest::grown_at(file.get_ref().get_ref(), *read + line.len() as u64);
+            } else if !is_long_event {
+                let exact = guest::grown_at(file.get_ref().get_ref(), *read + line.len() as u64);
                 lock(assertions).add(&line, &self.source, exact.unwrap_or(time));
-            } else {
-                break;
             }
             *read += line.len() as u64;
             line.clear();

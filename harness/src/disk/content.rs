@@ -1,6 +1,6 @@
 //! The bytes of a file, and what a power failure leaves of them.
 
-use super::{FileSystem, Loss};
+use super::{FileSystem, Loss, backing::Backing};
 use nix::{
     errno::Errno,
     fcntl::{FallocateFlags, fallocate},
@@ -12,7 +12,7 @@ use std::{
     io, mem,
     ops::Range,
     os::unix::fs::{FileExt, MetadataExt},
-    path::Path,
+    sync::Arc,
     time::Instant,
 };
 
@@ -29,8 +29,9 @@ type Sector = Option<Box<[u8]>>;
 
 /// The bytes of a file.
 pub(super) struct Content {
-    /// The file on the disk below, with the newest bytes.
-    file: File,
+    /// The file with this number on the disk below has the newest bytes.
+    backing: Arc<Backing>,
+    number: u64,
     length: u64,
     /// The length up to which the file can grow without new space.
     reserved: u64,
@@ -64,12 +65,13 @@ impl Changes {
 }
 
 impl Content {
-    /// Creates an empty file, with its bytes at this path.
-    pub fn create(path: &Path) -> io::Result<Content> {
-        let file = File::options().read(true).write(true).create_new(true).open(path)?;
+    /// Creates an empty file.
+    pub fn create(backing: &Arc<Backing>, number: u64) -> io::Result<Content> {
+        backing.add(number)?;
         let changes = VecDeque::from([Changes::since(0)]);
         Ok(Content {
-            file,
+            backing: Arc::clone(backing),
+            number,
             length: 0,
             reserved: 0,
             synced_length: 0,
@@ -77,6 +79,10 @@ impl Content {
             groups_before: 0,
             failed: BTreeMap::new(),
         })
+    }
+
+    fn file(&self) -> io::Result<Arc<File>> {
+        self.backing.file(self.number)
     }
 
     pub fn length(&self) -> u64 {
@@ -94,12 +100,15 @@ impl Content {
 
     /// Returns the space that the file takes, as in `st_blocks`.
     pub fn sectors(&self) -> u64 {
-        self.file.metadata().map_or(0, |below| below.blocks()).max(self.reserved.div_ceil(SECTOR_BYTES))
+        self.file()
+            .and_then(|file| file.metadata())
+            .map_or(0, |below| below.blocks())
+            .max(self.reserved.div_ceil(SECTOR_BYTES))
     }
 
     /// Finds the next data or the next hole.
-    pub fn seek(&self, offset: i64, whence: Whence) -> Result<i64, Errno> {
-        lseek(&self.file, offset, whence)
+    pub fn seek(&self, offset: i64, whence: Whence) -> io::Result<i64> {
+        Ok(lseek(self.file()?, offset, whence)?)
     }
 
     /// Returns whether a write that is not stored has made the file longer, or has filled a hole.
@@ -115,7 +124,7 @@ impl Content {
     /// Returns the bytes from `offset` on, up to the end of the file.
     pub fn read(&self, offset: u64, count: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; self.length.saturating_sub(offset).min(count as u64) as usize];
-        self.file.read_exact_at(&mut bytes, offset)?;
+        self.file()?.read_exact_at(&mut bytes, offset)?;
         Ok(bytes)
     }
 
@@ -123,11 +132,11 @@ impl Content {
         let end = offset + bytes.len() as u64;
         self.keep(offset, end)?;
         if !self.newest().has_grown {
-            let is_hole = |at: u64| self.seek(at.cast_signed(), Whence::SeekData) != Ok(at.cast_signed());
+            let is_hole = |at: u64| self.seek(at.cast_signed(), Whence::SeekData).ok() != Some(at.cast_signed());
             self.newest().has_grown = is_hole(end.saturating_sub(1)) || is_hole(offset);
         }
         self.newest().first_write.get_or_insert_with(Instant::now);
-        self.file.write_all_at(bytes, offset)?;
+        self.file()?.write_all_at(bytes, offset)?;
         self.length = self.length.max(end);
         self.newest().bytes_written += bytes.len() as u64;
         Ok(())
@@ -135,7 +144,7 @@ impl Content {
 
     pub fn set_length(&mut self, length: u64) -> io::Result<()> {
         self.keep_data(length..self.length)?;
-        self.file.set_len(length)?;
+        self.file()?.set_len(length)?;
         if length <= self.length {
             self.reserved = self.reserved.min(length);
         }
@@ -147,7 +156,7 @@ impl Content {
     pub fn punch(&mut self, range: Range<u64>) -> io::Result<()> {
         self.keep_data(range.clone())?;
         let mode = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
-        Ok(fallocate(&self.file, mode, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
+        Ok(fallocate(self.file()?, mode, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
     }
 
     /// Begins a sync of all changes so far. Returns its number for [`Content::end_sync`].
@@ -212,7 +221,10 @@ impl Content {
             }
             false => self.synced_length,
         };
-        self.file.set_len(length)?;
+        // A file that has not changed need not be opened.
+        if length != self.length {
+            self.file()?.set_len(length)?;
+        }
         for ((sector, before), survives) in synced.into_iter().zip(survivors) {
             let before = self.failed.remove(&sector).unwrap_or(before);
             // A file that was cut off and is not gets back all that was behind its end.
@@ -231,11 +243,11 @@ impl Content {
 
     /// Returns the next range from `start` on to which something was written. Databases reserve much more than that.
     fn next_data(&self, start: u64) -> io::Result<Option<Range<u64>>> {
-        let data = match lseek(&self.file, start.cast_signed(), Whence::SeekData) {
+        let data = match lseek(self.file()?, start.cast_signed(), Whence::SeekData) {
             Err(Errno::ENXIO) => return Ok(None),
             data => data?,
         };
-        let end = lseek(&self.file, data, Whence::SeekHole)?;
+        let end = lseek(self.file()?, data, Whence::SeekHole)?;
         Ok(Some(data.cast_unsigned()..end.cast_unsigned()))
     }
 
@@ -276,6 +288,6 @@ impl Content {
     fn restore(&self, sector: u64, before: Sector, length: u64) -> io::Result<()> {
         let start = sector * SECTOR_BYTES;
         let count = length.saturating_sub(start).min(SECTOR_BYTES) as usize;
-        self.file.write_all_at(&before.as_deref().unwrap_or(&ZEROS)[..count], start)
+        self.file()?.write_all_at(&before.as_deref().unwrap_or(&ZEROS)[..count], start)
     }
 }

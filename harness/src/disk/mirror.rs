@@ -49,8 +49,6 @@ struct Server {
     shared: Arc<Shared>,
     /// The volume's number for each inode.
     files: BTreeMap<u64, u64>,
-    /// The first change that the volume has refused although it has happened.
-    failure: Option<Errno>,
 }
 
 impl Mirror {
@@ -63,10 +61,10 @@ impl Mirror {
         let files = files.collect::<io::Result<_>>()?;
         let shared =
             Arc::new(Shared { volume: Arc::clone(volume), watch: Watch::begin(path)?, reached: Mutex::default() });
-        let mut server = Server { shared: Arc::clone(&shared), files, failure: None };
+        let mut server = Server { shared: Arc::clone(&shared), files };
         let server = thread::Builder::new().name("mirror".to_owned()).spawn(move || {
-            Arc::clone(&server.shared).watch.read(&mut |notice| server.serve(notice))?;
-            server.failure.map_or(Ok(()), |error| Err(error.into()))
+            let shared = Arc::clone(&server.shared);
+            shared.watch.read(&mut |notice| server.serve(notice)).inspect_err(|error| shared.volume.error.note(error))
         })?;
         Ok(Mirror { shared, path: path.to_owned(), server })
     }
@@ -96,7 +94,7 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
     }
     match file.file_type() {
         libc::S_IFLNK => return symlink(volume.target(file.number)?, path),
-        libc::S_IFREG => copy_file(&volume.bytes_of(file.number), path)?,
+        libc::S_IFREG => copy_file(&volume.backing.path(file.number), path)?,
         libc::S_IFDIR => {
             fs::create_dir_all(path)?;
             let mut entries = volume.list(file.number).into_iter();
@@ -116,7 +114,9 @@ impl Server {
         let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&thread)).flatten();
         if matches!(moment, Moment::After | Moment::Past) {
             // The volume knows no sockets, and forgets a deleted file even while it is open.
-            self.failure = self.failure.or(self.apply(&change).err().filter(|error| *error != Errno::ENOENT));
+            if let Some(error) = self.apply(&change).err().filter(|error| *error != Errno::ENOENT) {
+                self.shared.volume.error.note(&error.into());
+            }
         }
         match (moment, change) {
             (Moment::Before, Change::Sync { file, is_data_only }) => self.sync(thread, file, is_data_only),
@@ -145,7 +145,7 @@ impl Server {
     fn answer(&self, thread: u32, is_slow: bool, work: impl FnOnce(&Shared) -> Result<(), Errno> + Send + 'static) {
         let shared = Arc::clone(&self.shared);
         let answer: Box<dyn FnOnce() + Send> = Box::new(move || shared.watch.answer(thread, work(&shared)));
-        if is_slow { drop(thread::spawn(answer)) } else { answer() }
+        if is_slow { self.shared.volume.in_background(answer) } else { answer() }
     }
 
     /// Returns the volume's number of an inode. No file has the number 0.

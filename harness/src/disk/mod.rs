@@ -8,6 +8,7 @@
 //! replaced since the last sync. So stores can be larger than the memory, a restarted node finds its data, and the run's
 //! folder has it in the end. The disk below is never synced: it has to survive the end of a node, but not of the machine.
 
+mod backing;
 mod call;
 mod content;
 mod faults;

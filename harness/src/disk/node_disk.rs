@@ -8,7 +8,10 @@ use super::{
     server,
     volume::{Metadata, Volume},
 };
-use crate::threads::kill_together;
+use crate::{
+    own_failure::{OwnFailure, Part},
+    threads::kill_together,
+};
 use fuser::BackgroundSession;
 use nix::{
     errno::Errno,
@@ -122,6 +125,15 @@ impl NodeDisk {
     /// # Errors
     /// Returns an error if the file system cannot be mounted, or was damaged by an error of the disk below.
     pub fn start(&self) -> io::Result<()> {
+        self.mount().inspect_err(|error| self.parts.volume.error.note(error))
+    }
+
+    /// Returns the first failure of this disk that no fault has caused.
+    pub(crate) fn own_failure(&self, node: &str) -> Option<OwnFailure> {
+        self.parts.volume.error.failure(Part::Disk, Some(node))
+    }
+
+    fn mount(&self) -> io::Result<()> {
         let mut mount = lock(&self.parts.mount);
         if let Some(Err(error)) = lock(&self.parts.unsynced).take() {
             return Err(io::Error::other(error));
@@ -319,6 +331,7 @@ impl Parts {
             thread::sleep(STEP);
         }
         let unsynced = loss.map_or(Ok(Unsynced::default()), |loss| self.remove_unsynced(&mut mount, loss));
+        let unsynced = unsynced.inspect_err(|error| self.volume.error.note(error));
         *lock(&self.unsynced) = Some(unsynced.map_err(|error| format!("{}: {error}", self.path.display())));
     }
 

@@ -23,7 +23,6 @@ use std::{
     os::unix::ffi::OsStrExt,
     path::Path,
     sync::Arc,
-    thread,
     time::{Duration, SystemTime},
 };
 
@@ -35,13 +34,18 @@ const TTL: Duration = Duration::from_secs(3600);
 const THREADS: usize = 2;
 
 pub(super) fn mount(volume: &Arc<Volume>, path: &Path) -> io::Result<BackgroundSession> {
-    serve(Server(Arc::clone(volume)), path, THREADS)
+    serve(Server(Arc::clone(volume)), path, THREADS, &[MountOption::DefaultPermissions])
 }
 
-pub(crate) fn serve(system: impl Filesystem, path: &Path, threads: usize) -> io::Result<BackgroundSession> {
+pub(crate) fn serve(
+    system: impl Filesystem,
+    path: &Path,
+    threads: usize,
+    options: &[MountOption],
+) -> io::Result<BackgroundSession> {
     map_buffers_lazily();
     let mut config = Config::default();
-    config.mount_options = vec![MountOption::FSName("whitewater".to_owned()), MountOption::DefaultPermissions];
+    config.mount_options = [&[MountOption::FSName("whitewater".to_owned())], options].concat();
     // A node that root has started may become another user.
     config.acl = fuser::SessionACL::All;
     config.n_threads = Some(threads);
@@ -95,7 +99,7 @@ impl Server {
     ) {
         let Some(mut reached) = reached else { return answer(reply, work(&self.0)) };
         let volume = Arc::clone(&self.0);
-        thread::spawn(move || {
+        self.0.in_background(move || {
             let result = if reached.hold(false) { work(&volume) } else { Err(Error::EIO) };
             answer(reply, result.inspect(|_| _ = reached.hold(true)));
         });
@@ -217,7 +221,7 @@ impl Filesystem for Server {
         if self.0.is_killed_before((newparent.0, newname)) {
             // The process can only end when its request does.
             let volume = Arc::clone(&self.0);
-            thread::spawn(move || {
+            self.0.in_background(move || {
                 volume.faults.await_cut();
                 reply.error(Errno::EIO);
             });
@@ -382,7 +386,7 @@ impl Filesystem for Server {
         let volume = Arc::clone(&self.0);
         let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
         let finish = move || empty(reply, volume.finish_sync(sync));
-        if is_slow { drop(thread::spawn(finish)) } else { finish() }
+        if is_slow { self.0.in_background(finish) } else { finish() }
     }
 
     fn fsyncdir(&self, request: &Request, ino: INodeNo, handle: FileHandle, _: bool, reply: ReplyEmpty) {
@@ -407,7 +411,7 @@ impl Filesystem for Server {
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
         let has_space = self.0.report_space();
         let free = |blocks| if has_space { blocks } else { 0 };
-        match statvfs(&self.0.folder) {
+        match statvfs(&self.0.backing.folder) {
             Ok(below) => reply.statfs(
                 below.blocks(),
                 free(below.blocks_free()),

@@ -7,6 +7,7 @@ mod tests;
 
 use super::{
     DiskAction, FileSystem,
+    backing::Backing,
     content::Content,
     faults::Faults,
     lock,
@@ -14,6 +15,7 @@ use super::{
     usage::Usage,
     watch::{Reached, Watch},
 };
+use crate::own_failure::FirstError;
 use nix::{errno::Errno, libc, unistd::Whence};
 use std::{
     collections::BTreeMap,
@@ -23,13 +25,15 @@ use std::{
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard},
+    thread,
     time::{Instant, SystemTime},
 };
 
 /// A file system. Files and directories have numbers, which are never used again.
 pub(super) struct Volume {
-    /// The folder on the disk below that has the bytes of each file.
-    pub folder: PathBuf,
+    pub backing: Arc<Backing>,
+    /// An error that no fault and no request of the node is to blame for.
+    pub error: FirstError,
     pub file_system: FileSystem,
     pub faults: Faults,
     // Locked before the state.
@@ -118,12 +122,20 @@ impl Metadata {
 impl Volume {
     /// Creates an empty file system. The metadata is that of its uppermost directory.
     pub fn create(folder: PathBuf, root: Metadata, file_system: FileSystem) -> io::Result<Volume> {
-        fs::create_dir_all(&folder)?;
+        let backing = Arc::new(Backing::create(folder)?);
         let root = Inode::new(Metadata { number: ROOT, ..root }, Data::None);
         let state =
             State { names: Names::default(), inodes: BTreeMap::from([(ROOT, root)]), next: ROOT + 1, setup_mark: None };
         let (faults, watch, usage) = Default::default();
-        Ok(Volume { folder, file_system, faults, watch, usage, state: Mutex::new(state) })
+        Ok(Volume {
+            backing,
+            error: FirstError::default(),
+            file_system,
+            faults,
+            watch,
+            usage,
+            state: Mutex::new(state),
+        })
     }
 
     /// Stores all that is written before this file exists, and does not count it as the node's own work.
@@ -176,7 +188,7 @@ impl Volume {
     }
 
     fn no_bytes(&self, file: u64) -> io::Result<Data> {
-        Ok(Data::Bytes(Arc::new(Mutex::new(Content::create(&self.bytes_of(file))?))))
+        Ok(Data::Bytes(Arc::new(Mutex::new(Content::create(&self.backing, file)?))))
     }
 
     pub fn make_link(
@@ -202,7 +214,7 @@ impl Volume {
             return Err(Errno::EEXIST);
         }
         let file = state.next;
-        let inode = Inode::new(Metadata { number: file, ..metadata }, data(file).map_err(errno)?);
+        let inode = Inode::new(Metadata { number: file, ..metadata }, data(file).map_err(|error| self.errno(&error))?);
         state.next += 1;
         state.inodes.insert(file, inode);
         if let Some(name) = name {
@@ -287,14 +299,14 @@ impl Volume {
 
     pub fn read(&self, file: u64, offset: u64, count: usize) -> Result<Vec<u8>, Errno> {
         let content = self.state().content(file)?;
-        lock(&content).read(offset, count).map_err(errno)
+        lock(&content).read(offset, count).map_err(|error| self.errno(&error))
     }
 
     pub fn write(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
         let content = self.modified(file)?;
         let mut content = lock(&content);
         self.admit_write(file, offset + bytes.len() as u64 > content.room())?;
-        content.write(offset, bytes).map_err(errno)
+        content.write(offset, bytes).map_err(|error| self.errno(&error))
     }
 
     pub fn set_length(&self, file: u64, length: u64) -> Result<(), Errno> {
@@ -302,7 +314,7 @@ impl Volume {
         if length > lock(&content).room() {
             self.admit_write(file, true)?;
         }
-        lock(&content).set_length(length).map_err(errno)?;
+        lock(&content).set_length(length).map_err(|error| self.errno(&error))?;
         self.state().inode(file)?.was_emptied |= length == 0;
         self.note_layout(file);
         Ok(())
@@ -320,11 +332,11 @@ impl Volume {
         }
         let grows = mode & libc::FALLOC_FL_KEEP_SIZE == 0 && range.end > content.length();
         if grows {
-            content.set_length(range.end).map_err(errno)?;
+            content.set_length(range.end).map_err(|error| self.errno(&error))?;
         }
         let clears = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
         if clears {
-            content.punch(range).map_err(errno)?;
+            content.punch(range).map_err(|error| self.errno(&error))?;
         }
         drop(content);
         if grows || clears {
@@ -348,7 +360,7 @@ impl Volume {
     /// Finds the next data or the next hole.
     pub fn seek(&self, file: u64, offset: i64, whence: Whence) -> Result<i64, Errno> {
         let content = self.state().content(file)?;
-        lock(&content).seek(offset, whence)
+        lock(&content).seek(offset, whence).map_err(|error| self.errno(&error))
     }
 
     /// Returns a path of a file from the data directory.
@@ -373,7 +385,7 @@ impl Volume {
                     Data::Bytes(_) => match moved.get(&file) {
                         Some(first) => fs::hard_link(first, &path)?,
                         None => {
-                            fs::rename(self.bytes_of(file), &path)?;
+                            fs::rename(self.backing.path(file), &path)?;
                             fs::set_permissions(&path, fs::Permissions::from_mode(inode.metadata.mode & 0o7777))?;
                             moved.insert(file, path);
                         }
@@ -391,7 +403,7 @@ impl Volume {
             let mode = state.inodes[&directory].metadata.mode & 0o7777 | 0o700;
             fs::set_permissions(&folder, fs::Permissions::from_mode(mode))?;
         }
-        fs::remove_dir_all(&self.folder)
+        fs::remove_dir_all(&self.backing.folder)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -418,8 +430,21 @@ impl Volume {
         Ok(())
     }
 
-    pub fn bytes_of(&self, file: u64) -> PathBuf {
-        self.folder.join(file.to_string())
+    /// Returns the code with which an error of the disk below reaches the node.
+    fn errno(&self, error: &io::Error) -> Errno {
+        let code = Errno::from_raw(error.raw_os_error().unwrap_or(libc::EIO));
+        // Any disk answers an offset without data, or one that is too large, in this way. A refused call is noted as such.
+        if ![Errno::ENXIO, Errno::EFBIG, Errno::EINVAL, Errno::EOPNOTSUPP].contains(&code) {
+            self.error.note(error);
+        }
+        code
+    }
+
+    /// Does slow work on a thread of its own, so that it delays no other request.
+    pub fn in_background(&self, work: impl FnOnce() + Send + 'static) {
+        if let Err(error) = thread::Builder::new().spawn(work) {
+            self.error.note(&error);
+        }
     }
 
     /// Returns the content of a file that is about to change.
@@ -437,8 +462,7 @@ impl Volume {
         if is_left && !state.names.is_used(file) {
             state.names.forget(file);
             if let Some(Inode { data: Data::Bytes(_), .. }) = state.inodes.remove(&file) {
-                // A file that cannot be removed does no harm.
-                let _ = fs::remove_file(self.bytes_of(file));
+                self.backing.remove(file);
             }
         }
     }
@@ -477,8 +501,4 @@ impl State {
     fn check_empty(&self, file: u64) -> Result<(), Errno> {
         if self.names.list(file).next().is_some() { Err(Errno::ENOTEMPTY) } else { Ok(()) }
     }
-}
-
-fn errno(error: io::Error) -> Errno {
-    Errno::from_raw(error.raw_os_error().unwrap_or(libc::EIO))
 }

@@ -46,8 +46,10 @@ impl Decoder {
             Command::new(if command[0].contains('/') { folder.join(&command[0]) } else { (&command[0]).into() });
         program.args(&command[1..]).current_dir(folder).stdin(Stdio::piped()).stdout(Stdio::piped());
         let spawned = program.stderr(File::create(run.path().join(STDERR))?).spawn();
-        let mut child =
-            spawned.map_err(|error| io::Error::other(format!("the decoder {} does not start: {error}", command[0])))?;
+        let mut child = spawned.map_err(|error| {
+            let mistake = crate::launch::Launch::of("the decoder".to_owned(), &program).refused(&error);
+            mistake.map_or(error, io::Error::other)
+        })?;
         let (mut stdin, stdout) = child.stdin.take().zip(child.stdout.take()).expect("both are pipes");
         let (input, lines) = mpsc::sync_channel::<String>(WAITING_MAX);
         thread::Builder::new().spawn(move || lines.iter().try_for_each(|line| stdin.write_all(line.as_bytes())))?;

@@ -155,6 +155,7 @@ pub(super) fn judge(mut facts: Facts) -> Results {
     let asserted = assertions::judge(&facts.assertions, &record, facts.sources.test.requires_assertions, &mut results);
     let unreached = asserted.iter().filter(|it| it.count == 0 && !facts.sources.test.requires_assertions);
     facts.progress.remarks.extend(checker::assertions::gap(unreached.map(|it| it.name.as_str())));
+    facts.progress.remarks.extend(facts.assertions.silence());
     let most = facts.sources.test.value_bytes;
     facts.progress.remarks.extend(most.and_then(|most| super::long_values::shortfall(&record.operations, most)));
     results.insert(NETWORK.to_string(), network);

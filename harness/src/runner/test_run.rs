@@ -204,7 +204,7 @@ async fn begin(
         None
     });
     let cluster = tokio::select! {
-        cluster = Cluster::start(Arc::clone(&system), test, run) => cluster?,
+        cluster = Cluster::start(Arc::clone(&system), test, run) => cluster.map_err(not_started)?,
         () = told(&interrupt) => return never_begun(test, run),
     };
     let folders = Folders::hold(run, cluster.nodes())?;
@@ -227,6 +227,7 @@ async fn begin(
     };
     let results = tokio::select! {
         results = Box::pin(life.live(plan)) => results,
+        mistake = cluster.await_cannot_start() => Err(RunError::Refused(mistake.to_string())),
         never = cluster.restart_stopped() => match never {},
         Some(never) = OptionFuture::from(commands.as_ref().map(CommandRunner::grant_quiet)) => match never {},
         never = cluster.print_logs() => match never {},
@@ -235,6 +236,13 @@ async fn begin(
     watchers.phase(Phase::Teardown);
     cluster.stop().await;
     results
+}
+
+fn not_started(error: WorldError) -> RunError {
+    match error.cannot_start() {
+        Some(mistake) => RunError::Refused(mistake.to_string()),
+        None => error.into(),
+    }
 }
 
 /// Saves and returns the results of a run that was interrupted while its nodes started.
@@ -368,9 +376,14 @@ impl TestRun<'_> {
         }
         self.folders.look()?;
         let exits = self.cluster.unexpected_exits();
+        if let Some(mistake) = self.cluster.cannot_start() {
+            return Err(RunError::Refused(mistake.to_string()));
+        }
         let traffic = self.traffic(&clients.counts).await;
+        let own_failures = self.cluster.own_failures();
         let trouble = lived.err().map(|error| error.to_string()).or_else(|| traffic.as_ref()?.failure.clone());
         let trouble = trouble.or_else(|| self.disk_trouble());
+        let trouble = trouble.or_else(|| own_failures.first().map(ToString::to_string));
         let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
 
         self.watchers.phase(Phase::Check);

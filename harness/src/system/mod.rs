@@ -121,6 +121,10 @@ pub trait System: Send + Sync {
     fn own_check(&self, _first: &NodeSpec, _history: &Path) -> Option<BoxFuture<'static, CheckResult>> {
         None
     }
+    /// Returns the record of the programs that the system itself could not start, such as clients and actions.
+    fn failed_starts(&self) -> Option<&crate::launch::FailedStarts> {
+        None
+    }
     /// Returns the programs that the nodes run, besides this one.
     fn programs(&self) -> &'static [Program] {
         &[]

@@ -1,7 +1,7 @@
 //! Errors of operations on nodes and their processes.
 
 use super::{ProcessState, sandbox::Obstacle};
-use crate::{machine::Mend, net::NetError};
+use crate::{launch::CannotStart, machine::Mend, net::NetError};
 use std::{io, net::SocketAddr, path::PathBuf, process::ExitStatus, time::Duration};
 
 /// The reason why an operation on a world or one of its nodes failed.
@@ -119,6 +119,14 @@ pub enum WorldError {
         /// The last lines of the node's standard error.
         stderr: String,
     },
+}
+
+impl WorldError {
+    /// Returns the mistake in the set-up, if that is the reason.
+    pub fn cannot_start(&self) -> Option<&CannotStart> {
+        let WorldError::Unprepared(error) = self else { return None };
+        error.get_ref()?.downcast_ref()
+    }
 }
 
 /// Returns advice for a command that has ended with success, as that of a daemon does.

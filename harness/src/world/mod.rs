@@ -16,7 +16,10 @@ pub use error::WorldError;
 pub use process::{Ended, OwnEnd, UnexpectedExit};
 pub use processes::ProcessWorld;
 
-use crate::{clock::NodeClock, disk::NodeDisk, future::BoxFuture, history::Link, net::Links, test::NodeSpec};
+use crate::{
+    clock::NodeClock, disk::NodeDisk, future::BoxFuture, history::Link, launch::FailedStarts, net::Links,
+    own_failure::OwnFailure, test::NodeSpec,
+};
 use std::{
     collections::BTreeSet,
     io,
@@ -173,6 +176,16 @@ pub trait World: Send + Sync {
 
     /// Returns the files with the output of all processes of a node.
     fn outputs(&self, _node: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Returns the record of the programs that could not be started.
+    fn failed_starts(&self) -> Option<&FailedStarts> {
+        None
+    }
+
+    /// Completes the files with the output of all nodes, and returns the failures of these files and of the disks.
+    fn own_failures(&self) -> Vec<OwnFailure> {
         Vec::new()
     }
 

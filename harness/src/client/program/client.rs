@@ -10,10 +10,11 @@ use crate::{
     client::{Answer, Client, ClientSpec, Endpoint},
     future::BoxFuture,
     history::Invocation,
+    launch::{FailedStarts, Launch},
     outcome::{CallError, Completion},
 };
 use serde_json::{Value, json};
-use std::{io, path::PathBuf, time::Duration};
+use std::{io, path::PathBuf, sync::Arc, time::Duration};
 use tokio::process::Command;
 
 /// The least time that a program gets to answer its first message.
@@ -42,6 +43,7 @@ pub struct ProgramClient {
     /// The node that answered the last operation, if the program has said it.
     answered_by: Option<String>,
     log: Option<ClientLog>,
+    failed_starts: Arc<FailedStarts>,
 }
 
 impl ProgramClient {
@@ -55,7 +57,13 @@ impl ProgramClient {
             start_limit: START_LIMIT_MIN,
             answered_by: None,
             log: None,
+            failed_starts: Arc::default(),
         }
+    }
+
+    /// Notes there if the program cannot start.
+    pub(crate) fn with_failed_starts(self, failed_starts: &Arc<FailedStarts>) -> ProgramClient {
+        ProgramClient { failed_starts: Arc::clone(failed_starts), ..self }
     }
 
     /// Allows the program more time to start.
@@ -115,12 +123,20 @@ impl ProgramClient {
         command.args(arguments).current_dir(folder);
         crate::view::enter(self.spec.nodes[self.spec.home()].address.ip(), command.as_std_mut());
         let log = self.log.clone().map(|log| (log, format!("c{} at {}", self.spec.process, self.home())));
+        let launch = Launch::of("the client program".to_owned(), command.as_std());
         let mut running = Program::start(command, log)
+            .inspect_err(|error| _ = self.failed_starts.note_error(&launch, error))
             .map_err(|error| format!("the client program {program} does not start: {error}"))?;
         let nodes: Vec<&str> = self.spec.nodes.iter().map(|node| node.name.as_str()).collect();
         let init = self.message("init", json!({"node_id": self.home(), "node_ids": nodes}));
         let refused = |error: CallError| format!("the client program gave no answer to `init`: {error}");
-        match running.ask(init, self.start_limit).await.map_err(refused)? {
+        let answer = running.ask(init, self.start_limit).await;
+        if answer.is_err()
+            && let Some((status, output)) = running.ending()
+        {
+            self.failed_starts.note_end(&launch, status, &output);
+        }
+        match answer.map_err(refused)? {
             Reply::Done(_) => Ok(running),
             Reply::Error(error) => Err(refused(error.into())),
         }

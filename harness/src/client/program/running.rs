@@ -57,6 +57,12 @@ impl Program {
         self.child.try_wait().is_ok_and(|status| status.is_none()).then_some(self)
     }
 
+    /// Returns the exit status and the last output on standard error, if the program has ended.
+    pub fn ending(&mut self) -> Option<(std::process::ExitStatus, String)> {
+        let status = self.child.try_wait().ok()??;
+        Some((status, String::from_utf8_lossy(&lock(&self.last_output)).into_owned()))
+    }
+
     /// Sends a request, and waits for the answer. After an error, the program must not be used any more.
     ///
     /// # Errors

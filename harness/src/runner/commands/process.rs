@@ -5,9 +5,12 @@ use crate::{
     assertions::{Followed, Source},
     disk::refusal,
     history::Outcome,
+    launch::Launch,
     lock,
     mask::plain,
     outcome::Completion,
+    output::Output,
+    own_failure::{FirstError, Part},
     seed,
     test::CommandKind,
     threads, view,
@@ -65,7 +68,11 @@ pub(super) struct Started<'a> {
     runner: &'a CommandRunner<'a>,
     child: Child,
     group: Group,
+    launch: Launch,
     output: PathBuf,
+    /// Writes that file.
+    log: Output,
+    log_error: Arc<FirstError>,
     assertions: Option<Arc<Followed>>,
     begun: Instant,
     before: Harm,
@@ -104,10 +111,13 @@ impl CommandRunner<'_> {
         let (host, notes) = (cluster.client_address(node).ip(), self.folder.join(NOTES));
         let folder = view::data(host).filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
         let output = self.folder.join(format!("{number}.out"));
-        let file = File::options().create(true).append(true).open(&output)?;
+        let log_error = Arc::default();
+        let log = Output::open(&output, &log_error)?;
         let mut command = cluster.system().test_command("/bin/sh", cluster.test(), cluster.spec(node));
-        command.args(["-c", GATE]).arg(self.commands.folder.join(name)).arg(folder);
-        command.stdin(Stdio::piped()).stdout(file.try_clone()?).stderr(file);
+        let program = self.commands.folder.join(name);
+        command.args(["-c", GATE]).arg(&program).arg(&folder);
+        command.stdin(Stdio::piped()).stdout(log.stream()?).stderr(log.stream()?);
+        let launch = Launch::of(format!("the command {name}"), &command).becoming(program, folder);
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
         let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
@@ -131,7 +141,20 @@ impl CommandRunner<'_> {
             assertions.inspect(|file| file.retire());
             return child.kill().and(child.wait()).and(fs::remove_file(output)).map(|()| None);
         }
-        Ok(Some(Started { name: name.to_owned(), node, runner: self, child, group, output, assertions, begun, before }))
+        Ok(Some(Started {
+            name: name.to_owned(),
+            node,
+            runner: self,
+            child,
+            group,
+            launch,
+            output,
+            log,
+            log_error,
+            assertions,
+            begun,
+            before,
+        }))
     }
 }
 
@@ -152,8 +175,10 @@ impl Started<'_> {
         drivers.inspect(|drivers| {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
+        let text = self.take_output()?;
+        let refusal = self.runner.cluster.assertions().and_then(|all| all.note_refusal(&self.name, &text));
         let excuse = match cut.filter(|_| is_killed(status)) {
-            None if !status.success() => self.excuse(status),
+            None if !status.success() => self.excuse(status).or_else(|| self.mistake(status, &text)).or(refusal),
             cut => cut,
         };
         let (outcome, error) = match excuse {
@@ -161,10 +186,10 @@ impl Started<'_> {
             None if status.success() => (Outcome::Ok, None),
             None => (Outcome::Fail, Some(status.to_string())),
         };
-        let lines = self.keep_output(outcome, error.as_deref().unwrap_or("ok"))?;
+        let lines = self.keep_output(&text, outcome, error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
-            false => self.assertions.iter().for_each(|file| file.retire()),
+            false => self.assertions.iter().for_each(|file| file.retire_after(status)),
         }
         Ok(Completion { outcome, value: (outcome == Outcome::Fail).then_some(lines).into(), error, found: None })
     }
@@ -191,6 +216,8 @@ impl Started<'_> {
         let mut refusals = disk.into_iter().flat_map(|disk| disk.refusals());
         if now.terminations > before.terminations {
             Some(format!("it was asked to end with {node} ({status})"))
+        } else if let Some(failure) = disk.and_then(|disk| disk.own_failure(node)) {
+            Some(format!("it ended ({status}) after {failure}"))
         } else if now.disk_errors != before.disk_errors {
             Some(format!("it ended after an error of its disk ({status})"))
         } else if now.is_damaged || before.is_damaged {
@@ -204,13 +231,27 @@ impl Started<'_> {
         }
     }
 
-    /// Moves the end of the output into the log, and returns its last lines.
-    fn keep_output(&self, outcome: Outcome, end: &str) -> io::Result<Vec<String>> {
+    /// Returns why the command could not start, if it could not.
+    fn mistake(&self, status: ExitStatus, output: &str) -> Option<String> {
+        let mistake = self.runner.cluster.failed_starts()?.note_end(&self.launch, status, output)?;
+        Some(mistake.to_string())
+    }
+
+    /// Returns the end of the output, and removes its file.
+    fn take_output(&self) -> io::Result<String> {
+        self.log.flush();
+        if let Some(failure) = self.log_error.failure(Part::Output, None) {
+            return Err(io::Error::other(failure.to_string()));
+        }
         let (mut file, mut bytes) = (File::open(&self.output)?, Vec::new());
         file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(OUTPUT_BYTES)))?;
         file.take(OUTPUT_BYTES).read_to_end(&mut bytes)?;
         fs::remove_file(&self.output)?;
-        let text = String::from_utf8_lossy(&bytes);
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Adds the end of the output to the log, and returns its last lines.
+    fn keep_output(&self, text: &str, outcome: Outcome, end: &str) -> io::Result<Vec<String>> {
         let mut log = File::options().create(true).append(true).open(self.output.with_file_name("output.txt"))?;
         if log.metadata()?.len() < LOG_BYTES_MAX * if outcome == Outcome::Fail { 2 } else { 1 } {
             log.write_all(

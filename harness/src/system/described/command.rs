@@ -1,7 +1,12 @@
 //! Commands in a system file, and how those run that end by themselves.
 
 use super::template::{Template, Values};
-use crate::{span::Span, view};
+use crate::{
+    launch::{FailedStarts, Launch},
+    output::share_pipes,
+    span::Span,
+    view,
+};
 use serde::Deserialize;
 use std::{
     collections::BTreeMap,
@@ -9,6 +14,7 @@ use std::{
     net::IpAddr,
     path::{Path, PathBuf},
     process::{Command, Output, Stdio},
+    sync::Arc,
     time::Duration,
 };
 use tokio::time::timeout;
@@ -84,16 +90,23 @@ pub struct Errand {
     pub command: Command,
     /// The address of the node whose files the command sees.
     pub view: IpAddr,
+    pub failed_starts: Arc<FailedStarts>,
 }
 
 impl Errand {
     /// Runs the command, and returns its output whether or not it has succeeded.
     pub async fn output(mut self, limit: Duration) -> io::Result<Output> {
         let (name, program) = (self.name, self.command.get_program().display().to_string());
+        let launch = Launch::of(format!("the command `{name}`"), &self.command);
+        share_pipes(&mut self.command);
         view::enter(self.view, self.command.stdin(Stdio::null()));
         let mut command = tokio::process::Command::from(self.command);
         let output = timeout(limit, command.kill_on_drop(true).output()).await;
         let output = output.map_err(|_| io::Error::other(format!("the command `{name}` took over {}", Span(limit))))?;
+        match &output {
+            Ok(output) => self.failed_starts.note_end(&launch, output.status, &String::from_utf8_lossy(&output.stderr)),
+            Err(error) => self.failed_starts.note_error(&launch, error),
+        };
         output.map_err(|error| io::Error::other(format!("the command `{name}` cannot run {program}: {error}")))
     }
 

@@ -29,10 +29,12 @@ use crate::{
         program::{ClientLog, request_type},
         resp::RespMapping,
     },
+    launch::FailedStarts,
     lock,
     span::Span,
     store::RunDir,
     test::{RaftSettings, Role, Test},
+    view,
 };
 use command::CommandLine;
 use description::{Access, Protocol};
@@ -69,12 +71,20 @@ pub struct DescribedSystem {
     nodes: Mutex<Vec<Arc<Node>>>,
     /// Whether the command that sets up the cluster has still to run. Until then, nodes may be unable to name a leader.
     awaits_setup: Arc<AtomicBool>,
+    failed_starts: Arc<FailedStarts>,
 }
 
 impl DescribedSystem {
     pub fn new(name: impl Into<String>, description: Description, folder: impl Into<PathBuf>) -> DescribedSystem {
         let awaits_setup = Arc::new(description.cluster.setup.is_some().into());
-        DescribedSystem { name: name.into(), description, folder: folder.into(), nodes: Mutex::default(), awaits_setup }
+        DescribedSystem {
+            name: name.into(),
+            description,
+            folder: folder.into(),
+            nodes: Mutex::default(),
+            awaits_setup,
+            failed_starts: Arc::default(),
+        }
     }
 
     fn start<'a>(&'a self, test: &'a Test, node: &'a NodeSpec) -> Start<'a> {
@@ -179,7 +189,9 @@ impl System for DescribedSystem {
             is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
             folder: self.folder.clone(),
             values: start.values.clone(),
-            assertions: Outlet::of_errands(&RunDir::of_node_data(&spec.data), &spec.name),
+            assertions: Outlet::of_errands(&RunDir::of_node_data(&spec.data), &spec.name)
+                .in_view(view::data(spec.client.ip()).is_some()),
+            failed_starts: Arc::clone(&self.failed_starts),
             log: Log::of(&spec.data),
             client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
@@ -304,6 +316,10 @@ impl System for DescribedSystem {
         command.envs(self.description.commands.environment.iter().map(|(name, text)| (name, text.fill(&values))));
         command.env("WHITEWATER_SYSTEM", folder);
         command
+    }
+
+    fn failed_starts(&self) -> Option<&FailedStarts> {
+        Some(&self.failed_starts)
     }
 
     fn log_rules(&self) -> LogRules {

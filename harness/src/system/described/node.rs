@@ -17,6 +17,7 @@ use crate::{
         program::{ClientLog, ProgramClient, ProgramCommand},
     },
     future::within,
+    launch::FailedStarts,
     span::Span,
     system::NodeStatus,
 };
@@ -52,6 +53,7 @@ pub struct Node {
     pub values: Values,
     pub log: Log,
     pub assertions: Outlet,
+    pub failed_starts: Arc<FailedStarts>,
     pub client_log: ClientLog,
     /// How long a client of the node may take to start.
     pub client_start_limit: Duration,
@@ -82,14 +84,19 @@ impl Node {
     pub fn errand(&self, name: &str, command: &CommandLine, values: &Values) -> Errand {
         let mut command = command_of(command.words(values, &self.folder), &self.description, values, &self.folder);
         self.assertions.direct(&mut command);
-        Errand { name: name.to_owned(), command, view: self.address.ip() }
+        Errand {
+            name: name.to_owned(),
+            command,
+            view: self.address.ip(),
+            failed_starts: Arc::clone(&self.failed_starts),
+        }
     }
 
     pub fn client(&self, command: &CommandLine, values: &Values, spec: ClientSpec) -> ProgramClient {
         let (program, arguments) = command.words(values, &self.folder);
         let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
         let others = self.others(&spec);
-        let client = ProgramClient::new(command, spec).with_others(others);
+        let client = ProgramClient::new(command, spec).with_others(others).with_failed_starts(&self.failed_starts);
         client.with_start_limit(self.client_start_limit).with_log(self.client_log.clone())
     }
 
@@ -143,7 +150,10 @@ impl Node {
         let (program, arguments) = leader.words(&self.control_values(), &self.folder);
         let mut command = Command::new(program);
         command.args(arguments).current_dir(&self.folder);
-        Errand { name: "leader".to_owned(), command, view: self.control.ip() }.run(self.command_limit).await
+        let failed_starts = Arc::clone(&self.failed_starts);
+        Errand { name: "leader".to_owned(), command, view: self.control.ip(), failed_starts }
+            .run(self.command_limit)
+            .await
     }
 
     async fn ask_api(&self, api: &Arc<Api>, deadline: Instant) -> io::Result<String> {

@@ -3,6 +3,7 @@
 
 use super::{Connect, launcher::Launcher, node_process::NodeProcess};
 use crate::{
+    launch::FailedStarts,
     lock,
     store::RunDir,
     test::{MAIN_PROCESS, NodeSpec},
@@ -25,14 +26,21 @@ pub(super) struct Member {
     /// The files for the output of the main process. Those of the others have its name added.
     output: [PathBuf; 2],
     pub launcher: Launcher,
+    failed_starts: Arc<FailedStarts>,
     /// See [`crate::world::World::terminations`].
     pub terminations: AtomicU64,
 }
 
 impl Member {
-    pub fn new(spec: NodeSpec, run: &RunDir, launcher: Launcher, pipes: Option<Connect>) -> Member {
+    pub fn new(
+        spec: NodeSpec,
+        run: &RunDir,
+        launcher: Launcher,
+        pipes: Option<Connect>,
+        failed_starts: &Arc<FailedStarts>,
+    ) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
-        let main = NodeProcess::new(spec.name.clone(), output.clone(), pipes);
+        let main = NodeProcess::new(&spec.name, format!("node {}", spec.name), output.clone(), pipes, failed_starts);
         let main = Arc::new(main.with_record(run.node_states(&spec.name)));
         Member {
             spec,
@@ -41,6 +49,7 @@ impl Member {
             killed: Mutex::default(),
             output,
             launcher,
+            failed_starts: Arc::clone(failed_starts),
             terminations: AtomicU64::new(0),
         }
     }
@@ -62,7 +71,14 @@ impl Member {
             let mut others = lock(&self.others);
             let process = others.entry(name).or_insert_with_key(|name| {
                 let file = |path: &PathBuf| path.with_file_name(format!("{}-{name}", file_name(path)));
-                Arc::new(NodeProcess::new(self.spec.name.clone(), self.output.each_ref().map(file), None))
+                let title = format!("the process `{name}` of {}", self.spec.name);
+                Arc::new(NodeProcess::new(
+                    &self.spec.name,
+                    title,
+                    self.output.each_ref().map(file),
+                    None,
+                    &self.failed_starts,
+                ))
             });
             process.spawn(&self.launcher, command, None)?;
         }

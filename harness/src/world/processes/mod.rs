@@ -16,7 +16,9 @@ use crate::{
     disk::{NodeDisk, refusal},
     future::BoxFuture,
     history::Link,
+    launch::FailedStarts,
     net::Links,
+    own_failure::OwnFailure,
     seed,
     store::RunDir,
     test::{NodeSpec, PeerSpec, Test},
@@ -110,6 +112,7 @@ pub struct ProcessWorld {
     members: Vec<Member>,
     network: Box<dyn NodeNetwork>,
     devices: Devices,
+    failed_starts: Arc<FailedStarts>,
 }
 
 impl ProcessWorld {
@@ -131,6 +134,7 @@ impl ProcessWorld {
             };
             others.map(peer).collect()
         };
+        let failed_starts = Arc::default();
         let mut members = Vec::new();
         for name in nodes.iter().chain(&spares) {
             let path = run.node(name);
@@ -151,9 +155,9 @@ impl ProcessWorld {
                 allows_faults: are_observed,
             };
             let launcher = Launcher::start(devices.disks.get(name).map(NodeDisk::interceptor))?;
-            members.push(Member::new(spec, run, launcher, network.pipes(name)));
+            members.push(Member::new(spec, run, launcher, network.pipes(name), &failed_starts));
         }
-        Ok(ProcessWorld { nodes, spares, members, network, devices })
+        Ok(ProcessWorld { nodes, spares, members, network, devices, failed_starts })
     }
 
     fn member(&self, node: &str) -> &Member {
@@ -165,6 +169,13 @@ impl ProcessWorld {
         let others = commands.others.iter_mut().map(|(_, command)| command);
         others.chain([&mut commands.main]).for_each(|command| self.network.place(node, command));
         commands
+    }
+
+    /// Notes a start that has failed for a file of the harness.
+    fn note_own(&self, error: &WorldError) {
+        if let WorldError::File { node, source, .. } = error {
+            self.failed_starts.note_own_error(Some(node), source);
+        }
     }
 
     /// Returns the processes that a node has started by itself, as far as its network shows them.
@@ -266,7 +277,7 @@ impl World for ProcessWorld {
 
     fn start(&self, node: &str, commands: NodeCommands, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.end_remains(node);
-        self.member(node).start(self.placed(node, commands), may_end)
+        self.member(node).start(self.placed(node, commands), may_end).inspect_err(|error| self.note_own(error))
     }
 
     fn spawn_guest(&self, node: &str, mut command: Command) -> io::Result<Child> {
@@ -345,7 +356,9 @@ impl World for ProcessWorld {
     }
 
     fn start_killed(&self, node: &str, commands: &dyn Fn(bool) -> NodeCommands) -> Result<(), WorldError> {
-        self.member(node).start_killed(|has_main| self.placed(node, commands(has_main)))
+        self.member(node)
+            .start_killed(|has_main| self.placed(node, commands(has_main)))
+            .inspect_err(|error| self.note_own(error))
     }
 
     fn resume<'a>(&'a self, node: &'a str) -> BoxFuture<'a, Result<u32, WorldError>> {
@@ -403,6 +416,16 @@ impl World for ProcessWorld {
 
     fn outputs(&self, node: &str) -> Vec<PathBuf> {
         self.member(node).outputs()
+    }
+
+    fn failed_starts(&self) -> Option<&FailedStarts> {
+        Some(&self.failed_starts)
+    }
+
+    fn own_failures(&self) -> Vec<OwnFailure> {
+        let of_disks = self.devices.disks.iter().filter_map(|(node, disk)| disk.own_failure(node));
+        let processes = self.members.iter().flat_map(Member::processes);
+        of_disks.chain(processes.filter_map(|process| process.own_failure())).collect()
     }
 
     fn last_output(&self, node: &str) -> String {

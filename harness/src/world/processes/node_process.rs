@@ -7,6 +7,9 @@ use super::{
     launcher::Launcher,
 };
 use crate::{
+    launch::{FailedStarts, Launch},
+    output::Output,
+    own_failure::{FirstError, OwnFailure, Part},
     program,
     store::StateChange,
     threads::is_stopped,
@@ -17,11 +20,11 @@ use nix::{
     unistd::Pid,
 };
 use std::{
-    fs::{File, OpenOptions},
+    fs, io,
     os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Stdio},
-    sync::{Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard},
     time::{Duration, Instant},
 };
 use tokio::time::sleep;
@@ -33,8 +36,12 @@ pub(super) const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A process of a node.
 pub(super) struct NodeProcess {
     node: String,
+    /// The words for the process in a message.
+    title: String,
     stdout: PathBuf,
     stderr: PathBuf,
+    output_error: Arc<FirstError>,
+    failed_starts: Arc<FailedStarts>,
     /// Takes the standard input and output, if they are pipes.
     pipes: Option<Connect>,
     /// The file in which the changes of the state are recorded.
@@ -46,6 +53,9 @@ pub(super) struct NodeProcess {
 struct Process {
     /// The process, until it is reaped.
     child: Option<Child>,
+    launch: Option<Launch>,
+    /// The standard output and the standard error since the last start.
+    outputs: Vec<Output>,
     /// The reasons for which the process may end.
     asked: Asked,
     /// The ID and the exit status of each process that has ended, the oldest first.
@@ -57,6 +67,10 @@ struct Process {
 }
 
 impl Process {
+    fn flush(&self) {
+        self.outputs.iter().for_each(Output::flush);
+    }
+
     /// Returns the exit status of a process. The running one may have the ID of an earlier one.
     fn status_of(&self, pid: u32) -> Option<ExitStatus> {
         let is_running = self.child.as_ref().is_some_and(|child| child.id() == pid);
@@ -103,8 +117,24 @@ impl Asked {
 
 impl NodeProcess {
     /// Creates a process that was not started yet. `stdout` and `stderr` are the files for its output.
-    pub fn new(node: String, [stdout, stderr]: [PathBuf; 2], pipes: Option<Connect>) -> NodeProcess {
-        NodeProcess { node, stdout, stderr, pipes, record: None, process: Mutex::default() }
+    pub fn new(
+        node: &str,
+        title: String,
+        [stdout, stderr]: [PathBuf; 2],
+        pipes: Option<Connect>,
+        failed_starts: &Arc<FailedStarts>,
+    ) -> NodeProcess {
+        NodeProcess {
+            node: node.to_owned(),
+            title,
+            stdout,
+            stderr,
+            output_error: Arc::default(),
+            failed_starts: Arc::clone(failed_starts),
+            pipes,
+            record: None,
+            process: Mutex::default(),
+        }
     }
 
     /// Records each change of the state in this file.
@@ -124,17 +154,20 @@ impl NodeProcess {
             drop(process);
             return Err(self.wrong_state("start"));
         }
+        process.outputs.clear();
         let (stdout, stderr);
-        (stdout, process.stdout_from) = self.append(&self.stdout)?;
-        (stderr, process.stderr_from) = self.append(&self.stderr)?;
+        (stdout, process.stdout_from) = self.append(&self.stdout, &mut process.outputs)?;
+        (stderr, process.stderr_from) = self.append(&self.stderr, &mut process.outputs)?;
         match self.pipes {
             Some(_) => command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr),
             None => command.stdin(Stdio::null()).stdout(stdout).stderr(stderr),
         };
         let program = program::readable(&command);
+        let launch = Launch::of(self.title.clone(), &command).on(&self.node);
         self.record(ProcessState::Running);
         let mut child = launcher.spawn(command).map_err(|source| {
             self.record(ProcessState::Dead);
+            self.failed_starts.note_error(&launch, &source);
             let node = self.node.clone();
             WorldError::Spawn { node, program, source }
         })?;
@@ -143,6 +176,7 @@ impl NodeProcess {
             connect(pid, pipes);
         }
         process.child = Some(child);
+        process.launch = Some(launch);
         process.asked = Asked::by_itself(end);
         Ok(pid)
     }
@@ -223,9 +257,11 @@ impl NodeProcess {
 
     /// Waits without an async runtime until the process is gone, after it was killed.
     pub fn reap_killed(&self) {
-        if let Some(mut child) = self.lock().child.take() {
+        let mut process = self.lock();
+        if let Some(mut child) = process.child.take() {
             let _ = child.wait();
         }
+        process.flush();
     }
 
     pub fn last_status(&self) -> Option<ExitStatus> {
@@ -238,11 +274,19 @@ impl NodeProcess {
         self.last_output_of(&self.lock())
     }
 
+    /// Completes the files of the output, and returns their failure.
+    pub fn own_failure(&self) -> Option<OwnFailure> {
+        self.lock().flush();
+        self.output_error.failure(Part::Output, Some(&self.node))
+    }
+
     pub fn outputs(&self) -> [PathBuf; 2] {
+        self.lock().flush();
         [self.stdout.clone(), self.stderr.clone()]
     }
 
     fn last_output_of(&self, process: &Process) -> String {
+        process.flush();
         more_telling(last_words(&self.stderr, process.stderr_from), last_words(&self.stdout, process.stdout_from))
     }
 
@@ -255,14 +299,23 @@ impl NodeProcess {
                 self.record(ProcessState::Dead);
                 process.child = None;
                 process.ended.push((pid, status));
+                process.flush();
                 if !process.asked.explains(status) {
-                    let last_output = self.last_output_of(&process);
-                    let (node, noticed) = (self.node.clone(), Instant::now());
-                    process.unexpected.push(UnexpectedExit { node, status, last_output, noticed });
+                    self.note_unexpected(&mut process, status);
                 }
             }
         }
         process
+    }
+
+    fn note_unexpected(&self, process: &mut Process, status: ExitStatus) {
+        let noticed = Instant::now();
+        let last_output = self.last_output_of(process);
+        let mistake =
+            process.launch.as_ref().and_then(|launch| self.failed_starts.note_end(launch, status, &last_output));
+        if mistake.is_none() {
+            process.unexpected.push(UnexpectedExit { node: self.node.clone(), status, last_output, noticed });
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Process> {
@@ -323,10 +376,13 @@ impl NodeProcess {
         self.pid().is_some()
     }
 
-    /// Opens a file for the output of the process. Returns it with its length.
-    fn append(&self, path: &Path) -> Result<(File, u64), WorldError> {
-        let file = OpenOptions::new().create(true).append(true).open(path);
-        let opened = file.and_then(|file| file.metadata().map(|metadata| (file, metadata.len())));
+    /// Opens a file for the output of the process, and adds it to a list. Returns the stream, and the length of the file.
+    fn append(&self, path: &Path, outputs: &mut Vec<Output>) -> Result<(Stdio, u64), WorldError> {
+        let opened = Output::open(path, &self.output_error).and_then(|output| {
+            let stream = output.stream()?;
+            outputs.push(output);
+            io::Result::Ok((stream, fs::metadata(path)?.len()))
+        });
         opened.map_err(|source| WorldError::File { node: self.node.clone(), path: path.to_owned(), source })
     }
 

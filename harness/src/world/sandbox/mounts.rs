@@ -5,7 +5,7 @@ use crate::{
     disk::NodeDisk,
     store::RunDir,
     test::Test,
-    view::{self, Registration},
+    view::{self, ASSERTIONS, NODES, Registration},
 };
 use nix::{
     mount::{MsFlags, mount},
@@ -23,8 +23,6 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The short path of the folders of all nodes. That of a Unix socket has at most 107 bytes.
-const NODES: &str = "/run/whitewater";
 const SHARED_MEMORY: &str = "/dev/shm";
 const LOCKS: &str = "/run/lock";
 /// The socket in this folder would answer with the host names of the machine.
@@ -41,6 +39,7 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
     let Some(first) = nodes.first() else { return Ok(Vec::new()) };
     let folder = run.node(&first.name).with_file_name("");
     fs::create_dir_all(&folder)?;
+    fs::create_dir_all(run.assertions())?;
     let needed = needed_paths(test, run);
     let is_needed = |entry: &Path| needed.iter().any(|path| path.starts_with(entry) || entry.starts_with(path));
     let name_all = |address: fn(&Host) -> IpAddr| {
@@ -76,6 +75,8 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
         }
         fs::create_dir_all(NODES)?;
         bind(&folder, Path::new(NODES))?;
+        fs::create_dir_all(ASSERTIONS)?;
+        bind(&run.assertions(), Path::new(ASSERTIONS))?;
         replace("/etc/nsswitch.conf", hosts::with_files_first)?;
         let views: io::Result<Vec<_>> = nodes.iter().map(|node| in_copy(|| create_views(node))).collect();
         Ok(views?.into_iter().flatten().collect())
