@@ -83,6 +83,36 @@ fn the_verdict_does_not_depend_on_how_a_file_was_saved() {
 }
 
 #[test]
+fn messages_of_raft_may_be_compressed_or_piped_and_keep_the_memory_limit() {
+    let append = |src: &str, dest: &str| {
+        format!(
+            r#"{{"src": "{src}", "dest": "{dest}", "term": 1, "prev_log_index": 0, "prev_log_term": 0, "entries": []}}"#
+        )
+    };
+    let two_leaders = format!("{}\n{}\n", append("n1", "n2"), append("n2", "n1"));
+    let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
+    gzip.write_all(two_leaders.as_bytes()).expect("compressed");
+    let gzip = gzip.finish().expect("compressed");
+    let long = two_leaders.clone() + &" ".repeat(3 << 20);
+    let folder = crate::folder();
+    let file = folder.path().join("messages");
+    for (bytes, arguments, code, says) in [
+        (&gzip[..], "messages", 1, "both led term 1"),
+        (&gzip[..], "-", 1, "both led term 1"),
+        (&gzip[..gzip.len() - 4], "messages", 254, "--truncated"),
+        (&gzip[..gzip.len() - 4], "messages --truncated", 1, "both led term 1"),
+        (long.as_bytes(), "messages --memory 1000", 2, "--memory allows more"),
+    ] {
+        fs::write(&file, bytes).expect("written");
+        let mut command = whitewater();
+        command.args(["check", "--model", "raft-messages"]).args(arguments.split(' ')).current_dir(folder.path());
+        let output = command.stdin(fs::File::open(&file).expect("a file")).output().expect("it runs");
+        let said = stdout(&output) + &stderr(&output);
+        assert!(output.status.code() == Some(code) && said.contains(says), "{arguments}: {said}");
+    }
+}
+
+#[test]
 fn what_comes_through_a_pipe_is_read_once_and_whole() {
     // The violation is at the beginning, followed by many more events than fit into a pipe.
     let event = |kind: &str, f: &str, value: u64| format!("{{:process 0, :type :{kind}, :f :{f}, :value {value}}}\n");

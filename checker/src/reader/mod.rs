@@ -15,6 +15,7 @@
 mod export;
 mod keys;
 mod known;
+mod lines;
 mod log;
 mod maps;
 mod notation;
@@ -26,6 +27,7 @@ mod written;
 
 pub use export::export;
 pub use known::{KnownHistory, known_histories};
+pub use lines::LineReader;
 pub use notation::Notation;
 pub use recorded::{HistoryError, Recorded, read_events, read_history};
 pub use text::read_text;

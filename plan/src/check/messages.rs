@@ -1,60 +1,58 @@
 //! Checks the messages of all nodes of a Raft system together: `--model raft-messages`.
 
-use super::Judged;
+use super::{Judged, Limits, too_large};
 use harness::{
     checker::{
         CheckResult, Verdict,
         raft_messages::{Cluster, RaftMessages, decode::JsonReader},
     },
-    store::{RunDir, read_text},
+    store::{HistoryError, LineReader, RunDir, read_text},
     test::RaftSettings,
 };
 use serde::Deserialize;
-use std::{
-    fs::File,
-    io::{BufRead, BufReader, Read},
-    path::{Path, PathBuf},
-};
-
-const LINE_BYTES_MAX: u64 = 64 << 20;
+use std::path::{Path, PathBuf};
 
 /// A file with its next line.
 struct Source {
     path: PathBuf,
-    file: BufReader<File>,
+    file: LineReader,
     line: String,
+    /// The number of that line, from 1.
+    number: u64,
     time: u64,
 }
 
 impl Source {
+    fn open(path: &Path, limits: Limits) -> Result<Source, HistoryError> {
+        let file = LineReader::open(path, limits.memory)?;
+        Ok(Source { path: path.to_owned(), file, line: String::new(), number: 0, time: 0 })
+    }
+
     /// Returns whether there was another line.
-    fn advance(&mut self, needs_time: bool) -> Result<bool, String> {
+    fn advance(&mut self, needs_time: bool) -> Result<bool, HistoryError> {
         #[derive(Deserialize)]
         struct Timed {
             t: u64,
         }
-        let refuse = |why: &dyn std::fmt::Display| format!("{}: {why}", self.path.display());
-        self.line.clear();
-        let count = (&mut self.file).take(LINE_BYTES_MAX).read_line(&mut self.line).map_err(|error| refuse(&error))?;
-        if count as u64 == LINE_BYTES_MAX {
-            return Err(refuse(&format!("a line has more than {} MiB", LINE_BYTES_MAX >> 20)));
-        }
+        let has_line = self.file.read(&mut self.line)?;
+        self.number += 1;
         self.line.drain(..self.line.len() - self.line.trim_start_matches('\u{feff}').len());
         match needs_time.then(|| serde_json::from_str(&self.line)) {
             Some(Ok(Timed { t })) => self.time = t,
             Some(Err(error)) if error.is_data() => {
-                return Err(refuse(&"with several files, each line needs `t`: its time in whole ns"));
+                let reason = "with several files, each line needs `t`: its time in whole ns".to_owned();
+                return Err(HistoryError::Line { path: self.path.display().to_string(), line: self.number, reason });
             }
             _ => {}
         }
-        Ok(count > 0)
+        Ok(has_line)
     }
 }
 
 /// The folder of a run stands for its printed messages, and a system file gives the names of their fields.
-pub fn judge(named: &[PathBuf]) -> Judged {
+pub fn judge(named: &[PathBuf], limits: Limits) -> Judged {
     let names = Vec::from_iter(named.iter().map(|path| path.display().to_string()));
-    Judged { path: names.join(", ").into(), result: all(named) }
+    Judged { path: names.join(", ").into(), result: all(named, limits) }
 }
 
 fn settings(path: &Path) -> Result<RaftSettings, String> {
@@ -69,7 +67,31 @@ fn settings(path: &Path) -> Result<RaftSettings, String> {
     file.map(|file| file.raft).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn all(named: &[PathBuf]) -> Result<CheckResult, String> {
+/// Passes the lines of all files on, in the order of their times.
+fn read(
+    files: &[PathBuf],
+    limits: Limits,
+    mut reader: JsonReader,
+    checker: &mut RaftMessages,
+) -> Result<(), HistoryError> {
+    let needs_time = files.len() > 1;
+    let mut sources = Vec::new();
+    for path in files {
+        let mut source = Source::open(path, limits)?;
+        sources.extend(source.advance(needs_time)?.then_some(source));
+    }
+    let mut start = None;
+    while let Some((position, source)) = sources.iter_mut().enumerate().min_by_key(|(_, source)| source.time) {
+        let since_start = |time: Option<u64>| time.map_or(0, |time| time.saturating_sub(*start.get_or_insert(time)));
+        reader.read_line(&source.line, since_start, checker);
+        if !source.advance(needs_time)? {
+            sources.remove(position);
+        }
+    }
+    Ok(())
+}
+
+fn all(named: &[PathBuf], limits: Limits) -> Result<CheckResult, String> {
     let files = named.iter().flat_map(|path| match RunDir::new(path) {
         run if path.is_dir() => vec![run.raft_messages(), run.system_file()],
         _ => vec![path.clone()],
@@ -80,21 +102,15 @@ fn all(named: &[PathBuf]) -> Result<CheckResult, String> {
         JsonReader::new(&systems.first().map(|path| settings(path)).transpose()?.unwrap_or_default().names);
     reader.learns_nodes = true;
     let mut checker = RaftMessages::new(Cluster { is_self_reported: true, ..Cluster::default() });
-    let (needs_time, mut sources, mut start) = (files.len() > 1, Vec::new(), None);
-    for path in files {
-        let file = BufReader::new(File::open(&path).map_err(|error| format!("{}: {error}", path.display()))?);
-        let mut source = Source { path, file, line: String::new(), time: 0 };
-        sources.extend(source.advance(needs_time)?.then_some(source));
-    }
-    while let Some((position, source)) = sources.iter_mut().enumerate().min_by_key(|(_, source)| source.time) {
-        reader.read_line(
-            &source.line,
-            |time| time.map_or(0, |time| time.saturating_sub(*start.get_or_insert(time))),
-            &mut checker,
-        );
-        if !source.advance(needs_time)? {
-            sources.remove(position);
+    match read(&files, limits, reader, &mut checker) {
+        Ok(()) => {}
+        Err(HistoryError::TooLarge { bytes, .. }) => return Ok(too_large(bytes)),
+        // The other files end at the same time, so no message is missing before it.
+        Err(error @ HistoryError::Torn { .. }) if limits.truncated => eprintln!("note: {error}"),
+        Err(error @ HistoryError::Torn { .. }) => {
+            return Err(format!("{error}; --truncated checks the part before it"));
         }
+        Err(error) => return Err(error.to_string()),
     }
     checker.note_silent_nodes();
     let result = checker.judge(0).ok_or_else(|| {

@@ -71,7 +71,7 @@ pub fn files(
             Err(format!("--consistency: the model {model} knows no promise"))
         }
         Some(traces::MODEL) => Ok(vec![traces::judge(&files, limits)?]),
-        Some(raft_messages::NAME) => Ok(vec![messages::judge(&files)]),
+        Some(raft_messages::NAME) => Ok(vec![messages::judge(&files, limits)]),
         _ => Ok(each(files, &Model::of(model, promise, initial)?, limits)),
     }
 }
@@ -92,12 +92,7 @@ fn usable(path: &Path, recorded: &Recorded, limits: Limits) -> Result<Option<Che
         eprintln!("note: {}: {note}", path.display());
     }
     match &recorded.error {
-        Some(HistoryError::TooLarge { bytes, .. }) => {
-            let mib = bytes >> 20;
-            let summary =
-                format!("not judged: it may take more than {mib} MiB of memory to read; --memory allows more");
-            return Ok(Some(CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() }));
-        }
+        Some(HistoryError::TooLarge { bytes, .. }) => return Ok(Some(too_large(*bytes))),
         Some(error @ HistoryError::Torn { .. }) if limits.truncated => eprintln!("note: {error}"),
         Some(error @ HistoryError::Torn { .. }) => {
             return Err(format!("{error}; --truncated checks the part before it"));
@@ -109,6 +104,12 @@ fn usable(path: &Path, recorded: &Recorded, limits: Limits) -> Result<Option<Che
         true => Err(format!("{}: the history has no operations; there is nothing to judge", path.display())),
         false => Ok(None),
     }
+}
+
+fn too_large(bytes: u64) -> CheckResult {
+    let mib = bytes >> 20;
+    let summary = format!("not judged: it may take more than {mib} MiB of memory to read; --memory allows more");
+    CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() }
 }
 
 /// Returns whether any operation of a history succeeded.
