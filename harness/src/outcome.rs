@@ -10,6 +10,9 @@ use crate::history::{EventType, Outcome};
 use serde_json::Value;
 use std::io;
 
+/// The error of a compare-and-set that has read another value, which may be stale. Unlike [`MISMATCH`], it claims nothing.
+pub(crate) const UNCONFIRMED_MISMATCH: &str = "unconfirmed mismatch";
+
 /// The reason why a call returned no usable reply.
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {

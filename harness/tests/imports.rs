@@ -38,7 +38,7 @@ const HARNESS: &[(&str, &str)] = &[
         "assertions checker client cluster disk exit generator history nemesis net outcome store system test workload world",
     ),
     ("simulation", "assertions checker exit nemesis runner store test world"),
-    ("doctor", "checker client clock cluster exit history runner simulation store system test workload world"),
+    ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test"),
     ("search", "checker disk exit history nemesis series shrink simulation store system test"),

@@ -5,6 +5,7 @@
 mod connection;
 mod data;
 pub mod grpc;
+mod host_names;
 pub(crate) mod http;
 pub mod program;
 pub mod resp;
@@ -13,6 +14,7 @@ pub mod versioned;
 pub use connection::{Connection, ConnectionClient};
 pub(crate) use connection::{connect, is_quiet, send};
 pub use data::{DataType, EXPIRED, ReadConsistency};
+pub(crate) use host_names::HostNames;
 pub use resp::{Command, Garbled, Reply, ReplyReader, RespClient};
 
 use crate::{
@@ -98,12 +100,4 @@ pub struct Endpoint {
     pub name: String,
     /// The address on which the node accepts clients.
     pub address: SocketAddr,
-}
-
-impl Endpoint {
-    /// Returns the node that a program has given by its name or its address, with or without a port, or in a URL.
-    pub(crate) fn named<'a>(nodes: &'a [Endpoint], text: &str) -> Option<&'a Endpoint> {
-        let host = text.split_once("://").map_or(text, |(_, rest)| rest).split([':', '/']).next()?;
-        nodes.iter().find(|node| node.name == host || node.address.ip().to_string() == host)
-    }
 }

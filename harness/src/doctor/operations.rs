@@ -3,6 +3,7 @@
 use crate::{
     client::{Client, DataType, program::request_type},
     history::{Invocation, MISMATCH, Outcome},
+    outcome::UNCONFIRMED_MISMATCH,
 };
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -141,9 +142,10 @@ impl Try {
         let answer = client.call(&operation, limit).await;
         let (completion, Invocation { f, value }) = (answer.completion, &operation);
         let error = completion.error.unwrap_or_default();
+        let has_differed = [MISMATCH, UNCONFIRMED_MISMATCH].contains(&error.as_str());
         let wrong = match (&self.expected, completion.outcome) {
-            (Expected::Mismatch, Outcome::Fail) if error == MISMATCH => return Ok(()),
-            (Expected::AnyValue, Outcome::Fail) if f == "cas" && error == MISMATCH => return Ok(()),
+            (Expected::Mismatch, Outcome::Fail) if has_differed => return Ok(()),
+            (Expected::AnyValue, Outcome::Fail) if f == "cas" && has_differed => return Ok(()),
             (Expected::AnyValue, Outcome::Ok) => return Ok(()),
             (Expected::Offset, Outcome::Ok) => {
                 *offset = completion.value[1][0].as_i64().unwrap_or_default();

@@ -9,7 +9,7 @@ use crate::{
         Cluster, RaftMessages,
         decode::{Connection, JsonReader, Protocol},
     },
-    client::Endpoint,
+    client::{Endpoint, HostNames},
     history::Occurrences,
     lock,
     machine::monotonic_ns,
@@ -60,7 +60,13 @@ impl Monitor {
             is_self_reported: matches!(settings.messages, MessageSource::Printed | MessageSource::Decoder(_)),
             is_cautious: settings.messages == MessageSource::Tcp(Protocol::Whitewater),
         });
-        let (checker, mut reader) = (Arc::new(Mutex::new(checker)), JsonReader::new(&settings.names));
+        let checker = Arc::new(Mutex::new(checker));
+        let host_names = HostNames::new(test.conventions().host_names);
+        let find = {
+            let nodes = Arc::clone(&nodes);
+            move |text: &str| host_names.find(&nodes, text).and_then(|node| nodes.iter().position(|it| it == node))
+        };
+        let mut reader = JsonReader::new(&settings.names).with_hosts(find.clone());
         let mut monitor = Monitor {
             checker: Arc::clone(&checker),
             nodes: Arc::clone(&nodes),
@@ -89,9 +95,6 @@ impl Monitor {
                     let Some(Segment { connection, ends: opened, bytes }) = streams.add(ends, packet) else { return };
                     let connection =
                         connections.entry(connection).or_insert_with(|| Connection::new(protocol, opened, connection));
-                    let find = |text: &str| {
-                        Endpoint::named(&nodes, text).and_then(|node| nodes.iter().position(|it| it == node))
-                    };
                     connection.read((ends[0], monotonic_ns()), &bytes, &mut lock(&checker), &find);
                 });
             }

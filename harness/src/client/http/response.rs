@@ -8,7 +8,7 @@ const HEADERS_MAX: usize = 128;
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Response {
     pub status: u16,
-    pub location: Option<String>,
+    pub headers: Vec<(String, String)>,
     pub body: Vec<u8>,
     /// Whether only the end of the connection has marked the end of the body. A kill of the server looks the same.
     pub lacks_length: bool,
@@ -17,6 +17,10 @@ pub(crate) struct Response {
 }
 
 impl Response {
+    pub fn header(&self, name: &str) -> Option<&str> {
+        find(&self.headers, name)
+    }
+
     /// Returns the response in these bytes, or `None` if more have to follow. `has_ended` says that none will.
     pub(super) fn parse(mut bytes: &[u8], has_ended: bool) -> Result<Option<Response>, String> {
         loop {
@@ -38,10 +42,9 @@ impl Response {
         rest: &[u8],
         has_ended: bool,
     ) -> Result<Option<Response>, String> {
-        let header = |name: &str| {
-            let found = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
-            Some(String::from_utf8_lossy(found.value.trim_ascii()).into_owned())
-        };
+        let text = |value: &[u8]| String::from_utf8_lossy(value.trim_ascii()).into_owned();
+        let headers = Vec::from_iter(head.headers.iter().map(|header| (header.name.to_owned(), text(header.value))));
+        let header = |name: &str| find(&headers, name);
         let has = |name, word| header(name).is_some_and(|value| value.to_ascii_lowercase().contains(word));
         if let Some(encoding) = header("content-encoding").filter(|_| !has("content-encoding", "identity")) {
             return Err(format!("the body has the encoding {encoding}"));
@@ -62,12 +65,16 @@ impl Response {
         let is_open = head.version == Some(1) && !has("connection", "close") && !has_ended;
         Ok(body.map(|(body, rest)| Response {
             status,
-            location: header("location"),
+            headers,
             body,
             lacks_length,
             keeps_connection: is_open && rest.is_empty(),
         }))
     }
+}
+
+fn find<'a>(headers: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    headers.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
 }
 
 /// A body, and the bytes after it.
@@ -109,7 +116,8 @@ mod tests {
                 prop_assert_eq!(Response::parse(&bytes[..end], true), Ok(None));
             }
             let whole = Response { status: 200, body: parts.concat().into(), keeps_connection: true, ..Response::default() };
-            prop_assert_eq!(Response::parse(&bytes, false), Ok(Some(whole)));
+            let parsed = Response::parse(&bytes, false).ok().flatten();
+            prop_assert_eq!(parsed.map(|it| Response { headers: Vec::new(), ..it }), Some(whole));
         }
 
         #[test]

@@ -7,7 +7,7 @@ use super::{
     running::Program,
 };
 use crate::{
-    client::{Answer, Client, ClientSpec, Endpoint},
+    client::{Answer, Client, ClientSpec, Endpoint, HostNames},
     future::BoxFuture,
     history::Invocation,
     launch::{FailedStarts, Launch},
@@ -35,6 +35,7 @@ pub struct ProgramClient {
     spec: ClientSpec,
     /// The nodes that are not among those of `spec`, but to which a program may be redirected.
     others: Vec<Endpoint>,
+    host_names: HostNames,
     /// The running program. There is none before the first operation, and after an unknown outcome.
     program: Option<Program>,
     /// The reason why the program did not start, until an operation has reported it.
@@ -52,6 +53,7 @@ impl ProgramClient {
             command,
             spec,
             others: Vec::new(),
+            host_names: HostNames::default(),
             program: None,
             start_error: None,
             start_limit: START_LIMIT_MIN,
@@ -76,6 +78,10 @@ impl ProgramClient {
         ProgramClient { others, ..self }
     }
 
+    pub(crate) fn with_host_names(self, host_names: HostNames) -> ProgramClient {
+        ProgramClient { host_names, ..self }
+    }
+
     /// Keeps the standard error of the programs.
     pub fn with_log(self, log: ClientLog) -> ProgramClient {
         ProgramClient { log: Some(log), ..self }
@@ -86,7 +92,8 @@ impl ProgramClient {
         let data = self.spec.data;
         let kind = request_type(data, &operation.f).unwrap_or(&operation.f);
         let reply = self.ask(kind, fields_with_kind(data, operation), limit).await?;
-        let named = |node| Endpoint::named(&self.spec.nodes, node).or_else(|| Endpoint::named(&self.others, node));
+        let named =
+            |node| self.host_names.find(&self.spec.nodes, node).or_else(|| self.host_names.find(&self.others, node));
         self.answered_by = reply.node().and_then(named).map(|node| node.name.clone());
         completion(data, operation, reply)
     }

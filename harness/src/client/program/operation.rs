@@ -202,7 +202,7 @@ fn steps(data: DataType, asked: &Value, answered: &Value) -> Option<Value> {
 }
 
 /// Returns a value that was read. The workloads write only numbers, and some languages read them back as text.
-fn element(value: &Value) -> Value {
+pub(crate) fn element(value: &Value) -> Value {
     value.as_str().map_or_else(|| value.clone(), number::or_text)
 }
 

@@ -6,13 +6,12 @@
 
 use super::{Command, ErrorReply, Reply, RespConnection};
 use crate::{
-    client::{Endpoint, home},
+    client::{Endpoint, HostNames, home},
     history::ProcessId,
     outcome::CallError,
 };
 use std::{
     collections::{BTreeMap, btree_map::Entry},
-    net::SocketAddr,
     sync::Arc,
     time::Duration,
 };
@@ -39,6 +38,7 @@ pub struct RespAnswer {
 /// serves stale data.
 pub struct RespClient {
     nodes: Arc<[Endpoint]>,
+    host_names: HostNames,
     /// The number of nodes, from the first one, that can be a home.
     homes: usize,
     /// The node to which a request is sent when no leader is known.
@@ -72,13 +72,26 @@ impl RespClient {
     pub fn at_home(nodes: Arc<[Endpoint]>, homes: usize, process: ProcessId, concurrency: u64) -> RespClient {
         assert!((1..=nodes.len()).contains(&homes), "a client of no nodes");
         let (home, stays) = (home(process, concurrency, homes), process.is_multiple_of(2));
-        let connections = BTreeMap::new();
-        RespClient { nodes, homes, home, stays, leader: None, connections, greeting: None, meaning: CallError::from }
+        RespClient {
+            nodes,
+            host_names: HostNames::default(),
+            homes,
+            home,
+            stays,
+            leader: None,
+            connections: BTreeMap::new(),
+            greeting: None,
+            meaning: CallError::from,
+        }
     }
 
     /// Sets the command that is sent first on each connection.
     pub fn with_greeting(self, greeting: Option<Command>) -> RespClient {
         RespClient { greeting, ..self }
+    }
+
+    pub(super) fn with_host_names(self, host_names: HostNames) -> RespClient {
+        RespClient { host_names, ..self }
     }
 
     /// Takes only the errors for refusals that every server means so.
@@ -113,8 +126,11 @@ impl RespClient {
     }
 
     fn node_at(&self, destination: &str) -> Option<usize> {
-        let address: SocketAddr = destination.parse().ok()?;
-        self.nodes.iter().position(|node| node.address == address)
+        let (host, port) = destination.rsplit_once(':')?;
+        let host = host.trim_matches(['[', ']']);
+        self.nodes
+            .iter()
+            .position(|node| port.parse() == Ok(node.address.port()) && self.host_names.is_host_of(node, host))
     }
 
     /// Prepares the next call after an error: drops an unusable connection, and moves on to another node if this one is

@@ -2,7 +2,7 @@
 
 use super::{Command, Reply, RespAnswer, RespClient};
 use crate::{
-    client::{Answer, Client, ClientSpec},
+    client::{Answer, Client, ClientSpec, HostNames},
     future::BoxFuture,
     history::Invocation,
     outcome::Completion,
@@ -34,6 +34,10 @@ impl OperationClient {
         let client = RespClient::at_home(spec.nodes, spec.homes, spec.process, spec.concurrency);
         let client = if mapping.is_err_definite() { client } else { client.for_any_server() };
         OperationClient { client: client.with_greeting(mapping.greeting()), mapping }
+    }
+
+    pub(crate) fn with_host_names(self, host_names: HostNames) -> OperationClient {
+        OperationClient { client: self.client.with_host_names(host_names), ..self }
     }
 
     /// Sends a command that is no operation.

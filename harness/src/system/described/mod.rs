@@ -25,7 +25,7 @@ use crate::{
     assertions::Outlet,
     checker::CheckResult,
     client::{
-        Client, ClientSpec, DataType, Endpoint,
+        Client, ClientSpec, DataType, Endpoint, HostNames,
         program::{ClientLog, request_type},
         resp::RespMapping,
     },
@@ -38,7 +38,6 @@ use crate::{
 };
 use command::CommandLine;
 use description::{Access, Protocol};
-use http::HttpClient;
 use log::Log;
 use node::{LeaderSource, Node};
 use start::{Start, command_of};
@@ -185,6 +184,7 @@ impl System for DescribedSystem {
             address: spec.client,
             control: spec.control,
             all: all.into_iter().map(|(_, (name, address))| Endpoint { name: name.clone(), address }).collect(),
+            host_names: HostNames::new(profile.conventions.host_names.clone()),
             description: start.description.clone(),
             is_of_first_role: test.role_of(&spec.name) == test.roles.first(),
             folder: self.folder.clone(),
@@ -252,19 +252,13 @@ impl System for DescribedSystem {
             }
             Access::Http(api) => {
                 let node = home.expect("clients use nodes that were started");
-                let nodes = [&spec.nodes[..], &node.others(&spec)].concat();
-                Box::new(HttpClient::new(
-                    Arc::clone(api),
-                    nodes,
-                    node.values.clone(),
-                    spec.data,
-                    (spec.home(), spec.homes),
-                ))
+                Box::new(node.http_client(api, node.values.clone(), &spec))
             }
             Access::None => unreachable!("a system without a client offers no operation"),
             Access::Protocol(Protocol::Redis, port) => {
-                let others = home.map(|node| node.others(&spec)).unwrap_or_default();
-                redis::client(*port, spec, &others, mapping)
+                let others = home.as_ref().map(|node| node.others(&spec)).unwrap_or_default();
+                let host_names = home.map(|node| node.host_names.clone()).unwrap_or_default();
+                redis::client(*port, spec, &others, host_names, mapping)
             }
         }
     }
@@ -347,7 +341,8 @@ impl Membership for DescribedSystem {
             (Change::Promote(_), _) => return Box::pin(async { Ok(()) }),
             _ => return Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
         };
-        let values = asked.as_ref().ok().and_then(|node| Endpoint::named(&node.all, member)).map(Values::of_member);
+        let values =
+            asked.as_ref().ok().and_then(|node| node.host_names.find(&node.all, member)).map(Values::of_member);
         run(asked, name, command, values.unwrap_or_default())
     }
 

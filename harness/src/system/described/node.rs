@@ -13,7 +13,7 @@ use super::{
 use crate::{
     assertions::Outlet,
     client::{
-        ClientSpec, DataType, Endpoint, ReadConsistency, http,
+        ClientSpec, DataType, Endpoint, HostNames, ReadConsistency, http,
         program::{ClientLog, ProgramClient, ProgramCommand},
     },
     future::within,
@@ -47,6 +47,7 @@ pub struct Node {
     pub control: SocketAddr,
     /// All nodes that are or can become members, with this one.
     pub all: Vec<Endpoint>,
+    pub host_names: HostNames,
     pub description: NodeDescription,
     pub is_of_first_role: bool,
     pub folder: PathBuf,
@@ -97,7 +98,12 @@ impl Node {
         let command = ProgramCommand { program, arguments, folder: self.folder.clone() };
         let others = self.others(&spec);
         let client = ProgramClient::new(command, spec).with_others(others).with_failed_starts(&self.failed_starts);
+        let client = client.with_host_names(self.host_names.clone());
         client.with_start_limit(self.client_start_limit).with_log(self.client_log.clone())
+    }
+
+    pub fn http_client(&self, api: &Arc<Api>, values: Values, spec: &ClientSpec) -> HttpClient {
+        HttpClient::new(Arc::clone(api), values, spec).with_others(self.others(spec), self.host_names.clone())
     }
 
     /// Returns the nodes that a client does not begin with, such as those of a role without clients.
@@ -117,7 +123,7 @@ impl Node {
         };
         let late = |_| format!("the {what} `leader` took over {}, a fifth of `fail_over`", Span(limit));
         let said = asked.map_err(late).map_err(io::Error::other)??;
-        let leader = Endpoint::named(&self.all, &said).map_or(said, |leader| leader.name.clone());
+        let leader = self.host_names.find(&self.all, &said).map_or(said, |leader| leader.name.clone());
         let role = if leader == self.name { "leader" } else { "follower" }.to_owned();
         Ok(NodeStatus { role, leader: (!leader.is_empty()).then_some(leader), ..NodeStatus::default() })
     }
@@ -157,23 +163,32 @@ impl Node {
     }
 
     async fn ask_api(&self, api: &Arc<Api>, deadline: Instant) -> io::Result<String> {
-        let node = Endpoint { name: self.name.clone(), address: self.control };
-        let new = || HttpClient::new(Arc::clone(api), vec![node], self.control_values(), DataType::default(), (0, 1));
+        let new = || self.http_client(api, self.control_values(), &self.control_spec());
         self.questions.api.lock().await.get_or_insert_with(new).leader(deadline).await
     }
 
     async fn ask_client(&self, command: &CommandLine) -> io::Result<String> {
-        let home = self.all.iter().position(|node| node.name == self.name).unwrap_or_default();
-        let mut nodes = self.all.clone();
-        nodes[home].address = self.control;
-        let (homes, data, reads) = (nodes.len(), DataType::default(), ReadConsistency::default());
-        let spec =
-            ClientSpec { nodes: nodes.into(), homes, process: home as u64, concurrency: homes as u64, data, reads };
-        let (new, client) = (self.client(command, &self.control_values(), spec), Arc::clone(&self.questions.client));
+        let new = self.client(command, &self.control_values(), self.control_spec());
+        let client = Arc::clone(&self.questions.client);
         // A program may wait for a connection that a fault has broken. It is replaced after this time.
         let limit = self.client_start_limit / 4;
         let question = async move { client.lock().await.get_or_insert(new).leader(limit).await };
         self.questions.leader.ask(question).await
+    }
+
+    /// Describes a client that begins at this node, and reaches it whatever the faults of clients are.
+    fn control_spec(&self) -> ClientSpec {
+        let home = self.all.iter().position(|node| node.name == self.name).unwrap_or_default();
+        let mut nodes = self.all.clone();
+        nodes[home].address = self.control;
+        ClientSpec {
+            homes: nodes.len(),
+            process: home as u64,
+            concurrency: nodes.len() as u64,
+            nodes: nodes.into(),
+            data: DataType::default(),
+            reads: ReadConsistency::default(),
+        }
     }
 
     /// Returns the values for commands that must reach the node whatever the faults of clients are.

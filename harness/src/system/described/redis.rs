@@ -1,7 +1,7 @@
 //! The client for described systems that speak the Redis protocol.
 
 use crate::client::{
-    Client, ClientSpec, DataType, Endpoint,
+    Client, ClientSpec, DataType, Endpoint, HostNames,
     resp::{OperationClient, RespMapping, ScriptClient},
 };
 use std::{net::SocketAddr, sync::Arc};
@@ -11,12 +11,13 @@ pub(super) fn client(
     port: u16,
     spec: ClientSpec,
     others: &[Endpoint],
+    host_names: HostNames,
     mapping: Arc<dyn RespMapping>,
 ) -> Box<dyn Client> {
     let at_port =
         |node: &Endpoint| Endpoint { name: node.name.clone(), address: SocketAddr::new(node.address.ip(), port) };
     let nodes = spec.nodes.iter().chain(others).map(at_port).collect();
-    let client = OperationClient::new(ClientSpec { nodes, ..spec }, mapping);
+    let client = OperationClient::new(ClientSpec { nodes, ..spec }, mapping).with_host_names(host_names);
     if spec.data == DataType::Register { Box::new(ScriptClient::new(client)) } else { Box::new(client) }
 }
 
@@ -56,7 +57,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_client_follows_a_redirection_to_a_node_of_another_role() {
+    async fn a_client_follows_a_redirection_to_the_host_name_of_a_node_of_another_role() {
         let (primary, replica) = loop {
             let primary = TcpListener::bind("127.0.0.1:0").await.expect("a port");
             let port = primary.local_addr().expect("an address").port();
@@ -66,12 +67,13 @@ mod tests {
         };
         let [n1, n2] = [("n1", &primary), ("n2", &replica)]
             .map(|(name, it)| Endpoint { name: name.to_owned(), address: it.local_addr().expect("an address") });
-        tokio::spawn(answer(primary, format!("-MOVED 7 {}\r\n", n2.address)));
+        tokio::spawn(answer(primary, format!("-MOVED 7 replica:{}\r\n", n2.address.port())));
         tokio::spawn(answer(replica, "+PONG\r\n".to_owned()));
         let (port, data, reads) = (n1.address.port(), DataType::Set, ReadConsistency::Leader);
         let spec = ClientSpec { nodes: [n1].into(), homes: 1, process: 0, concurrency: 1, data, reads };
         let read = Invocation::new("read", serde_json::Value::Null);
-        let answer = client(port, spec, &[n2], Arc::new(Ping)).call(&read, Duration::from_secs(30)).await;
+        let names = HostNames::new([("n2".to_owned(), "replica".to_owned())].into());
+        let answer = client(port, spec, &[n2], names, Arc::new(Ping)).call(&read, Duration::from_secs(30)).await;
         assert_eq!((answer.node.as_str(), answer.completion.error), ("n2", None));
     }
 }

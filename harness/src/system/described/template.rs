@@ -14,7 +14,7 @@ const PLACEHOLDERS: [&str; 8] = ["name", "number", "host", "hosts", "peers", "da
 /// The placeholders that go on with a colon and a name, such as `{hosts:proxy}`.
 const WITH_NAME: [&str; 4] = ["hosts", "peers", "variant", "member"];
 /// Earlier versions left `{first:…}` as it is, so only these forms are placeholders.
-const OF_FIRST: [&str; 3] = ["first:name", "first:number", "first:host"];
+pub(super) const OF_FIRST: [&str; 3] = ["first:name", "first:number", "first:host"];
 
 /// A text in which `{host}`, for example, stands for the address of a node. `${x}` stays as it is, `{{x}}` gives `{x}`,
 /// and `{{{host}}}` the address in braces.
@@ -60,11 +60,11 @@ impl Template {
             // Words in capitals and longer texts in braces belong to shells, JSON and other languages.
             let inside = &text[start + 1..];
             let mut length = inside.bytes().take_while(u8::is_ascii_lowercase).count();
-            let is_whole = |name: &&str| inside.strip_prefix(*name).is_some_and(|rest| rest.starts_with('}'));
-            let has_name = WITH_NAME.contains(&&inside[..length]) || known.iter().any(is_whole);
-            let name = inside[length..].strip_prefix(':').filter(|_| has_name);
+            let name = inside[length..].strip_prefix(':').filter(|_| WITH_NAME.contains(&&inside[..length]));
             let name = name.map_or(0, |name| name.bytes().take_while(|it| is_in_name(*it)).count());
             length += if name > 0 { 1 + name } else { 0 };
+            let whole = known.iter().find(|name| inside.strip_prefix(**name).is_some_and(|rest| rest.starts_with('}')));
+            length = whole.map_or(length, |name| name.len());
             let (before, (word, rest)) = (&text[..start], text[start + 1..].split_at(length));
             let Some(after) = rest.strip_prefix('}').filter(|_| length > 0) else { continue };
             let end = text.len() - after.len();
@@ -119,7 +119,7 @@ impl Template {
 }
 
 /// Returns whether a character can be in the name of a role or of a variant's value, as in a bare key of TOML.
-fn is_in_name(character: u8) -> bool {
+pub(super) fn is_in_name(character: u8) -> bool {
     character.is_ascii_alphanumeric() || b"_-".contains(&character)
 }
 

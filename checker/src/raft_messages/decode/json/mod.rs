@@ -10,14 +10,20 @@ use crate::raft_messages::{
 };
 use fields::{Field, Fields, Names, plain};
 use serde_json::{Value, value::RawValue};
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    panic::{RefUnwindSafe, UnwindSafe},
+};
 
 /// Parts of the names of fields that differ between the vote requests of one Raft.
 const HARMLESS: [&str; 11] =
     ["candidate", "sender", "node", "leader", "time", "seq", "requestid", "reqid", "rpcid", "transfer", "force"];
 
+type FindHost = Box<dyn Fn(&str) -> Option<Node> + Send + Sync + UnwindSafe + RefUnwindSafe>;
+
 pub struct JsonReader {
     names: Names,
+    find_host: FindHost,
     /// Whether an unknown name is that of one more founder.
     pub learns_nodes: bool,
     /// The type and the unknown fields of the first request for a vote.
@@ -31,7 +37,22 @@ impl JsonReader {
     /// `renamed` has further names for some of [`FIELDS`].
     pub fn new(renamed: &BTreeMap<String, Vec<String>>) -> JsonReader {
         let (first_request, entries, entries_text) = Default::default();
-        JsonReader { names: Names::new(renamed), learns_nodes: false, first_request, entries, entries_text }
+        JsonReader {
+            names: Names::new(renamed),
+            find_host: Box::new(|_| None),
+            learns_nodes: false,
+            first_request,
+            entries,
+            entries_text,
+        }
+    }
+
+    /// Also accepts the hosts for which `find` returns a node, wherever a message names one.
+    pub fn with_hosts(
+        self,
+        find: impl Fn(&str) -> Option<Node> + Send + Sync + UnwindSafe + RefUnwindSafe + 'static,
+    ) -> JsonReader {
+        JsonReader { find_host: Box::new(find), ..self }
     }
 
     /// Takes the body of any message between two nodes.
@@ -66,7 +87,8 @@ impl JsonReader {
 
     fn node(&self, name: &str, checker: &mut RaftMessages) -> Result<Node, String> {
         let nodes = &mut checker.cluster.nodes;
-        match nodes.iter().position(|known| known == name || known.strip_prefix('n') == Some(name)) {
+        let named = nodes.iter().position(|known| known == name || known.strip_prefix('n') == Some(name));
+        match named.or_else(|| (self.find_host)(name)) {
             None if self.learns_nodes && nodes.len() < Nodes::BITS as usize => {
                 nodes.push(name.to_owned());
                 Ok(nodes.len() - 1)
@@ -226,7 +248,10 @@ impl JsonReader {
 
     /// An unknown field that differs between two requests may mark a pre-vote, or another group with terms of its own.
     fn compare_requests(&mut self, fields: &Fields<'_>, checker: &mut RaftMessages) {
-        let is_node = |value: &str| checker.cluster.nodes.iter().any(|node| node == value.trim_matches('"'));
+        let is_node = |value: &str| {
+            let name = value.trim_matches('"');
+            checker.cluster.nodes.iter().any(|node| node == name) || (self.find_host)(name).is_some()
+        };
         let others = fields
             .others
             .iter()

@@ -16,6 +16,7 @@ const CHARACTERS_QUOTED: usize = 200;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Meaning {
     NotExecuted,
+    Conflict,
     Missing,
     Mismatch,
     Done,
@@ -93,7 +94,7 @@ pub fn quoted(response: &Response) -> String {
     format!("status {}{}", response.status, String::from_iter(words.take(CHARACTERS_QUOTED)))
 }
 
-fn unclear(why: &str, response: &Response) -> CallError {
+pub fn unclear(why: &str, response: &Response) -> CallError {
     CallError::Unclear(format!("{} ({why})", quoted(response)))
 }
 
@@ -102,6 +103,7 @@ impl Request {
         let usual: Conditions = Either::Other(Condition(Parts::default()));
         let rules = [
             (Meaning::NotExecuted, self.not_executed.as_ref()),
+            (Meaning::Conflict, self.conflict.as_ref().filter(|_| self.name != "read")),
             (Meaning::Missing, self.missing.as_ref().filter(|_| ["read", "dequeue", "cas"].contains(&&*self.name))),
             (Meaning::Mismatch, self.mismatch.as_ref().filter(|_| self.name == "cas")),
             (Meaning::Done, self.done.as_ref().or(Some(&usual))),
@@ -137,6 +139,11 @@ impl Request {
             None => Ok(if value == "" { Value::Null } else { value }),
         }
     }
+}
+
+/// Returns the part of the body at a JSON pointer.
+pub fn field(response: &Response, pointer: &str) -> Result<Option<Value>, CallError> {
+    Ok(at(&parsed(&body(response)?), pointer))
 }
 
 fn parsed(text: &str) -> Value {

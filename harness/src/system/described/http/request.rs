@@ -1,21 +1,37 @@
 //! The text of a request. Each value is escaped for the place where it stands.
 
 use super::{
-    super::template::{Template, Values},
+    super::template::{OF_FIRST, Template, Values, is_in_name},
+    first_read::KEPT,
     table::Request,
+    url,
 };
 use crate::client::program::{REQUESTS, field_names};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde::Deserialize;
-use serde_json::Value;
-use std::net::SocketAddr;
+use serde_json::{Map, Value};
 
 /// The placeholder for the whole request, as a client program would get it.
 const WHOLE: &str = "request";
 const BASE64: &str = ":base64";
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const VARIANT: &str = "variant:";
 const NOT_IN_PATH: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'{').add(b'}');
+
+/// What differs between two requests of one type.
+pub struct Fields {
+    /// The request as a client program would get it.
+    pub own: Value,
+    /// The parts of the first read, by their placeholders.
+    pub kept: Map<String, Value>,
+}
+
+impl Fields {
+    pub fn new(request: &Request, mut own: Value) -> Fields {
+        own["type"] = request.name.as_str().into();
+        Fields { own, kept: Map::new() }
+    }
+}
 
 /// A template that may name the fields of a request.
 #[derive(Clone, Debug, Deserialize)]
@@ -26,11 +42,21 @@ fn all_fields() -> impl Iterator<Item = &'static str> {
     REQUESTS.into_iter().flat_map(|request| field_names(request).0).copied()
 }
 
+/// Returns the placeholders of a text that begin with this prefix and go on with a name.
+fn named<'a>(text: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    text.split('{').skip(1).filter_map(move |inside| {
+        let length = inside.strip_prefix(prefix)?.bytes().take_while(|it| is_in_name(*it)).count();
+        (length > 0).then(|| &inside[..prefix.len() + length])
+    })
+}
+
 impl TryFrom<String> for Text {
     type Error = String;
 
     fn try_from(text: String) -> Result<Text, String> {
-        let plain = Vec::from_iter(all_fields().chain([WHOLE, "type"]).chain(Template::OF_PEER));
+        let mut plain = Vec::from_iter([WHOLE, "type"].into_iter().chain(Template::OF_PEER).chain(OF_FIRST));
+        plain.extend(all_fields().map(|field| -> &str { field }));
+        plain.extend(named(&text, KEPT).chain(named(&text, VARIANT)));
         let encoded = Vec::from_iter(plain.iter().map(|name| format!("{name}{BASE64}")));
         let count = |start: String| text.matches(&start).count();
         if let Some(name) =
@@ -38,13 +64,15 @@ impl TryFrom<String> for Text {
         {
             return Err(format!("the only encoding of a placeholder is `{{{name}{BASE64}}}`"));
         }
-        Template::with(text, &Vec::from_iter(plain.into_iter().chain(encoded.iter().map(String::as_str)))).map(Text)
+        Template::with(text.clone(), &Vec::from_iter(plain.into_iter().chain(encoded.iter().map(String::as_str))))
+            .map(Text)
     }
 }
 
 #[derive(Clone, Copy)]
 enum Place {
-    Url,
+    Path,
+    Form,
     Header,
     Json,
     Xml,
@@ -52,10 +80,10 @@ enum Place {
 }
 
 impl Text {
-    fn fill(&self, place: Place, fields: &Value, values: &Values) -> String {
+    fn fill(&self, place: Place, fields: &Fields, values: &Values) -> String {
         self.0.fill_with(|placeholder, before| {
             let name = placeholder.trim_end_matches(BASE64);
-            let field = if name == WHOLE { Some(fields) } else { fields.get(name) };
+            let field = if name == WHOLE { Some(&fields.own) } else { fields.own.get(name).or(fields.kept.get(name)) };
             let text = field
                 .map_or(values.get(name).to_owned(), |it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
             let (text, is_json) = match name == placeholder {
@@ -64,8 +92,14 @@ impl Text {
                 false => (BASE64_STANDARD.encode(text), false),
             };
             let quoted = Value::from(text.as_str()).to_string();
+            // Only the user's own text may be syntax.
+            let is_own = name == placeholder && name.starts_with(VARIANT);
             match place {
-                Place::Url => utf8_percent_encode(&text, RESERVED).to_string(),
+                Place::Path if is_own => url::in_path(&text, before),
+                Place::Form if is_own => url::in_query(&text, before),
+                Place::Path | Place::Form => url::escaped(&text),
+                // The syntax of such a body is not known, so an answer may only add characters that are harmless in any.
+                Place::Plain if name == placeholder && name.starts_with(KEPT) => url::escaped(&text),
                 Place::Header => utf8_percent_encode(&text, CONTROLS).to_string(),
                 Place::Json if is_in_string(before) => quoted[1..quoted.len() - 1].to_owned(),
                 Place::Json if !is_json => quoted,
@@ -76,6 +110,10 @@ impl Text {
                 Place::Json | Place::Plain => text,
             }
         })
+    }
+
+    pub(super) fn has_kept_part(&self) -> bool {
+        self.0.placeholders().any(|name| name.starts_with(KEPT))
     }
 
     fn is_json(&self) -> bool {
@@ -95,21 +133,31 @@ impl Request {
         self.path.iter().chain(&self.body).chain(headers).map(|Text(text)| text)
     }
 
-    pub(super) fn path(&self, fields: &Value, values: &Values) -> String {
-        let path = self.path.as_ref().map(|path| path.fill(Place::Url, fields, values)).unwrap_or_default();
+    /// Returns the placeholders without their encodings.
+    pub(super) fn placeholders(&self) -> impl Iterator<Item = &str> {
+        self.templates().flat_map(Template::placeholders).map(|name| name.trim_end_matches(BASE64))
+    }
+
+    pub(super) fn sends(&self, field: &str) -> bool {
+        self.placeholders().any(|name| name == field || name == WHOLE)
+    }
+
+    pub(super) fn path(&self, fields: &Fields, values: &Values) -> String {
+        let path = self.path.as_ref().map(|path| path.fill(Place::Path, fields, values)).unwrap_or_default();
         utf8_percent_encode(&path, NOT_IN_PATH).to_string()
     }
 
-    pub(super) fn text(&self, (server, path): (SocketAddr, &str), fields: &Value, values: &Values) -> String {
+    pub(super) fn text(&self, host: &str, path: &str, fields: &Fields, values: &Values) -> String {
         let own =
             self.headers.iter().flatten().map(|(name, text)| (name.as_str(), text.fill(Place::Header, fields, values)));
         let body = self.body.as_ref().filter(|body| !body.0.text().is_empty());
         let kind = body
             .map(|body| ("content-type", if body.is_json() { "application/json" } else { "text/plain" }.to_owned()));
         let mut headers =
-            std::collections::BTreeMap::from_iter([("host", server.to_string())].into_iter().chain(kind).chain(own));
-        let places = [("json", Place::Json), ("urlencoded", Place::Url), ("xml", Place::Xml)];
-        let place = places.iter().find(|(word, _)| headers.get("content-type").is_some_and(|kind| kind.contains(word)));
+            std::collections::BTreeMap::from_iter([("host", host.to_owned())].into_iter().chain(kind).chain(own));
+        let places = [("json", Place::Json), ("urlencoded", Place::Form), ("xml", Place::Xml)];
+        let kind = headers.get("content-type").map(|kind| kind.to_ascii_lowercase()).unwrap_or_default();
+        let place = places.iter().find(|(word, _)| kind.contains(word));
         let usual = if body.is_some() { http::Method::POST } else { http::Method::GET };
         let method = self.method.as_deref().unwrap_or(usual.as_str()).to_ascii_uppercase();
         let body =
@@ -123,16 +171,16 @@ impl Request {
         format!("{method} {path} HTTP/1.1\r\n{headers}\r\n{body}")
     }
 
-    pub(super) fn mistake_in_texts(&self) -> Option<String> {
+    /// `optional` are the fields that need not be sent.
+    pub(super) fn mistake_in_texts(&self, optional: &[&str]) -> Option<String> {
         let (name, own) = (&self.name, field_names(&self.name).0);
-        let used =
-            Vec::from_iter(self.templates().flat_map(Template::placeholders).map(|it| it.trim_end_matches(BASE64)));
+        let used = Vec::from_iter(self.placeholders());
         if let Some(other) = all_fields().find(|field| used.contains(field) && !own.contains(field)) {
             return Some(format!("the request `{name}` has no `{{{other}}}`; its fields are: {}", own.join(", ")));
         }
         // A server can do without these. The `read` of a broadcast has no key.
-        let is_needed = |field: &str| name != "read" && field != "accounts" && !used.contains(&WHOLE);
-        if let Some(unused) = own.iter().find(|field| is_needed(field) && !used.contains(field)) {
+        let is_needed = |field: &str| name != "read" && field != "accounts" && !optional.contains(&field);
+        if let Some(unused) = own.iter().find(|field| is_needed(field) && !self.sends(field)) {
             return Some(format!("the request `{name}` does not send its `{{{unused}}}`"));
         }
         if let Some(Text(path)) = self.path.as_ref().filter(|path| !path.0.text().starts_with('/')) {

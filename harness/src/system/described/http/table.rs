@@ -1,9 +1,10 @@
 //! The table `[http]`. Each table in it inherits the fields that it lacks: `[http.read.set]` from `[http.read]`, and that
-//! from `[http]`.
+//! from `[http]`. The exception is `read_first`, which inherits from `[http.read]`.
 
 use super::{
     super::{description::Either, template::Template},
     answer::{Condition, Encoding},
+    first_read::Part,
     request::Text,
 };
 use crate::{
@@ -22,6 +23,17 @@ use std::{collections::BTreeMap, fmt};
 /// One condition, or a list of which one has to be met.
 pub type Conditions = Either<Vec<Condition>, Condition>;
 
+/// The tables for the steps of an operation that reads first.
+const READ_FIRST: &str = "read_first";
+const IF_MISSING: &str = "if_missing";
+/// The requests that can read first, each with the kind of data that it reads.
+const UPDATES: [(&str, DataType); 4] = [
+    ("write", DataType::Register),
+    ("cas", DataType::Register),
+    ("add", DataType::Set),
+    ("add-and-get", DataType::Counter),
+];
+
 /// Defines a table with these optional fields. Serde's `flatten` would lose the lines of mistakes.
 macro_rules! request {
     ($($field:ident: $type:ty,)*) => {
@@ -30,6 +42,10 @@ macro_rules! request {
             /// The type of the request, such as `read`.
             pub name: String,
             $(pub $field: Option<$type>,)*
+            /// The request that precedes this one.
+            pub read_first: Option<Box<Request>>,
+            /// The request that replaces this one if the first read finds no key.
+            pub if_missing: Option<Box<Request>>,
             inner: BTreeMap<String, Request>,
         }
 
@@ -40,6 +56,9 @@ macro_rules! request {
                 match key.as_str() {
                     $(stringify!($field) => self.$field = Some(table.next_value()?),)*
                     "read" => _ = self.inner.insert(key, table.next_value_seed(Table(&KINDS.map(|(_, kind)| kind)))?),
+                    name if UPDATES.iter().any(|(update, _)| *update == name) => {
+                        self.inner.insert(key, table.next_value_seed(Table(&[READ_FIRST, IF_MISSING]))?);
+                    }
                     _ => _ = self.inner.insert(key, table.next_value_seed(Table(&[]))?),
                 }
                 Ok(())
@@ -48,8 +67,8 @@ macro_rules! request {
             fn or(&self, name: &str, outer: &Request) -> Request {
                 let headers = outer.headers.iter().chain(&self.headers).flatten();
                 let headers = Some(headers.map(|(name, text)| (name.to_ascii_lowercase(), text.clone())).collect());
-                let (name, inner) = (name.to_owned(), BTreeMap::new());
-                Request { headers, ..Request { name, inner, $($field: self.$field.clone().or(outer.$field.clone())),* } }
+                let inherited = Request { $($field: self.$field.clone().or(outer.$field.clone()),)* ..Request::default() };
+                Request { name: name.to_owned(), headers, ..inherited }
             }
         }
     };
@@ -68,6 +87,9 @@ request! {
     not_executed: Conditions,
     missing: Conditions,
     mismatch: Conditions,
+    conflict: Conditions,
+    keep: BTreeMap<String, Part>,
+    may_be_stale: bool,
 }
 
 /// Reads a table that may contain tables with these names.
@@ -114,13 +136,20 @@ pub struct Api(BTreeMap<String, Request>);
 
 impl<'de> Deserialize<'de> for Api {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Api, D::Error> {
-        let (shared, mut all) = (Table(&REQUESTS).deserialize(deserializer)?, BTreeMap::new());
+        let shared = Table(&REQUESTS).deserialize(deserializer)?;
         // The question for the leader has little in common with operations.
         let of_leader = Request { port: shared.port, headers: shared.headers.clone(), ..Request::default() };
+        let mut all = BTreeMap::new();
         for (name, written) in &shared.inner {
-            let request = written.or(name, if name == "leader" { &of_leader } else { &shared });
-            all.extend(written.inner.iter().map(|(kind, inner)| (kind.clone(), inner.or(name, &request))));
-            if written.inner.is_empty() || request.path.is_some() && request.value.is_some() {
+            let mut request = written.or(name, if name == "leader" { &of_leader } else { &shared });
+            let has_kinds = name == "read" && !written.inner.is_empty();
+            if has_kinds {
+                all.extend(written.inner.iter().map(|(kind, inner)| (kind.clone(), inner.or(name, &request))));
+            }
+            if let Some((_, data)) = UPDATES.iter().find(|(update, _)| update == name) {
+                request.add_steps(written, &shared.read_of(*data));
+            }
+            if !has_kinds || request.path.is_some() && request.value.is_some() {
                 all.insert(name.clone(), request);
             }
         }
@@ -140,7 +169,10 @@ impl Api {
 
     /// Returns each text with the type of its request.
     pub fn templates(&self) -> impl Iterator<Item = (&str, &Template)> {
-        self.0.values().flat_map(|request| request.templates().map(|text| (request.name.as_str(), text)))
+        self.0.values().flat_map(|request| {
+            let steps = [Some(request), request.read_first.as_deref(), request.if_missing.as_deref()];
+            steps.into_iter().flatten().flat_map(Request::templates).map(|text| (request.name.as_str(), text))
+        })
     }
 
     /// Returns the type of the first request that has a mistake, and a sentence about it.
@@ -151,7 +183,30 @@ impl Api {
 }
 
 impl Request {
-    fn mistake(&self) -> Option<String> {
+    /// Returns the complete `read` of this kind of data. `self` is the table `[http]`.
+    fn read_of(&self, data: DataType) -> Request {
+        let read = self.inner.get("read");
+        let of_kind = KINDS.iter().find(|(known, _)| *known == data).and_then(|(_, kind)| read?.inner.get(*kind));
+        read.into_iter().chain(of_kind).fold(self.or("read", self), |outer, inner| inner.or("read", &outer))
+    }
+
+    fn add_steps(&mut self, written: &Request, read: &Request) {
+        let own_read = written.inner.get(READ_FIRST);
+        if own_read.is_some() || self.kept().next().is_some() {
+            let first = own_read.unwrap_or(read).or("read", read);
+            self.may_be_stale = written.may_be_stale.or(first.may_be_stale);
+            self.read_first = Some(Box::new(first));
+        } else {
+            self.may_be_stale = written.may_be_stale;
+        }
+        if let Some(creation) = written.inner.get(IF_MISSING) {
+            let mut outer = self.clone();
+            outer.headers.iter_mut().for_each(|headers| headers.retain(|_, text| !text.has_kept_part()));
+            self.if_missing = Some(Box::new(creation.or(&self.name, &outer)));
+        }
+    }
+
+    pub(super) fn mistake(&self) -> Option<String> {
         let name = &self.name;
         let needed = [
             (self.port.is_none(), "`port`"),
@@ -160,7 +215,10 @@ impl Request {
                 self.value.is_none() && field_names(name).1.is_some(),
                 "`value`: the place of the result, such as \"/data/value\", or \"\" for the whole body",
             ),
-            (self.mismatch.is_none() && name == "cas", "`mismatch`: the status or the text of a failed comparison"),
+            (
+                self.mismatch.is_none() && name == "cas" && self.read_first.is_none(),
+                "`mismatch`: the status or the text of a failed comparison",
+            ),
         ];
         if let Some((_, field)) = needed.iter().find(|(is_missing, _)| *is_missing) {
             return Some(format!("the request `{name}` lacks {field}"));
@@ -168,6 +226,7 @@ impl Request {
         if let Some(place) = self.value.as_ref().filter(|place| !place.is_empty() && !place.starts_with('/')) {
             return Some(format!("`value` is a JSON pointer: write \"/{}\"", place.replace('.', "/")));
         }
-        self.mistake_in_texts()
+        let optional: &[&str] = if self.read_first.is_some() { &["from"] } else { &[] };
+        self.mistake_in_steps().or_else(|| self.mistake_in_texts(optional))
     }
 }

@@ -1,6 +1,8 @@
+mod first_read;
+
 use super::*;
-use crate::history::Outcome;
-use proptest::prelude::*;
+use crate::{client::ReadConsistency, history::Outcome};
+use proptest::{prelude::*, test_runner::RngSeed};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpListener,
@@ -11,18 +13,27 @@ fn api(text: &str) -> Result<Api, String> {
     api.mistake().map(|(_, sentence)| sentence).map_or(Ok(api), Err)
 }
 
+/// Returns a client of one node, whose second name is `db`.
+fn client(text: &str, node: Endpoint) -> HttpClient {
+    let names = HostNames::new([(node.name.clone(), "db".to_owned())].into());
+    let (data, reads) = (DataType::Register, ReadConsistency::Leader);
+    let spec = ClientSpec { nodes: [node].into(), homes: 1, process: 0, concurrency: 1, data, reads };
+    HttpClient::new(api(text).expect("an API").into(), Values::default(), &spec).with_others(Vec::new(), names)
+}
+
 /// Performs an operation at a server with these responses. Returns its completion, and the number of requests.
 async fn call(table: &str, f: &str, responses: &[&str]) -> (Completion, usize) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let node = Endpoint { name: "n1".to_owned(), address: listener.local_addr().expect("an address") };
-    let text = format!("port = {}\npath = '/'\nbody = '{{request}}'\n{f} = {{ {table} }}", node.address.port());
-    let mut client =
-        HttpClient::new(api(&text).expect("an API").into(), vec![node], Values::default(), DataType::Register, (0, 1));
+    let port = node.address.port();
+    let text = format!("port = {port}\npath = '/'\nbody = '{{request}}'\n{f} = {{ {table} }}");
+    let mut client = client(&text, node);
     let (operation, mut requests) = (Invocation::new(f, json!(["k", [1, 2]])), 0);
     let serve = async {
         for response in responses.iter().cycle() {
             let (mut stream, _) = listener.accept().await.expect("a client");
             requests += stream.read(&mut [0; 999]).await.expect("a request").min(1);
+            let response = response.replace("PORT", &port.to_string());
             stream.write_all(format!("HTTP/1.0 {response}").as_bytes()).await.expect("a connection");
         }
     };
@@ -57,8 +68,11 @@ async fn an_answer_is_unknown_unless_the_file_describes_it() {
         let (completion, requests) = call(table, f, &[response]).await;
         assert_eq!((completion.outcome, requests), (outcome, 1), "{table} {response}");
     }
-    let (completion, requests) = call("follow_redirects = true", "write", &["307\nLocation: /a\n\n", "204\n\n"]).await;
-    assert_eq!((completion.outcome, requests), (Ok, 2));
+    for location in ["/a", "http://n1:PORT/a", "http://db:PORT/a"] {
+        let responses = [&format!("307\nLocation: {location}\n\n"), "204\n\n"];
+        let (completion, requests) = call("follow_redirects = true", "write", &responses).await;
+        assert_eq!((completion.outcome, requests), (Ok, 2), "{location}");
+    }
 }
 
 #[tokio::test]
@@ -92,14 +106,35 @@ fn mistakes_are_named() {
     }
 }
 
+#[test]
+fn a_variant_may_be_syntax_unless_it_is_the_value_of_a_parameter() {
+    for (path, value, sent) in [
+        ("/{key}?{variant:v}", "stale=true&a=b c", "/k?stale=true&a=b%20c"),
+        ("/{key}?raw&{variant:v}", "a=b%26", "/k?raw&a=b%26"),
+        ("/{key}?a=1{variant:v}", "&b=2", "/k?a=1&b=2"),
+        ("/{key}{variant:v}", "?stale=true", "/k?stale=true"),
+        ("/{variant:v}/{key}", "v2/stale", "/v2/stale/k"),
+        ("/{key}?a={variant:v}", "&b=c/d%", "/k?a=%26b%3Dc%2Fd%25"),
+        ("/{key}?{variant:v:base64}", "a", "/k?YQ%3D%3D"),
+    ] {
+        let api = api(&format!("port = 1\nread = {{ path = '{path}', value = '' }}")).expect("an API");
+        let request = api.request(DataType::Register, "read").expect("a request");
+        let values = Values::default().with([("variant:v", value.to_owned())]);
+        assert_eq!(request.path(&Fields::new(request, json!({"key": "k"})), &values), sent);
+    }
+}
+
 proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(7), ..ProptestConfig::default() })]
+
     #[test]
     fn a_value_never_changes_the_form_of_a_request(key in "[a\"\\\\\r\n /?&{}é%]{0,9}") {
         let table = r#"port = 1
             write = { path = "/{key}", headers.key = "{key}", body = '{"a\"": {key}, "b": "-{key}", "c": {"d": {value}}}' }"#;
-        let (api, fields, values) = (api(table).expect("an API"), json!({"key": key, "value": 7}), Values::default());
+        let (api, values) = (api(table).expect("an API"), Values::default());
         let request = api.request(DataType::Register, "write").expect("a request");
-        let text = request.text((([10, 0, 0, 1], 1).into(), &request.path(&fields, &values)), &fields, &values);
+        let fields = Fields::new(request, json!({"key": key, "value": 7}));
+        let text = request.text("n1", &request.path(&fields, &values), &fields, &values);
         let mut headers = [httparse::EMPTY_HEADER; 4];
         let mut head = httparse::Request::new(&mut headers);
         let body = &text[head.parse(text.as_bytes())?.unwrap()..];
@@ -114,6 +149,6 @@ fn a_relative_location_counts_from_the_request() {
     for (location, whole) in
         [("../kv/7", "/kv/7"), ("./c?u=http://x", "/a/c?u=http://x"), ("?y", "/a/b?y"), ("//n2/c", "http://n2/c")]
     {
-        assert_eq!(resolved(location, "/a/b?x=/"), whole);
+        assert_eq!(url::resolved(location, "/a/b?x=/"), whole);
     }
 }
