@@ -80,6 +80,8 @@ pub mod objects;
 mod ordering;
 pub mod parallel;
 pub mod promise;
+#[doc(hidden)]
+pub mod protobuf;
 pub mod raft_messages;
 pub mod raft_safety;
 pub mod reader;

@@ -342,6 +342,8 @@ fn asks_for_identity(path: &Path, code: &str, identities: &[(String, PathBuf)]) 
             true => !knows_maelstrom,
             // A table of the system file has this name, too.
             false if word == "\"raft\"" && is_in(&["harness/src/system/described/mistake.rs"]) => false,
+            // So has a format of Raft's messages.
+            false if word == "\"etcd\"" && is_in(&["harness/src/test/raft.rs"]) => false,
             false => is_foreign(word),
         };
         is_old && !is_in(&[OLD_METHODS_IN]) || names_system && !is_in(CHOOSE_SYSTEMS)

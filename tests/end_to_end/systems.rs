@@ -21,14 +21,16 @@ fn etcd_is_valid_under_partitions_and_its_leaders_are_known() {
 
 #[test]
 #[ignore = "needs a sandbox and etcd"]
-fn etcd_is_valid_under_actions_and_sends_a_snapshot_to_a_new_member() {
+fn etcd_and_its_messages_are_valid_under_actions_and_it_sends_a_snapshot_to_a_new_member() {
     let out = crate::folder();
-    let test = |_| run("test --system etcd --nemesis action,membership --nodes 3 --rate 100 --seed 1", out.path());
+    let test = |_| run("test --system etcd-wire --nemesis action,membership --nodes 3 --rate 100 --seed 1", out.path());
     // A removed member can panic at a request for its status: etcd's issue 21966.
     let mut outputs = (0..4).map(test).filter(|output| !stdout(output).contains("IsLocalMemberLear"));
     let output = outputs.next().expect("the panic is rare");
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let run = latest(out.path());
+    let messages = results(&run)["checkers"]["raft-messages"]["summary"].to_string();
+    assert!(messages.contains("keep the rules") && !messages.contains("decoded"), "{messages}");
     let logs =
         ["n1", "n2", "n3"].map(|node| fs::read_to_string(run.join(format!("nodes/{node}/stderr"))).expect("a log"));
     for text in ["send database snapshot", "finished scheduled compaction", "finished defragmenting"] {

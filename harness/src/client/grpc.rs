@@ -7,6 +7,8 @@ use h2::client::SendRequest;
 use http::{HeaderMap, Request, Uri, Version, header};
 use std::{io, net::SocketAddr};
 use tokio::task::AbortHandle;
+pub use whitewater_checker::protobuf::{Field, fields};
+pub(crate) use whitewater_checker::protobuf::{Message, take_number};
 
 /// The length of the prefix of a message, which consists of a compression flag (1 byte) and the message's length (4
 /// bytes).
@@ -139,61 +141,6 @@ fn unframe(answer: &mut Vec<u8>) -> Result<(), CallError> {
     }
     answer.drain(..PREFIX_BYTES);
     Ok(())
-}
-
-/// The value of a field of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field<'a> {
-    /// An integer of variable length.
-    Number(u64),
-    /// Bytes, text, or an embedded message.
-    Bytes(&'a [u8]),
-}
-
-/// Returns the fields of a message with their numbers, in the order in which they occur. If the message cannot be
-/// parsed to its end, the last element is `None`.
-pub fn fields(mut message: &[u8]) -> impl Iterator<Item = Option<(u64, Field<'_>)>> {
-    std::iter::from_fn(move || {
-        if message.is_empty() {
-            return None;
-        }
-        let field = take_field(&mut message);
-        if field.is_none() {
-            message = &[];
-        }
-        Some(field)
-    })
-}
-
-fn take_field<'a>(message: &mut &'a [u8]) -> Option<(u64, Field<'a>)> {
-    let key = take_number(message)?;
-    let field = match key & 7 {
-        0 => Field::Number(take_number(message)?),
-        2 => {
-            let length = usize::try_from(take_number(message)?).ok()?;
-            let (bytes, rest) = message.split_at_checked(length)?;
-            *message = rest;
-            Field::Bytes(bytes)
-        }
-        // Messages of etcd have no fields of fixed length.
-        _ => return None,
-    };
-    Some((key >> 3, field))
-}
-
-/// Removes a number of variable length: each byte has seven bits, the lowest first, and the highest bit says whether
-/// more follow.
-pub(crate) fn take_number(message: &mut &[u8]) -> Option<u64> {
-    let mut number = 0;
-    for shift in (0..64).step_by(7) {
-        let (&byte, rest) = message.split_first()?;
-        *message = rest;
-        number |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(number);
-        }
-    }
-    None
 }
 
 /// Appends a field of bytes, text, or an embedded message to a message.

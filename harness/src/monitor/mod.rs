@@ -7,7 +7,7 @@ mod streams;
 use crate::{
     checker::raft_messages::{
         Cluster, RaftMessages,
-        decode::{Connection, JsonReader, Protocol},
+        decode::{Connection, EtcdReader, JsonReader, Protocol},
     },
     client::{Endpoint, HostNames},
     history::Occurrences,
@@ -57,7 +57,7 @@ impl Monitor {
             founders: (1 << test.first_nodes().len()) - 1,
             may_change_members: test.has(Equipment::SpareNode),
             has_disk_errors: test.has(Equipment::Disks),
-            is_self_reported: matches!(settings.messages, MessageSource::Printed | MessageSource::Decoder(_)),
+            is_self_reported: settings.messages.is_self_reported(),
             is_cautious: settings.messages == MessageSource::Tcp(Protocol::Whitewater),
         });
         let checker = Arc::new(Mutex::new(checker));
@@ -96,6 +96,13 @@ impl Monitor {
                     let connection =
                         connections.entry(connection).or_insert_with(|| Connection::new(protocol, opened, connection));
                     connection.read((ends[0], monotonic_ns()), &bytes, &mut lock(&checker), &find);
+                });
+            }
+            source if source.is_etcd() => {
+                let mut etcd = EtcdReader::default();
+                monitor.tap(links, move |ends, packet| {
+                    let Some(Segment { connection, ends: opened, bytes }) = streams.add(ends, packet) else { return };
+                    etcd.read(connection, opened, (ends[0], monotonic_ns()), &bytes, &mut lock(&checker), &find);
                 });
             }
             MessageSource::Decoder(command) => {

@@ -5,6 +5,10 @@ use serde::{Deserialize, Deserializer, de::Error};
 use std::{collections::BTreeMap, path::PathBuf};
 use whitewater_checker::raft_messages::decode::{FIELDS, Protocol};
 
+/// The command that stands for the decoder of etcd's messages. Other crates match all variants of [`MessageSource`] and
+/// [`Protocol`], so neither can get a new one.
+const ETCD_DECODER: &str = "<built in: etcd>";
+
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RaftSettings {
@@ -43,12 +47,28 @@ enum Words {
     List(Vec<String>),
 }
 
+impl MessageSource {
+    pub(crate) fn etcd() -> MessageSource {
+        MessageSource::Decoder(vec![ETCD_DECODER.to_owned()])
+    }
+
+    pub(crate) fn is_etcd(&self) -> bool {
+        *self == MessageSource::etcd()
+    }
+
+    /// Returns whether the user's own code records the messages.
+    pub(crate) fn is_self_reported(&self) -> bool {
+        matches!(self, MessageSource::Printed | MessageSource::Decoder(_)) && !self.is_etcd()
+    }
+}
+
 impl TryFrom<Words> for MessageSource {
     type Error = String;
 
     fn try_from(words: Words) -> Result<MessageSource, String> {
         use MessageSource::*;
         let named = [
+            ("etcd", MessageSource::etcd()),
             ("hashicorp", Tcp(Protocol::Hashicorp)),
             ("whitewater", Tcp(Protocol::Whitewater)),
             ("printed", Printed),
@@ -85,7 +105,7 @@ impl RaftSettings {
     pub fn mistake(&self, are_on_pipes: bool) -> Option<&'static str> {
         match self.messages {
             MessageSource::Pipes if !are_on_pipes => {
-                Some("`messages` is missing: write \"hashicorp\", \"printed\", or the command of a decoder")
+                Some("`messages` is missing: write \"etcd\", \"hashicorp\", \"printed\", or the command of a decoder")
             }
             MessageSource::Tcp(_) | MessageSource::Decoder(_) if are_on_pipes => {
                 Some("nodes of Maelstrom have no connections to decode")

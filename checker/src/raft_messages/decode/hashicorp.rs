@@ -1,14 +1,21 @@
 //! The transport of hashicorp/raft. A request is a byte for its type and a map in MessagePack. Its answer is the text of an
 //! error and a map. Answers come in the order of the requests.
+//!
+//! A port may serve other protocols too. Then the first byte of a connection chooses one, and each program has its own
+//! numbers for that. So the first request decides whether a connection is one of Raft.
 
-use super::{Stop, hash, msgpack::Packed, take};
+use super::{Stop, TLS_START, hash, msgpack::Packed, take};
 use crate::raft_messages::{Body, Change, Entry, Message, Node, Position, RaftMessages, Voters};
 
+/// The types of requests are 0 to this one.
+const LAST_KIND: u8 = 4;
 /// The types of entries that change the members: two of old versions, and the present one.
 const OLD_CHANGES: [i64; 2] = [2, 3];
 const CONFIGURATION: i64 = 5;
 
 pub(super) struct Calls {
+    /// Whether the connection has begun with a request of Raft.
+    is_raft: bool,
     /// The numbers of the last request and of the last answer.
     asked: u64,
     answered: u64,
@@ -24,9 +31,25 @@ fn voters(mut data: &[u8], find: &dyn Fn(&str) -> Option<Node>) -> Option<Change
     Some(Change::To(Voters::of(all?)))
 }
 
+/// Returns the number of bytes before the first request of a connection.
+fn prefix_length(bytes: &[u8]) -> Result<usize, Stop> {
+    let start = bytes.first_chunk::<3>().ok_or(Stop::Incomplete)?;
+    if start.starts_with(TLS_START) || start[1..] == *TLS_START {
+        return Err(Stop::Encrypted);
+    }
+    let is_map = |tag: u8| matches!(tag, 0x80..=0x8f | 0xde | 0xdf);
+    let length = (0..2).find(|at| start[*at] <= LAST_KIND && is_map(start[at + 1])).ok_or(Stop::Foreign)?;
+    match Packed::take(&mut &bytes[length + 1..]) {
+        // The request for a transfer has no term, and old versions have no number.
+        Ok(request) if ["Term", "ProtocolVersion"].iter().any(|name| *request.field(name) != Packed::Nil) => Ok(length),
+        Err(Stop::Incomplete) => Err(Stop::Incomplete),
+        _ => Err(Stop::Foreign),
+    }
+}
+
 impl Calls {
     pub fn new(connection: u64) -> Calls {
-        Calls { asked: connection << 32, answered: connection << 32, snapshot_bytes: 0 }
+        Calls { is_raft: false, asked: connection << 32, answered: connection << 32, snapshot_bytes: 0 }
     }
 
     pub fn take_request(
@@ -36,6 +59,11 @@ impl Calls {
         checker: &mut RaftMessages,
         find: &dyn Fn(&str) -> Option<Node>,
     ) -> Result<(), Stop> {
+        if !self.is_raft {
+            take(bytes, prefix_length(bytes)?)?;
+            self.is_raft = true;
+            return Ok(());
+        }
         if self.snapshot_bytes > 0 {
             self.snapshot_bytes -= take(bytes, bytes.len().clamp(1, self.snapshot_bytes))?.len();
             return Ok(());
@@ -85,6 +113,9 @@ impl Calls {
         envelope: Message,
         checker: &mut RaftMessages,
     ) -> Result<(), Stop> {
+        if !self.is_raft {
+            return Err(Stop::Foreign);
+        }
         let (error, answer) = (Packed::take(bytes)?, Packed::take(bytes)?);
         self.answered += 1;
         let body = match (answer.number("Granted"), answer.number("Success")) {
@@ -126,7 +157,7 @@ mod tests {
     }
 
     /// Returns the broken rules if n1 commits an entry that n2 has accepted or refused, read in parts of this length.
-    fn broken(is_accepted: bool, length: usize) -> Vec<String> {
+    fn broken(is_accepted: bool, prefix: &[u8], length: usize) -> Vec<String> {
         let append = |prev: u64, entries: Value, commit: u64| json!({"Term": 2, "PrevLogTerm": prev, "PrevLogEntry": prev, "Entries": entries, "LeaderCommitIndex": commit});
         let calls = [
             (1, json!({"Term": 2, "LastLogTerm": 1, "LastLogIndex": 1}), "", json!({"Term": 2, "Granted": true})),
@@ -147,6 +178,7 @@ mod tests {
         let nodes = vec!["n1".to_owned(), "n2".to_owned()];
         let mut checker = RaftMessages::new(Cluster { nodes, founders: 0b11, ..Cluster::default() });
         let mut connection = Connection::new(Protocol::Hashicorp, [0, 1], 1);
+        connection.read((0, 0), prefix, &mut checker, &|_| None);
         for (kind, request, rest, answer) in calls {
             let sides =
                 [[vec![kind], packed(&request), rest.into()].concat(), [vec![NO_ERROR], packed(&answer)].concat()];
@@ -161,7 +193,31 @@ mod tests {
     #[test]
     fn answers_belong_to_their_requests_however_the_bytes_are_split() {
         for length in 1..100 {
-            assert_eq!((broken(true, length), broken(false, length)), (vec![], vec!["Commit Quorum".to_owned()]));
+            for prefix in [&[][..], &[1], &[2], &[0x90]] {
+                assert_eq!(broken(true, prefix, length), [""; 0]);
+                assert_eq!(broken(false, prefix, length), ["Commit Quorum"]);
+            }
+        }
+    }
+
+    #[test]
+    fn other_protocols_on_the_port_are_no_gap_unless_they_may_hide_raft() {
+        let call = [vec![0], packed(&json!({"ServiceMethod": "Status.Ping", "Seq": 1})), packed(&json!({}))].concat();
+        let multiplexed = [4, 0, 1, 0, 1, 0, 0, 0, 1];
+        for (bytes, is_gap) in [
+            (&call[..], false),
+            (&multiplexed, false),
+            (b"GET / HTTP/1.1", false),
+            (&[0x16, 3, 1, 2], true),
+            (&[3, 0x16, 3, 1], true),
+        ] {
+            let nodes = vec!["n1".to_owned(), "n2".to_owned()];
+            let mut checker = RaftMessages::new(Cluster { nodes, ..Cluster::default() });
+            let mut connection = Connection::new(Protocol::Hashicorp, [0, 1], 1);
+            for node in [0, 1] {
+                bytes.chunks(1).for_each(|byte| connection.read((node, 0), byte, &mut checker, &|_| None));
+            }
+            assert_eq!((checker.gap().is_some(), checker.counts.messages), (is_gap, 0), "{bytes:?}");
         }
     }
 }

@@ -1,10 +1,12 @@
 //! Reads the messages of implementations.
 
+mod etcd;
 mod hashicorp;
 mod json;
 mod msgpack;
 mod whitewater;
 
+pub use etcd::EtcdReader;
 pub use json::{FIELDS, JsonReader};
 
 use super::{Body, Message, Node, RaftMessages};
@@ -12,6 +14,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The greatest length of a message.
 const MESSAGE_BYTES_MAX: usize = 80 << 20;
+/// The beginning of a record with a handshake.
+const TLS_START: &[u8] = &[0x16, 3];
 /// Greater terms and indices are no such numbers. Sums of smaller ones cannot overflow.
 const NUMBER_MAX: i64 = 1 << 60;
 
@@ -26,6 +30,9 @@ pub enum Protocol {
 enum Stop {
     Incomplete,
     Garbled,
+    Encrypted,
+    /// The connection has another purpose than Raft.
+    Foreign,
 }
 
 /// Both directions of a TCP connection between two nodes.
@@ -70,14 +77,24 @@ impl Connection {
             }
         };
         rest.drain(..rest.len() - left.len());
-        if stop == Stop::Garbled || rest.len() > MESSAGE_BYTES_MAX {
-            checker.note_gap(format!(
-                "bytes from {} to {} cannot be decoded",
-                checker.name(from),
-                checker.name(envelope.to)
-            ));
+        if stop.ends_connection(rest.len(), envelope, checker) {
             self.rests = None;
         }
+    }
+}
+
+impl Stop {
+    /// Returns whether no later byte can be read, and notes a gap if a message may be among them. `waiting` is the number
+    /// of bytes that are no whole message yet.
+    fn ends_connection(self, waiting: usize, envelope: Message, checker: &mut RaftMessages) -> bool {
+        let why = match self {
+            Stop::Incomplete if waiting <= MESSAGE_BYTES_MAX => return false,
+            Stop::Foreign => return true,
+            Stop::Incomplete | Stop::Garbled => "cannot be decoded",
+            Stop::Encrypted => "are encrypted with TLS",
+        };
+        checker.note_gap(format!("bytes from {} to {} {why}", checker.name(envelope.from), checker.name(envelope.to)));
+        true
     }
 }
 

@@ -7,6 +7,9 @@ mod client;
 mod message;
 mod operator;
 mod status;
+mod wire;
+
+pub use wire::EtcdWireSystem;
 
 use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
