@@ -156,6 +156,15 @@ impl Voters {
             .into_iter()
             .all(|voters| voters == 0 || 2 * (voters & agreed).count_ones() > voters.count_ones())
     }
+
+    /// Returns whether half of the new voters agree. Each majority of voters that differ from them by one node is that many.
+    pub(super) fn has_half(self, agreed: Nodes) -> bool {
+        2 * (self.new & agreed).count_ones() >= self.new.count_ones()
+    }
+
+    pub(super) fn all(self) -> Nodes {
+        self.new | self.old
+    }
 }
 
 impl fmt::Display for Position {

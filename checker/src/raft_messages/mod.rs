@@ -6,23 +6,32 @@
 //!
 //! - `message`: the messages. [`decode`] reads them from JSON and from TCP streams.
 //! - `term`, `requests`: what is known of each term, and of the requests that may still be answered.
-//! - `rules`: one file each for elections, logs, commits and acknowledgements.
-//! - `verdict`: which findings count, and what was not checked.
+//! - `members`, `numbering`, `losses`: who has a vote, how the nodes count, and which promises a loss of data has voided.
+//! - `rules`: one file each for elections, logs, commits, acknowledgements and promises.
+//! - `verdict`, `skipped`: which findings count, and what was not checked.
 
 pub mod decode;
+mod losses;
+mod members;
 mod message;
+mod numbering;
 mod requests;
 mod rules;
+mod skipped;
 mod term;
 mod verdict;
 
 pub use message::{Body, Change, Entry, Index, Message, Node, Nodes, Position, Term, Voters};
+pub use skipped::Skipped;
 
 use crate::history::{Occurrences, trace::Role};
+use losses::Loss;
+use members::{Founder, Membership};
 use message::{Edit, Form, LogEntry, MemberChange};
+use numbering::Numbering;
 use requests::{Key, Request, Requests};
 use rustc_hash::FxHashMap;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 use term::TermRecord;
 use verdict::Finding;
 
@@ -56,9 +65,19 @@ pub struct RaftMessages {
     entries: FxHashMap<Position, rules::KnownEntry>,
     requests: Requests,
     peers: Vec<Peer>,
-    numbering: Option<Numbering>,
+    numbering: Numbering,
     /// The nodes that have sent or got a request for a vote. Others may have none.
     electors: Nodes,
+    /// Those of them whose candidate's log had no known change of the members.
+    first_electors: Nodes,
+    /// The end of the log with which the first leader was elected.
+    first_log: Option<Position>,
+    founder: Option<Founder>,
+    /// The entries that change the members, in the order in which they were first sent.
+    changes: Vec<(Position, Arc<Membership>)>,
+    /// The nodes that have lost data to a fault, and those that may have lost it when they were removed.
+    damaged: Nodes,
+    removed: Nodes,
     /// Whether an entry may name other voters than the founders. Many logs begin with one that names these.
     has_other_voters: bool,
     /// Whether an answer has shown that `matched` is an index. Some nodes send a length, or the next index.
@@ -83,6 +102,8 @@ struct Counts {
     entries_without_content: u64,
     changes: u64,
     unknown_changes: u64,
+    /// The changes with which a node leaves.
+    removals: u64,
     /// The elections and commits whose voters follow from entries that no message has shown.
     assumed_quorums: u64,
     /// The commits that only a change of the members can justify, which their leader has not sent yet.
@@ -94,6 +115,8 @@ struct Counts {
     /// The answers to requests for votes, and to appends, that say neither yes nor no.
     unread_votes: u64,
     unread_acknowledgements: u64,
+    /// The acknowledgements that name neither a request nor an index.
+    vague_acknowledgements: u64,
 }
 
 #[derive(Clone, Default)]
@@ -106,8 +129,9 @@ struct Peer {
     request: Option<Message>,
     /// The number of its processes so far; 0 if the record does not show them.
     starts: u64,
-    /// Whether it has lost data without a mistake of its own.
-    is_excused: bool,
+    loss: Option<Loss>,
+    /// Whether it has left the members, and the record does not show whether it still has its data.
+    is_removed: bool,
     events: [Occurrences; EVENTS.len()],
     has_sent: bool,
     /// The index after which the last append to it began.
@@ -116,13 +140,6 @@ struct Peer {
     given: BTreeMap<Option<Term>, [Index; 2]>,
     /// Whether it has got an unknown message with a term, which may be a snapshot.
     has_got_unknown: bool,
-}
-
-/// By how much other indices exceed those in `prev`. Some nodes send lengths, and count entries from 0.
-#[derive(Clone, Copy, Default)]
-struct Numbering {
-    last: Index,
-    commit: Index,
 }
 
 impl RaftMessages {
@@ -158,8 +175,9 @@ impl RaftMessages {
                 self.add_message(refusal, &[], self.requests.answered_by(&refusal).or_else(by_index));
             }
             Form::Snapshot { last, voters } => {
-                self.add_message(with(Body::Snapshot { last }), &[], None);
-                self.has_other_voters |= voters.is_some_and(|voters| voters != Voters::of(self.cluster.founders));
+                let snapshot = with(Body::Snapshot { last });
+                self.add_message(snapshot, &[], None);
+                voters.inspect(|voters| self.add_voters_of_snapshot(snapshot, last, *voters));
             }
         }
     }
@@ -205,8 +223,9 @@ impl RaftMessages {
     /// Counts a message, and notes the term of its sender, and the role if the message shows one.
     fn note_sender(&mut self, message: Message, role: Option<Role>) {
         self.counts.messages += 1;
+        let is_request = role.is_some_and(|role| role != Role::Follower) && self.binds(message, None);
         let peer = &mut self.peers[message.from];
-        if role.is_some_and(|role| role != Role::Follower) && peer.request.is_none_or(|it| it.term < message.term) {
+        if is_request && peer.request.is_none_or(|it| it.term < message.term) {
             peer.request = Some(message);
         }
         // A request for a vote may be recorded after its election.
@@ -224,7 +243,7 @@ impl RaftMessages {
     }
 
     pub fn gap(&self) -> Option<&str> {
-        self.gap.as_deref()
+        self.gap.as_deref().or(self.founder.as_ref().and_then(|founder| founder.doubt.as_deref()))
     }
 
     /// Notes a gap if a node has sent nothing, for a caller that cannot know whether it has all files.
@@ -236,10 +255,13 @@ impl RaftMessages {
         }
     }
 
-    /// Notes that a node has a new process. If it `has_lost_data`, it need not keep what it has promised.
+    /// Notes that a node has a new process. If it `has_lost_data`, it need not keep what it has promised so far.
     pub fn note_start(&mut self, node: Node, has_lost_data: bool) {
-        let peer = &mut self.peers[node];
-        (peer.role, peer.starts, peer.is_excused) = (None, peer.starts + 1, peer.is_excused || has_lost_data);
+        self.peers[node].role = None;
+        self.peers[node].starts += 1;
+        if has_lost_data {
+            self.note_data_loss(node, 0);
+        }
     }
 
     /// Returns the role and the term that the messages of a node have shown last.
@@ -251,14 +273,24 @@ impl RaftMessages {
     /// Returns the greatest commit index, and an index beyond which a node has surely acknowledged nothing. Returns `None` if
     /// the messages do not show that, or if the node may be no member.
     pub fn progress(&self, node: Node) -> Option<[Index; 2]> {
-        let is_followed = self.gap.is_none() && self.confusion.is_none() && self.counts.acknowledgements > 0;
+        self.indices(node).filter(|_| self.is_voter(node) == Some(true))
+    }
+
+    /// The same as [`RaftMessages::progress`] for a caller that has changed the members itself, and knows that it has left
+    /// this node among them. The entries then need not name the voters.
+    pub fn progress_of_member(&self, node: Node) -> Option<[Index; 2]> {
+        let was_voter = self.cluster.may_change_members && self.electors >> node & 1 == 1;
+        self.indices(node).filter(|_| self.is_voter(node).unwrap_or(was_voter))
+    }
+
+    fn indices(&self, node: Node) -> Option<[Index; 2]> {
+        let is_followed = self.gap().is_none() && self.confusion.is_none() && self.counts.acknowledgements > 0;
         let commit = self.terms.values().filter_map(|record| Some(record.commit?.0)).max()?;
         let each = self.terms.values().filter_map(|record| match record.leader?.from == node {
             true => record.commit,
             false => record.followers.get(&node)?.claimed,
         });
-        let is_member = self.electors >> node & 1 == 1 && !self.may_have_changed();
-        (is_followed && is_member).then(|| [commit, each.map(|(index, _)| index).max().unwrap_or(0)])
+        is_followed.then(|| [commit, each.map(|(index, _)| index).max().unwrap_or(0)])
     }
 
     /// Returns the index after which the last append to a node began. It falls while a leader looks for a common entry.
@@ -284,8 +316,12 @@ impl RaftMessages {
         &self.cluster.nodes[node]
     }
 
+    fn each_name(&self, nodes: Nodes) -> impl Iterator<Item = &str> {
+        let names = self.cluster.nodes.iter().enumerate().filter(move |(node, _)| nodes >> node & 1 == 1);
+        names.map(|(_, name)| name.as_str())
+    }
+
     fn names(&self, nodes: Nodes) -> String {
-        let names = self.cluster.nodes.iter().enumerate().filter(|(node, _)| nodes >> node & 1 == 1);
-        Vec::from_iter(names.map(|(_, name)| name.as_str())).join(", ")
+        Vec::from_iter(self.each_name(nodes)).join(", ")
     }
 }

@@ -17,6 +17,8 @@ pub(super) struct Request {
     pub later_request: Option<Message>,
     /// Whether an append with another length had the same number.
     pub has_twin: bool,
+    /// How often the receiver had lost its data.
+    pub losses: u32,
 }
 
 #[derive(Default)]
@@ -79,6 +81,7 @@ impl RaftMessages {
         let peer = &self.peers[message.to];
         let [later_promise, later_request] =
             [peer.promise, peer.request].map(|it| it.filter(|it| it.term > message.term));
-        self.requests.add(key, Request { message, held, later_promise, later_request, has_twin: false });
+        let losses = self.losses(message.to);
+        self.requests.add(key, Request { message, held, later_promise, later_request, has_twin: false, losses });
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{
     Index, Message, RaftMessages,
-    rules::{COMMIT_QUORUM, COMMIT_RULE, RULES, Rule},
+    rules::{COMMIT_QUORUM, COMMIT_RULE, Rule},
 };
 use crate::{CheckResult, Violation, Witness, WitnessEvent};
 
@@ -58,10 +58,10 @@ impl RaftMessages {
                 Some(format!("The end of {name}'s log, as {how} term {term}: {entries}."))
             })
         };
-        self.cluster.nodes.iter().enumerate().filter_map(log).collect()
+        self.cluster.nodes.iter().enumerate().filter_map(log).chain(self.numbering.note()).collect()
     }
 
-    fn knows_changes(&self) -> bool {
+    pub(super) fn knows_changes(&self) -> bool {
         self.counts.changes > 0 && self.counts.unknown_changes == 0
     }
 
@@ -69,58 +69,7 @@ impl RaftMessages {
         let lacks_answers = [COMMIT_QUORUM, COMMIT_RULE].contains(rule) && self.counts.acknowledgements == 0;
         let lacks_voters =
             self.may_have_changed() && assumes_founders.is_some_and(|assumes| assumes || !self.knows_changes());
-        !(self.confusion.is_some() || rule.needs_all && self.gap.is_some() || lacks_answers || lacks_voters)
-    }
-
-    /// Returns a phrase for each thing that was not checked, with the reason.
-    pub fn unchecked(&self) -> Vec<String> {
-        let counts = &self.counts;
-        if let Some(reason) = &self.confusion {
-            return vec![format!("all rules, because {reason}")];
-        }
-        let rules = Vec::from_iter(RULES.iter().filter(|rule| !rule.needs_all).map(|rule| rule.name)).join(", ");
-        let excused =
-            self.peers.iter().enumerate().fold(0, |all, (node, peer)| all | u128::from(peer.is_excused) << node);
-        let quorums = match (self.may_have_changed(), self.knows_changes(), counts.assumed_quorums) {
-            (true, false, _) => Some("quorums, because the members may have changed, and no entry says how".to_owned()),
-            (true, true, count @ 1..) => Some(format!("{count} quorums, because no message shows who had a vote")),
-            _ => None,
-        };
-        let all = [
-            self.gap.as_ref().map(|reason| format!("all rules except {rules}, because {reason}")),
-            (counts.acknowledgements == 0).then(|| "commits, because no acknowledgement was recognised".to_owned()),
-            (counts.commits == 0 && counts.acknowledgements > 0)
-                .then(|| "commits, because no `leader_commit` has risen".to_owned()),
-            quorums,
-            (counts.unsent_changes > 0).then(|| {
-                format!(
-                    "{} commits by half of the voters, which are wrong unless the leader had removed one",
-                    counts.unsent_changes
-                )
-            }),
-            (counts.unfounded > 0).then(|| {
-                format!(
-                    "{} acknowledgements, which are false unless a snapshot is missing from the record",
-                    counts.unfounded
-                )
-            }),
-            (counts.forgotten_terms > 0).then(|| {
-                format!(
-                    "{} agreements to an earlier term, which are wrong unless a restart came before the later term was stored",
-                    counts.forgotten_terms
-                )
-            }),
-            (counts.unread_votes > 0).then(|| {
-                format!("{} answers to requests for votes, because they lack `vote_granted`", counts.unread_votes)
-            }),
-            (counts.unread_acknowledgements > 0).then(|| {
-                format!("{} answers to appends, because they lack `success`", counts.unread_acknowledgements)
-            }),
-            (2 * counts.entries_without_content > counts.commits.max(self.entries.len() as u64))
-                .then(|| "the contents of entries, because their `term` or `op` was not recognised".to_owned()),
-            (excused != 0).then(|| format!("the promises of {}, whose data a fault has removed", self.names(excused))),
-        ];
-        all.into_iter().flatten().collect()
+        !(self.confusion.is_some() || rule.needs_all && self.gap().is_some() || lacks_answers || lacks_voters)
     }
 
     /// Returns the verdict, unless no message was one of Raft. Times count from `epoch`.
@@ -134,7 +83,7 @@ impl RaftMessages {
         let valid = || format!("{messages} messages keep the rules of Raft (leaders: {leaders}, commits: {commits})");
         let mut result = CheckResult::of(violations, counts, valid)
             .not_judged_unless(leaders > 0 && self.confusion.is_none(), "no leader was followed");
-        result.summary.extend(self.unchecked().iter().map(|phrase| format!("; not checked: {phrase}")));
+        result.summary.extend(self.skipped().iter().map(|skipped| format!("; not checked: {skipped}")));
         self.terms.values().any(|record| record.leader.is_some() || !record.candidates.is_empty()).then_some(result)
     }
 

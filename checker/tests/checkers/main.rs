@@ -6,6 +6,7 @@ mod linearizability;
 mod promises;
 mod raft;
 mod raft_messages;
+mod raft_variants;
 mod recorded_histories;
 mod rules;
 mod transactions;

@@ -1,164 +1,197 @@
-//! Acknowledgements have to be true, and to stay true.
+//! True Acknowledgement: a follower acknowledges only entries that it has compared with the leader's. So
+//!
+//! 1. it acknowledges no entry beyond those that the leader has sent it, unless that entry may be committed;
+//! 2. it accepts entries only after one that it can have.
+//!
+//! An answer does not always say how far it reaches, so each has two bounds. The *claim* is the most that a leader may
+//! conclude from it, and justifies commits. The *promise* is the least that the follower has said, and `promise.rs` holds
+//! it to that. In doubt the claim is greater and the promise smaller, so doubt accuses no node.
 
-use super::{CURRENT_TERM, KEPT_ENTRIES, TRUE_ACKNOWLEDGEMENT};
+use super::TRUE_ACKNOWLEDGEMENT;
 use crate::raft_messages::{
     Body, Index, Message, Node, Position, RaftMessages, Term,
     requests::{Key, Request},
-    term::{TermRecord, raise},
+    term::{Shown, raise},
 };
 
-/// Returns how a message has shown that its sender has an entry. It completes "n1 had … entry 3".
-pub(super) fn deed(promise: Message) -> &'static str {
-    if matches!(promise.body, Body::Append { .. }) { "counted itself to commit" } else { "acknowledged" }
+/// An answer to an append or a snapshot that is no refusal.
+#[derive(Clone, Copy)]
+struct Acknowledgement {
+    answer: Message,
+    /// The request that it names.
+    request: Option<Request>,
+    /// The term of the leader that it answers.
+    term: Term,
+    /// The index that it names.
+    matched: Option<Index>,
+}
+
+impl Acknowledgement {
+    /// Returns the body of its request, unless two different ones had the same number.
+    fn asked(&self) -> Option<Body> {
+        self.request.filter(|request| !request.has_twin).map(|request| request.message.body)
+    }
+
+    /// Returns the index at which its request ends.
+    fn end(&self) -> Option<Index> {
+        match self.asked()? {
+            Body::Append { prev, count, .. } => Some(prev.index + count),
+            Body::Snapshot { last } => Some(last.index),
+            _ => None,
+        }
+    }
+
+    /// Returns the claim. `None` stands for all that the leader has sent.
+    fn claim(&self) -> Option<Index> {
+        self.end().max(self.matched)
+    }
+
+    fn promise(&self) -> Option<Index> {
+        // A later term in an answer makes the leader step down, whatever else the answer says.
+        if self.answer.body == Body::Other || self.answer.term > self.term {
+            return None;
+        }
+        if self.answer.id.is_none() {
+            return self.matched;
+        }
+        // Many followers accept a heartbeat or a part of a snapshot without a look at their log.
+        let has_entries = matches!(self.asked(), Some(Body::Append { count: 1.., .. }));
+        let end = self.end().filter(|_| has_entries)?;
+        Some(end.min(self.matched.unwrap_or(end)))
+    }
+
+    /// Returns the answer as a proof shows it.
+    fn up_to(&self, index: Index) -> Message {
+        Message { term: self.term, body: Body::Accepted { matched: Some(index) }, ..self.answer }
+    }
 }
 
 impl RaftMessages {
     pub(in crate::raft_messages) fn add_acknowledgement(&mut self, answer: Message, request: Option<Request>) {
         let term = request.map_or(answer.term, |request| request.message.term);
-        let follower = self.terms.get(&term).and_then(|record| record.followers.get(&answer.from));
-        let Some(((sent, longest), least_end)) = follower.and_then(|it| it.sent.zip(it.least_end)) else { return };
-        self.counts.acknowledgements += 1;
-        self.are_answers_numbered |= answer.id.is_some() && answer.body != Body::Other;
-        // Many followers accept a heartbeat or a part of a snapshot without a look at their log.
-        let (asked, compared) = match request.filter(|request| !request.has_twin).map(|request| request.message.body) {
-            Some(Body::Append { prev, count, .. }) => {
-                (Some(prev.index + count), (count > 0).then_some(prev.index + count))
-            }
-            Some(Body::Snapshot { last }) => (Some(last.index), None),
-            _ => (None, None),
+        let Some(follower) = self.terms.get(&term).and_then(|record| record.followers.get(&answer.from)) else {
+            return;
         };
-        let mut stated = if let Body::Accepted { matched } = answer.body { matched } else { None };
-        self.is_matched_an_index |= stated.is_some_and(|matched| matched <= least_end);
-        // A follower may answer with its own commit index. A leader that knows its request need not use the number.
-        if let Some(matched) = stated
-            .take_if(|matched| *matched > sent && !self.may_be_committed(*matched))
-            .filter(|_| answer.id.is_none())
-        {
-            let (follower, leader) = (self.name(answer.from), self.name(longest.from));
-            let summary = format!(
-                "{follower} acknowledged entry {matched} in term {term}, but {leader} had sent it nothing beyond entry {sent}"
-            );
-            match self.counts.acknowledgements == 1 || matched == sent + 1 && !self.is_matched_an_index {
-                true => self.note_gap(format!("`match_index` seems to have another meaning: {summary}")),
-                false => self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [longest, answer]),
-            }
+        let Some((sent, least_end)) = follower.sent.zip(follower.least_end) else { return };
+        let matched = if let Body::Accepted { matched } = answer.body { matched } else { None };
+        let mut acknowledgement = Acknowledgement { answer, request, term, matched };
+        self.learn_style(&acknowledgement, least_end);
+        if !self.check_index(&acknowledgement, sent) {
+            acknowledgement.matched = None;
         }
-        let is_promise = answer.body != Body::Other;
-        let held = if answer.id.is_some() { compared.map(|end| end.min(stated.unwrap_or(end))) } else { stated };
-        // An answer without a number follows the append that first brought its entry, unless it has a commit index.
-        let brought = held.filter(|_| answer.id.is_none() && self.is_matched_an_index);
-        let brought = brought.and_then(|held| self.requests.get(&answer, Key::End(term, held)));
-        let request = request.or(brought.filter(|_| held.is_some_and(|held| !self.may_be_committed(held))));
-        if let Some(request) = request.or(brought).filter(|_| !self.peers[answer.from].is_excused) {
-            if answer.term > term && request.later_promise.is_some() {
-                return;
-            } else if is_promise && answer.term <= term && held.is_some() && (held == compared || brought.is_some()) {
-                self.check_comparison(request.message, answer);
-            }
-        }
-        let up_to = |index| Message { term, body: Body::Accepted { matched: Some(index) }, ..answer };
-        let (follower, claimed) =
-            (self.term(term).followers.entry(answer.from).or_default(), asked.max(stated).unwrap_or(sent));
-        raise(
-            &mut follower.claimed,
-            claimed,
-            if is_promise && asked.or(stated).is_some() { up_to(claimed) } else { answer },
-        );
-        // A later term in an answer makes the leader step down, whatever else the answer says.
-        if let Some(held) = held.filter(|_| is_promise && answer.term <= term) {
-            raise(&mut follower.held, held, up_to(held));
-            self.note_promise(up_to(held), request);
+        if !self.is_refusal_of_term(&acknowledgement) {
+            // A claim may make an entry committed, so the promise is read without it.
+            self.add_promise(&acknowledgement);
+            self.add_claim(&acknowledgement, sent.0);
         }
     }
 
-    /// A follower can have the entry before an append only if it has made it, or was sent it.
-    fn check_comparison(&mut self, asked: Message, answer: Message) {
-        let (Body::Append { prev, .. }, peer) = (asked.body, &self.peers[answer.from]) else { return };
-        let is_of_other = |record: &TermRecord| {
-            record.leader.is_some_and(|first| first.from != answer.from)
-                && record.base.is_some_and(|(base, _)| base.index < prev.index)
-        };
-        let was_given = [Some(prev.term), None]
-            .iter()
-            .filter_map(|term| peer.given.get(term))
-            .any(|[least, greatest]| (*least..=*greatest).contains(&prev.index));
-        if was_given || !self.terms.get(&prev.term).is_some_and(is_of_other) {
+    /// Learns how these nodes answer. `least_end` is the least index at which an append to this follower has ended.
+    fn learn_style(&mut self, acknowledgement: &Acknowledgement, least_end: Index) {
+        let Acknowledgement { answer, matched, .. } = *acknowledgement;
+        let is_success = answer.body != Body::Other;
+        self.counts.acknowledgements += 1;
+        self.counts.vague_acknowledgements += u64::from(is_success && answer.id.is_none() && matched.is_none());
+        self.are_answers_numbered |= is_success && answer.id.is_some();
+        // A length, or a next index, would exceed the end of the append.
+        self.is_matched_an_index |= matched.is_some_and(|matched| matched <= least_end);
+    }
+
+    /// Checks part 1 of the rule. Returns whether the index in the answer can be true.
+    fn check_index(&mut self, acknowledgement: &Acknowledgement, (sent, longest): Shown) -> bool {
+        let Acknowledgement { answer, term, .. } = *acknowledgement;
+        let Some(matched) = acknowledgement.matched else { return true };
+        // A follower may answer with its own commit index.
+        if matched <= sent || self.may_be_committed(matched) {
+            return true;
+        }
+        // A leader that knows its request need not use the index.
+        if answer.id.is_some() {
+            return false;
+        }
+        let summary = format!(
+            "{} acknowledged entry {matched} in term {term}, but {} had sent it nothing beyond entry {sent}",
+            self.name(answer.from),
+            self.name(longest.from)
+        );
+        let may_be_length = matched == sent + 1 && !self.is_matched_an_index;
+        if may_be_length || self.counts.acknowledgements == 1 {
+            self.note_gap(format!("`match_index` seems to have another meaning: {summary}"));
+        } else {
+            self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [longest, answer]);
+        }
+        false
+    }
+
+    /// Returns whether the follower was in a later term before the request, and says so in its answer.
+    fn is_refusal_of_term(&self, acknowledgement: &Acknowledgement) -> bool {
+        let had_left = |request: Request| request.later_promise.is_some() && self.is_since_loss(&request);
+        acknowledgement.answer.term > acknowledgement.term && acknowledgement.request.is_some_and(had_left)
+    }
+
+    fn add_claim(&mut self, acknowledgement: &Acknowledgement, sent: Index) {
+        let Acknowledgement { answer, term, .. } = *acknowledgement;
+        let claim = acknowledgement.claim();
+        let shown = claim.filter(|_| answer.body != Body::Other).map_or(answer, |claim| acknowledgement.up_to(claim));
+        raise(&mut self.term(term).followers.entry(answer.from).or_default().claimed, claim.unwrap_or(sent), shown);
+    }
+
+    fn add_promise(&mut self, acknowledgement: &Acknowledgement) {
+        let Acknowledgement { answer, term, request, .. } = *acknowledgement;
+        let Some(index) = acknowledgement.promise() else { return };
+        let promise = acknowledgement.up_to(index);
+        let bringer = self.first_bringer(acknowledgement, index);
+        if !self.binds(promise, request.or(bringer).as_ref()) {
             return;
         }
-        let may_lack_snapshot = self.cluster.is_self_reported || peer.has_got_unknown || self.may_have_changed();
+        let accepted_whole = request.filter(|_| acknowledgement.end() == Some(index));
+        if let Some(append) = accepted_whole.or(bringer) {
+            self.check_entry_before(append.message, answer);
+        }
+        // An index that may be committed may also be the follower's own commit index, in an answer to an earlier append.
+        let earlier_request = request.or(bringer.filter(|_| !self.may_be_committed(index)));
+        self.term(term).note_held(index, promise);
+        self.note_promise(promise, earlier_request);
+    }
+
+    /// Returns the append that first brought an entry to a follower, for an answer that names no request.
+    fn first_bringer(&self, acknowledgement: &Acknowledgement, index: Index) -> Option<Request> {
+        let Acknowledgement { answer, term, .. } = *acknowledgement;
+        if answer.id.is_some() || !self.is_matched_an_index {
+            return None;
+        }
+        self.requests.get(&answer, Key::End(term, index))
+    }
+
+    /// Checks part 2 of the rule.
+    fn check_entry_before(&mut self, append: Message, answer: Message) {
+        let Body::Append { prev, .. } = append.body else { return };
+        let follower = answer.from;
+        if self.was_sent(follower, prev) || !self.is_made_by_other(follower, prev) {
+            return;
+        }
+        let may_lack_snapshot =
+            self.cluster.is_self_reported || self.peers[follower].has_got_unknown || self.may_have_changed();
         if may_lack_snapshot && self.may_be_committed(prev.index) {
             self.counts.unfounded += 1;
         } else {
             let summary =
-                format!("{} accepted entries that follow {prev}, which no node had sent it", self.name(answer.from));
-            self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [asked, answer]);
+                format!("{} accepted entries that follow {prev}, which no node had sent it", self.name(follower));
+            self.accuse(TRUE_ACKNOWLEDGEMENT, summary, [append, answer]);
         }
     }
 
-    pub(in crate::raft_messages) fn add_refusal(
-        &mut self,
-        answer: Message,
-        last: Option<Index>,
-        request: Option<Request>,
-    ) {
-        self.note_event(answer, "a refusal");
-        let Some(Request { message: asked, held: Some((held, promise)), .. }) = request else { return };
-        let Body::Append { prev, .. } = asked.body else { return };
-        let node = answer.from;
-        let has_later_leader = self.terms.range(asked.term + 1..).any(|(_, later)| later.followers.contains_key(&node));
-        if answer.term != asked.term || has_later_leader || self.peers[node].is_excused {
-            return;
-        }
-        let lack = match last {
-            Some(last) if last < held.min(prev.index) => format!("its log then reached only entry {last}"),
-            // An earlier entry may be in a snapshot by now, and some followers accept only what follows their last entry.
-            None if prev.index == held && promise.term == asked.term && !self.cluster.has_disk_errors => {
-                let is_last =
-                    self.terms[&asked.term].followers[&node].claimed.is_some_and(|(claimed, _)| claimed == held);
-                if !is_last || self.terms.range(asked.term + 1..).next().is_some() {
-                    return;
-                }
-                "then refused to go on from it".to_owned()
-            }
-            _ => return,
-        };
-        let summary = format!("{} had {} entry {held}, but {lack}", self.name(node), deed(promise));
-        self.accuse(KEPT_ENTRIES, summary, [promise, asked, answer]);
+    /// Returns whether an append or a snapshot may have brought an entry to a node.
+    fn was_sent(&self, node: Node, entry: Position) -> bool {
+        let ranges = [Some(entry.term), None].map(|term| self.peers[node].given.get(&term));
+        ranges.into_iter().flatten().any(|[least, greatest]| (*least..=*greatest).contains(&entry.index))
     }
 
-    pub(super) fn note_promise(&mut self, promise: Message, request: Option<Request>) {
-        let peer = &mut self.peers[promise.from];
-        if peer.promise.as_ref().is_none_or(|known| known.term < promise.term) {
-            peer.promise = Some(promise);
-        }
-        let Some(request) = request.filter(|_| !peer.is_excused) else { return };
-        // A node may send a request before it has stored the term, and lose that in a restart.
-        let keeps_term = self.cluster.is_cautious || peer.starts == 1;
-        let Some(later) = request.later_promise.or(request.later_request.filter(|_| keeps_term)) else {
-            self.counts.forgotten_terms += u64::from(request.later_request.is_some());
-            return;
-        };
-        let (node, asked) = (self.name(promise.from), request.message);
-        let summary = format!("{node} was in term {}, and then agreed to a request of term {}", later.term, asked.term);
-        self.accuse(CURRENT_TERM, summary, [later, asked, promise]);
-    }
-
-    /// Returns the last committed entry that a node has stored before a term. No leader may remove it.
-    pub(super) fn committed_at(&self, node: Node, term: Term) -> Option<(Position, Message)> {
-        let each = self.terms.range(..term).filter_map(|(_, record)| {
-            let (held, promise) = record.held_by(node)?;
-            Some((record.at_least(held.min(record.commit?.0)), promise))
-        });
-        each.max_by_key(|(position, _)| position.index)
-    }
-
-    /// Returns the last entry that a node must have in the election of a term.
-    pub(super) fn held_before(&self, node: Node, term: Term) -> Option<(Position, Message)> {
-        let last_leader = self.terms.range(..=term).rfind(|(_, record)| record.followers.contains_key(&node));
-        let of_last = last_leader.filter(|(last, _)| **last < term).and_then(|(_, record)| {
-            record.followers[&node].held.map(|(held, promise)| (record.at_least(held), promise))
-        });
-        let all = of_last.into_iter().chain(self.committed_at(node, term));
-        all.max_by_key(|(position, _)| position.index).filter(|_| !self.peers[node].is_excused)
+    /// Returns whether another node has surely made an entry, as the leader of its term.
+    fn is_made_by_other(&self, node: Node, entry: Position) -> bool {
+        self.terms.get(&entry.term).is_some_and(|record| {
+            record.leader.is_some_and(|first| first.from != node)
+                && record.base.is_some_and(|(base, _)| base.index < entry.index)
+        })
     }
 }

@@ -1,59 +1,42 @@
-//! Commits, and the quorums that they and elections need.
+//! Commits, and the quorums that they need.
 
 use super::{COMMIT_QUORUM, COMMIT_RULE, SAFE_CHANGE};
-use crate::raft_messages::{Index, Message, Nodes, Position, RaftMessages, Term, Voters, term::TermRecord};
+use crate::raft_messages::{
+    Index, Message, Position, RaftMessages, Term, Voters,
+    members::{Config, Membership},
+    term::TermRecord,
+};
 
 impl RaftMessages {
-    /// Returns the voters of a log that ends here, if all its entries are known.
-    pub(super) fn voters_at(&self, last: Position) -> Option<Voters> {
-        if last.term <= 0 {
-            Some(Voters::of(self.cluster.founders))
-        } else {
-            self.entries.get(&last)?.voters.as_deref().copied()
-        }
-    }
-
-    pub(in crate::raft_messages) fn may_have_changed(&self) -> bool {
-        self.cluster.may_change_members || self.has_other_voters
-    }
-
-    /// Unknown voters are taken to be the founders. A founder that never took part in an election may have no vote.
-    pub(super) fn is_quorum(&self, voters: Option<Voters>, agreed: Nodes) -> bool {
-        let founders = Voters::of(self.cluster.founders);
-        match voters.filter(|voters| *voters != founders) {
-            Some(voters) => voters.has_quorum(agreed),
-            None => {
-                founders.has_quorum(agreed)
-                    || self.electors != 0 && Voters::of(self.electors & founders.new).has_quorum(agreed)
-            }
-        }
-    }
-
-    pub(super) fn describe_voters(&self, voters: Option<Voters>) -> String {
-        match voters.unwrap_or(Voters::of(self.cluster.founders)) {
-            Voters { new, old: 0 } => format!("it needs a majority of {}", self.names(new)),
-            Voters { new, old } => {
-                format!("it needs a majority of {}, and one of {}", self.names(old), self.names(new))
-            }
-        }
-    }
-
     /// Returns whether the leader of a term may have counted a quorum for its own entry with this index.
     fn has_counted(&self, term: Term, record: &TermRecord, index: Index) -> bool {
-        let (agreed, voters) = (record.holders(index), self.voters_at(Position { term, index }));
-        // The leader may already use a change that it has not sent yet.
-        let after_change = || match voters {
-            None => true,
-            Some(Voters { new, old: 0 }) => {
-                !self.cluster.is_cautious && 2 * (new & agreed).count_ones() >= new.count_ones()
-            }
-            Some(Voters { new, .. }) => {
-                let joint = record.changes.iter().rfind(|joint| **joint <= index);
-                Voters::of(new).has_quorum(agreed)
-                    && joint.is_none_or(|joint| self.is_quorum(voters, record.holders(*joint)))
-            }
+        let members = self.membership_at(Position { term, index });
+        self.has_known_quorum(record, index, members)
+            || self.may_have_changed() && self.has_quorum_after_change(record, index, members.latest)
+    }
+
+    /// Returns whether an entry has a quorum of the voters in the leader's log, or of those that the leader may still use.
+    fn has_known_quorum(&self, record: &TermRecord, index: Index, members: Membership) -> bool {
+        let agreed = record.holders(index);
+        let is_in_force = || {
+            record.in_force.get(&members.index).is_some_and(|first| *first <= index)
+                || record.leader.is_some_and(|first| self.knew_committed(first.from, first.term, members.index))
         };
-        self.is_quorum(voters, agreed) || self.may_have_changed() && after_change()
+        self.is_quorum(members.latest, agreed) || self.was_quorum(members, agreed) && !is_in_force()
+    }
+
+    /// The leader may already use a change that it has not sent yet.
+    fn has_quorum_after_change(&self, record: &TermRecord, index: Index, config: Config) -> bool {
+        let agreed = record.holders(index);
+        let is_enough = |voters: Voters| {
+            if voters.old == 0 {
+                return !self.cluster.is_cautious && voters.has_half(agreed);
+            }
+            let joint = record.changes.iter().rfind(|joint| **joint <= index);
+            Voters::of(voters.new).has_quorum(agreed)
+                && joint.is_none_or(|joint| voters.has_quorum(record.holders(*joint)))
+        };
+        config == Config::Unknown || self.readings(config).any(is_enough)
     }
 
     fn may_commit_in(&self, term: Term, record: &TermRecord, index: Index) -> bool {
@@ -65,8 +48,10 @@ impl RaftMessages {
     /// Returns whether any leader may have committed an index, even if it has told no one.
     pub(super) fn may_be_committed(&self, index: Index) -> bool {
         // Section 5.4.2 allows this for an entry of any term.
-        let is_everywhere =
-            |record: &TermRecord| self.cluster.founders & !record.holders(index) == 0 && !self.cluster.is_cautious;
+        let is_everywhere = |record: &TermRecord| {
+            let voters = self.voters(self.membership_at(record.at_least(index)).latest);
+            voters.all() & !record.holders(index) == 0 && !self.cluster.is_cautious
+        };
         // An earlier leader's unknown entries count only if this one has inherited them.
         let newest = self
             .terms
@@ -105,15 +90,20 @@ impl RaftMessages {
 
     fn check_commit(&mut self, message: Message, index: Index) {
         let (term, record) = (message.term, &self.terms[&message.term]);
-        let (agreed, voters) = (record.holders(index), self.voters_at(record.at_least(index)));
+        let agreed = record.holders(index);
+        let members = self.membership_at(record.at_least(index));
+        let voters = members.latest;
+        let is_assumed = voters == Config::Unknown;
         self.counts.commits += 1;
-        self.counts.assumed_quorums += u64::from(voters.is_none());
+        self.counts.assumed_quorums += u64::from(is_assumed);
         if self.may_commit_in(term, record, index) || self.may_be_committed(index) {
             let is_last = index >= record.first_own(term) && record.changes.last().is_none_or(|last| *last <= index);
-            let is_single = voters.is_some_and(|voters| voters.old == 0) && self.may_have_changed();
-            self.counts.unsent_changes += u64::from(is_last && is_single && !self.is_quorum(voters, agreed));
+            let is_single = !is_assumed && self.readings(voters).widest.old == 0 && self.may_have_changed();
+            let is_by_half = is_last && is_single && !self.has_known_quorum(record, index, members);
+            self.counts.unsent_changes += u64::from(is_by_half);
             let is_needed = self.is_quorum(voters, agreed) && !self.is_quorum(voters, agreed & !(1 << message.from));
-            if is_needed && record.at_least(index).term == term && !self.may_have_changed() {
+            if is_needed && record.at_least(index).term == term && !self.may_have_changed() && self.binds(message, None)
+            {
                 self.term(term).counted = Some((index, message));
             }
             return;
@@ -133,7 +123,7 @@ impl RaftMessages {
         let proof = Vec::from_iter(
             record.base.filter(|_| rule == COMMIT_RULE).map(|it| it.1).into_iter().chain(answers).chain([message]),
         );
-        self.accuse_of_quorum(rule, voters.is_none() || !self.may_have_changed(), summary, proof);
+        self.accuse_of_quorum(rule, is_assumed || !self.may_have_changed(), summary, proof);
     }
 
     pub(super) fn add_change(&mut self, position: Position, message: Message) {

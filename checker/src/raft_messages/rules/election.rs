@@ -1,27 +1,28 @@
 //! Votes and leaders.
 
-use super::{ELECTION_QUORUM, KEPT_ENTRIES, ONE_LEADER, ONE_VOTE, RESTRICTION, acknowledgement::deed};
+use super::{ELECTION_QUORUM, KEPT_ENTRIES, ONE_LEADER, ONE_VOTE, RESTRICTION, promise::deed};
 use crate::raft_messages::{
-    Body, Message, Node, Numbering, Position, RaftMessages, requests::Request, term::Candidate,
+    Body, Message, Node, Nodes, Position, RaftMessages, Term,
+    members::{Config, Membership},
+    requests::Request,
+    term::Candidate,
 };
 
 impl RaftMessages {
-    /// Returns the end of a candidate's log with the indices of appends.
-    fn renumbered(&self, last: Position) -> Position {
-        Position { index: last.index - self.numbering.unwrap_or_default().last, ..last }
-    }
-
     pub(in crate::raft_messages) fn add_vote_request(&mut self, message: Message, last: Position) {
-        let Message { from, to, term, .. } = message;
+        let Message { from, term, .. } = message;
         self.note_event(message, "a vote request");
         self.note_request(message, None);
-        self.electors |= 1 << from | 1 << to;
+        self.note_electors(message, self.numbering.longest(last));
         let new = Candidate { request: message, last: Some(last), supporters: 0 };
         self.term(term).candidates.entry(from).or_insert(new).last.take_if(|known| *known != last);
+        if !self.binds(message, None) {
+            return;
+        }
         if self.cluster.is_cautious {
             self.note_vote(message, from);
         }
-        let last = self.renumbered(last);
+        let last = self.numbering.longest(last);
         if let Some((held, promise)) = self.held_before(from, term).filter(|(held, _)| last.index < held.index) {
             let (node, deed, earlier) = (self.name(from), deed(promise), promise.term);
             // The request may be older than the promise, and have waited for its connection.
@@ -56,9 +57,13 @@ impl RaftMessages {
         }
         let vote = Message { body: Body::Vote { is_granted: true }, ..vote };
         self.note_event(vote, "a vote");
+        if !self.binds(vote, request.as_ref()) {
+            return;
+        }
         self.note_vote(vote, to);
         self.note_promise(vote, request);
-        if let Some((last, (held, promise))) = last.map(|last| self.renumbered(last)).zip(self.held_before(from, term))
+        if let Some((last, (held, promise))) =
+            last.map(|last| self.numbering.longest(last)).zip(self.held_before(from, term))
             && last < held
         {
             let (voter, candidate, deed, earlier) = (self.name(from), self.name(to), deed(promise), promise.term);
@@ -71,7 +76,7 @@ impl RaftMessages {
 
     fn note_vote(&mut self, vote: Message, candidate: Node) {
         let (other, first) = *self.term(vote.term).votes.entry(vote.from).or_insert((candidate, vote));
-        if other != candidate && !self.peers[vote.from].is_excused {
+        if other != candidate {
             let [voter, one, other] = [vote.from, other, candidate].map(|node| self.name(node));
             self.accuse(
                 ONE_VOTE,
@@ -96,53 +101,95 @@ impl RaftMessages {
         true
     }
 
-    fn begin_leadership(&mut self, message: Message) {
-        let (leader, term, is_first) = (message.from, message.term, self.numbering.is_none());
-        let record = self.term(term);
-        record.leader = Some(message);
-        let candidate = record.candidates.get(&leader);
-        let (asked, others) =
-            (candidate.and_then(|it| Some((it.last?, it.request))), candidate.map_or(0, |it| it.supporters));
-        let votes = Vec::from_iter(
-            record.votes.values().map(|(_, vote)| *vote).filter(|it| matches!(it.body, Body::Vote { .. })),
-        );
-        let has_own = votes.iter().all(|vote| vote.from != leader) || self.peers[leader].is_excused;
-        if is_first {
-            self.learn_numbering(message, asked.map(|(last, _)| last));
+    fn begin_leadership(&mut self, first: Message) {
+        let is_first_leader = self.terms.values().all(|record| record.leader.is_none());
+        self.term(first.term).leader = Some(first);
+        self.note_base(first.term);
+        if is_first_leader {
+            self.begin_record(first);
+        } else {
+            self.check_election(first);
         }
-        let base = asked.map(|(last, request)| (self.renumbered(last), request));
-        self.term(term).base = base;
-        base.inspect(|(last, request)| self.note_position(*last, *request));
-        self.check_completeness(term);
-        let (agreed, voters) =
-            (others | u128::from(has_own) << leader, base.and_then(|(last, _)| self.voters_at(last)));
-        self.counts.assumed_quorums += u64::from(voters.is_none());
-        if self.is_quorum(voters, agreed) {
-            return;
-        }
-        if is_first && (others == 0 || self.cluster.is_self_reported) && self.counts.changes == 0 {
-            return self.note_gap(format!("the record lacks the votes for the first leader, {}", self.name(leader)));
-        }
-        let with = if agreed == 0 { "no vote".to_owned() } else { format!("the votes of only {}", self.names(agreed)) };
-        let summary = format!("{} led term {term} with {with}; {}", self.name(leader), self.describe_voters(voters));
-        self.accuse_of_quorum(
-            ELECTION_QUORUM,
-            voters.is_none(),
-            summary,
-            base.map(|it| it.1).into_iter().chain(votes).chain([message]),
-        );
     }
 
-    /// The first leader shows how an empty log is numbered. The entries that it has from the start need no quorum.
-    fn learn_numbering(&mut self, first: Message, last: Option<Position>) {
-        let mut numbering = Numbering::default();
-        if let Body::Append { prev, commit, count } = first.body {
-            let offset = last.filter(|last| last.term.max(prev.term) <= 0).map(|last| last.index - prev.index);
-            numbering.last = offset.unwrap_or(0);
-            numbering.commit =
-                (prev.term <= 0 && commit == Some(prev.index + 1) && (count == 0 || prev.index < 0)).into();
-            self.committed = last.map_or(prev.index, |last| last.index - numbering.last.min(0));
+    /// Notes the log with which the leader of a term was elected, as far as the numbering is known.
+    pub(in crate::raft_messages) fn note_base(&mut self, term: Term) {
+        let numbering = self.numbering;
+        let record = self.term(term);
+        let candidate = record.leader.and_then(|first| record.candidates.get(&first.from));
+        if let Some((last, request)) = candidate.and_then(|it| Some((it.last?, it.request))) {
+            let base = numbering.longest(last);
+            record.base = Some((base, request));
+            record.base_doubt = base.index - numbering.shortest(last).index;
+            if record.base_doubt == 0 {
+                self.note_position(base, request);
+            }
         }
-        self.numbering = Some(numbering);
+        self.check_completeness(term);
+    }
+
+    /// Takes the first message of the first leader. The entries that it has from the start need no quorum.
+    fn begin_record(&mut self, first: Message) {
+        let record = &self.terms[&first.term];
+        let has_supporters = record.candidates.get(&first.from).is_some_and(|it| it.supporters != 0);
+        self.first_log = record.base.map(|(base, _)| base);
+        if let Body::Append { prev: end, .. } | Body::Snapshot { last: end } = first.body {
+            self.committed = self.first_log.unwrap_or(end).index;
+        }
+        if self.is_quorum(Config::Founders, self.supporters(first)) {
+            return;
+        }
+        let doubt = format!("the record lacks the votes for the first leader, {}", self.name(first.from));
+        if self.electors == 0 {
+            self.suppose_founder(first, doubt);
+        } else if has_supporters && !self.cluster.is_self_reported {
+            self.check_election(first);
+        } else {
+            self.note_gap(doubt);
+        }
+    }
+
+    /// Returns the nodes that may have voted for the sender of a leader's first message, which may be one of them.
+    fn supporters(&self, first: Message) -> Nodes {
+        let record = &self.terms[&first.term];
+        let others = record.candidates.get(&first.from).map_or(0, |candidate| candidate.supporters);
+        let has_own = record.votes.get(&first.from).is_none_or(|(_, vote)| !matches!(vote.body, Body::Vote { .. }));
+        others | Nodes::from(has_own) << first.from
+    }
+
+    fn check_election(&mut self, first: Message) {
+        let (leader, term) = (first.from, first.term);
+        let agreed = self.supporters(first);
+        let record = &self.terms[&term];
+        // If messages of unknown kinds are all there is, they may be the requests.
+        let may_miss_requests = self.electors == 0 && self.peers.iter().any(|peer| peer.has_got_unknown);
+        if self.may_have_changed() && !record.candidates.contains_key(&leader) && !may_miss_requests {
+            if !self.may_lead_alone(leader, term) {
+                let summary = format!("{} led term {term} and asked for no vote, but was not alone", self.name(leader));
+                self.accuse_of_quorum(ELECTION_QUORUM, false, summary, [first]);
+            }
+            return;
+        }
+        let members_without = |doubt| match record.base {
+            Some((base, _)) => self.membership_at(Position { index: base.index - doubt, ..base }),
+            None => Membership::UNKNOWN,
+        };
+        let [members, if_shorter] = [0, record.base_doubt].map(members_without);
+        let is_assumed = members.latest == Config::Unknown;
+        let is_elected = |members: Membership| {
+            let may_lag = !self.knew_committed(leader, term, members.index);
+            self.is_quorum(members.latest, agreed) || may_lag && self.was_quorum(members, agreed)
+        };
+        let is_right = is_elected(members) || if_shorter.latest != Config::Unknown && is_elected(if_shorter);
+        let votes = record.votes.values().map(|(_, vote)| *vote).filter(|it| matches!(it.body, Body::Vote { .. }));
+        let proof = Vec::from_iter(record.base.map(|(_, request)| request).into_iter().chain(votes).chain([first]));
+        self.counts.assumed_quorums += u64::from(is_assumed);
+        if !is_right {
+            let with =
+                if agreed == 0 { "no vote".to_owned() } else { format!("the votes of only {}", self.names(agreed)) };
+            let needed = self.describe_voters(members.latest);
+            let summary = format!("{} led term {term} with {with}; {needed}", self.name(leader));
+            self.accuse_of_quorum(ELECTION_QUORUM, is_assumed, summary, proof);
+        }
     }
 }

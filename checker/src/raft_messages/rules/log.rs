@@ -3,22 +3,23 @@
 use super::{APPEND_ONLY, COMPLETENESS, MATCHING};
 use crate::raft_messages::{
     Body, Index, LogEntry, MemberChange, Message, Node, Position, RaftMessages, Term, Voters,
+    members::Membership,
     requests::Key,
-    term::{Follower, TermRecord, raise},
+    term::{TermRecord, raise},
 };
 use std::sync::Arc;
 
 pub(in crate::raft_messages) struct KnownEntry {
     content: Option<u64>,
     term_before: Option<Term>,
-    /// `None` if an entry before it is not known.
-    pub(super) voters: Option<Arc<Voters>>,
+    pub members: Arc<Membership>,
     first: Arc<Message>,
 }
 
 impl RaftMessages {
     pub(in crate::raft_messages) fn add_replication(&mut self, message: Message, entries: &[LogEntry]) {
         let Message { from, to, term, .. } = message;
+        self.learn_numbering(message, entries);
         let is_leader = self.note_leader(message);
         let (prev, end, commit) = match message.body {
             Body::Append { prev, count, commit } => {
@@ -26,7 +27,7 @@ impl RaftMessages {
                 if prev.index + count > 0 {
                     self.peers[to].asked = Some(prev.index);
                 }
-                (prev, prev.index + count, commit.map(|it| it - self.numbering.unwrap_or_default().commit))
+                (prev, prev.index + count, commit.map(|it| self.numbering.commit_index(it)))
             }
             Body::Snapshot { last } => {
                 self.note_event(message, "a snapshot");
@@ -44,10 +45,14 @@ impl RaftMessages {
         }
         if !self.term(term).followers.contains_key(&to) {
             let inherited = self.committed_at(to, term).map(|(held, promise)| (held.index, promise));
-            self.term(term).followers.insert(to, Follower { inherited, ..Follower::default() });
+            self.term(term).followers.entry(to).or_default().inherited = inherited;
         }
         let are_answers_numbered = self.are_answers_numbered;
+        let may_have_changed = self.may_have_changed();
         let follower = self.term(term).followers.entry(to).or_default();
+        if may_have_changed {
+            follower.note_commit_sent(end, commit.unwrap_or(Index::MIN));
+        }
         let has_new = !entries.is_empty() && follower.sent.is_none_or(|(sent, _)| sent < end);
         raise(&mut follower.sent, end, message);
         follower.least_end = Some(follower.least_end.map_or(end, |least| least.min(end)));
@@ -70,17 +75,18 @@ impl RaftMessages {
             self.add_entries(message, prev, entries);
         }
         commit.inspect(|commit| self.add_commit(message, *commit));
+        self.term(term).note_addressed(to);
     }
 
     pub(in crate::raft_messages) fn add_heartbeat(&mut self, message: Message, commit: Option<Index>) {
         let is_leader = self.note_leader(message);
         if let Some(commit) = commit.filter(|_| is_leader && !self.is_deposed(message.from, message.term)) {
-            self.add_commit(message, commit - self.numbering.unwrap_or_default().commit);
+            self.add_commit(message, self.numbering.commit_index(commit));
         }
     }
 
     /// A thread of a deposed leader may still send, and read a log that the next leader has changed. That may be itself.
-    fn is_deposed(&self, leader: Node, term: Term) -> bool {
+    pub(in crate::raft_messages) fn is_deposed(&self, leader: Node, term: Term) -> bool {
         let is_part = |later: &TermRecord| {
             later.followers.contains_key(&leader) || later.leader.is_some_and(|first| first.from == leader)
         };
@@ -89,18 +95,21 @@ impl RaftMessages {
 
     fn add_entries(&mut self, message: Message, prev: Position, entries: &[LogEntry]) {
         self.note_position(prev, message);
-        let mut voters =
-            self.entries.get(&prev).map_or_else(|| self.voters_at(prev).map(Arc::new), |known| known.voters.clone());
+        let mut members = self
+            .entries
+            .get(&prev)
+            .map_or_else(|| Arc::new(self.membership_at(prev)), |known| Arc::clone(&known.members));
         let (mut term_before, first) = (Some(prev.term.max(0)), Arc::new(message));
         for (place, (index, entry)) in (prev.index + 1..).zip(entries).enumerate() {
             let term_before = std::mem::replace(&mut term_before, entry.term.map(|term| term.max(0)));
-            match entry.change {
-                Some(MemberChange::To(new)) => voters = Some(Arc::new(new)),
-                Some(_) => (voters, self.counts.unknown_changes) = (None, self.counts.unknown_changes + 1),
-                None => {}
+            if let Some(change) = entry.change {
+                self.confirm_founder(*members, change, entry.term);
+                self.counts.unknown_changes += u64::from(change == MemberChange::Unknown);
+                members = Arc::new(self.after_change(*members, change, index));
             }
-            self.counts.entries_without_content +=
-                u64::from(entry.term.zip(entry.content).is_none() && entry.change.is_none());
+            let is_dummy = entry.term.is_some_and(|term| term <= 0);
+            let lacks_content = entry.term.zip(entry.content).is_none() && entry.change.is_none();
+            self.counts.entries_without_content += u64::from(lacks_content && !is_dummy);
             let Some(position) = entry.term.filter(|term| *term > 0).map(|term| Position { term, index }) else {
                 continue;
             };
@@ -109,20 +118,39 @@ impl RaftMessages {
             }
             // The term before the first entry of a log is a convention.
             let term_before = term_before.filter(|_| index > 1);
-            let is_new = self.note_entry(
-                position,
-                KnownEntry { content: entry.content, term_before, voters: voters.clone(), first: Arc::clone(&first) },
-            );
-            if is_new && entry.change.is_some() {
+            let first = Arc::clone(&first);
+            let new = KnownEntry { content: entry.content, term_before, members: Arc::clone(&members), first };
+            if !self.note_entry(position, new) {
+                members = Arc::clone(&self.entries[&position].members);
+            } else if let Some(change) = entry.change {
+                self.note_members(position, change, Arc::clone(&members));
                 self.add_change(position, message);
             }
+        }
+    }
+
+    /// A snapshot shows the voters even if no message has shown the entries before it.
+    pub(in crate::raft_messages) fn add_voters_of_snapshot(
+        &mut self,
+        snapshot: Message,
+        last: Position,
+        voters: Voters,
+    ) {
+        let change = MemberChange::To(voters);
+        self.has_other_voters |= voters != Voters::of(self.cluster.founders);
+        self.confirm_founder(self.membership_at(last), change, Some(last.term));
+        let members = Arc::new(self.after_change(Membership::UNKNOWN, change, last.index));
+        if self.membership_at(last).unknowns() > members.unknowns() {
+            self.note_entry(last, KnownEntry { content: None, term_before: None, members, first: Arc::new(snapshot) });
         }
     }
 
     /// Returns whether the entry is new.
     fn note_entry(&mut self, position: Position, new: KnownEntry) -> bool {
         let Some(known) = self.entries.get_mut(&position) else { return self.entries.insert(position, new).is_none() };
-        known.voters = known.voters.take().or(new.voters);
+        if new.members.unknowns() < known.members.unknowns() {
+            known.members = new.members;
+        }
         let difference = match (known.content.zip(new.content), known.term_before.zip(new.term_before)) {
             (Some((one, other)), _) if one != other => "with two different contents".to_owned(),
             (_, Some((one, other))) if one != other => {

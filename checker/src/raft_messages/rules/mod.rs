@@ -4,6 +4,7 @@ mod acknowledgement;
 mod commit;
 mod election;
 mod log;
+mod promise;
 
 pub(super) use log::KnownEntry;
 

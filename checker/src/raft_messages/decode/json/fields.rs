@@ -9,6 +9,8 @@ use std::{borrow::Cow, collections::BTreeMap, fmt};
 const DEPTH_MAX: usize = 4;
 /// The number of spellings whose meaning is remembered.
 const SPELLINGS_MAX: usize = 1000;
+/// A power of ten, so that a reader sees both parts of a pair: 7002 is term 7 of node 2.
+const NODES_PER_TERM: i64 = 1000;
 
 macro_rules! fields {
     ($($field:ident $name:literal $others:literal,)*) => {
@@ -53,6 +55,7 @@ fields! {
     Joint "joint" "",
     Members "members" "config configuration peers servers",
     Gap "gap" "",
+    LostData "lost_data" "",
     Ignored "ignored" "id",
 }
 
@@ -90,6 +93,19 @@ impl<'a> Fields<'a> {
     pub fn number(&self, field: Field) -> Option<i64> {
         let unusual = || self.text(field).and_then(|text| text.strip_suffix(".0").unwrap_or(text).parse().ok());
         self.raw(field)?.parse().ok().or_else(unusual).filter(|number| (-1..NUMBER_MAX).contains(number))
+    }
+
+    /// Reads a term. openraft may have several leaders in one, and orders them by the pair of term and node. Each such pair
+    /// is a term in the sense of the paper.
+    pub fn term(&self, field: Field) -> Option<i64> {
+        let Some(pair) = self.raw(field).filter(|text| text.starts_with('[')) else { return self.number(field) };
+        match serde_json::from_str::<[i64; 2]>(pair).ok()? {
+            [0, _] => Some(0),
+            [term, node] => {
+                let fits = (1..NUMBER_MAX / NODES_PER_TERM).contains(&term) && (0..NODES_PER_TERM).contains(&node);
+                fits.then(|| term * NODES_PER_TERM + node)
+            }
+        }
     }
 
     pub fn truth(&self, field: Field) -> Option<bool> {

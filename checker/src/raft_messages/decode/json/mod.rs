@@ -69,6 +69,11 @@ impl JsonReader {
             if let Some(reason) = fields.text(Field::Gap) {
                 return Err(reason.to_owned());
             }
+            if let Some(name) = fields.text(Field::LostData).filter(|_| !fields.has(Field::From)) {
+                let node = self.node(name, checker)?;
+                checker.note_data_loss(node, 0);
+                return Ok(());
+            }
             let mut node =
                 |field, name| self.node(fields.text(field).ok_or_else(|| format!("it lacks `{name}`"))?, checker);
             let ends = [node(Field::From, "src")?, node(Field::To, "dest")?];
@@ -100,8 +105,11 @@ impl JsonReader {
     fn add(&mut self, fields: &Fields<'_>, [from, to]: [Node; 2], time: u64, checker: &mut RaftMessages) {
         use Field::*;
         checker.peers[from].has_sent = true;
-        let position = |term, index| Some(Position { term: fields.number(term)?, index: fields.number(index)? });
-        let (term, is_answer) = (fields.number(Term), fields.raw(ReplyTo).is_some_and(|id| id != "0"));
+        let position = |term, index| Some(Position { term: fields.term(term)?, index: fields.number(index)? });
+        let (term, is_answer) = (fields.term(Term), fields.raw(ReplyTo).is_some_and(|id| id != "0"));
+        if term.is_none() && fields.raw(Term).is_some_and(|text| text.starts_with('[')) && !is_answer {
+            return checker.note_gap("a `term` is no pair of a term and a node's number below 1000".to_owned());
+        }
         let last = position(LastTerm, LastIndex);
         let prev = position(PrevTerm, PrevIndex)
             .or_else(|| fields.has(Entries).then(|| start(fields, PrevTerm, PrevIndex)).flatten());
@@ -111,6 +119,9 @@ impl JsonReader {
             _ if term.is_none() && !is_answer => Body::Other,
             _ if let Some(form) = heartbeat(fields) => {
                 let envelope = Message { time, from, to, term: term.unwrap_or(0), id: None, body: Body::Other };
+                if self.learns_nodes && form != Form::HeartbeatAnswer {
+                    checker.cluster.founders |= 1 << from | 1 << to;
+                }
                 return checker.add_form(envelope, form);
             }
             _ if kinds.iter().filter(|is_kind| **is_kind).count() > 1 => {
@@ -201,7 +212,7 @@ impl JsonReader {
     fn entry(&mut self, text: &str, checker: &mut RaftMessages) -> LogEntry {
         let Ok(fields) = self.names.read(text, false) else { return LogEntry::default() };
         LogEntry {
-            term: fields.number(Field::Term),
+            term: fields.term(Field::Term),
             content: fields.raw(Field::Content).and_then(|it| it.parse().ok()).as_ref().map(content),
             change: self.change(&fields, checker),
         }
