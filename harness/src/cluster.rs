@@ -360,9 +360,13 @@ impl Cluster {
         lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
         if let Some(monitor) = &self.monitor {
-            // A system whose files are known promises to notice their damage.
-            let is_damaged = self.has_damaged_data(&spec.name) && self.system.data_files().is_none();
-            monitor.checker().note_start(monitor.position(&spec.name), is_damaged || self.is_erased(&spec.name));
+            monitor.checker().note_start(monitor.position(&spec.name), false);
+            if self.is_erased(&spec.name) {
+                monitor.note_data_loss(&spec.name);
+            } else if self.has_wound(&spec.name) {
+                // The node may notice it at any start, and drop all that follows it in the file.
+                self.excuse_promises(&spec.name);
+            }
         }
         self.begin_setup(spec);
         let pid = self.world.start(&spec.name, commands, may_end)?;

@@ -4,12 +4,14 @@ use super::Cluster;
 use crate::{
     lock,
     store::empty_folder,
+    system::Change,
     test::{NodeSpec, PeerSpec},
     world::WorldError,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
+    time::Duration,
 };
 
 #[derive(Default)]
@@ -18,6 +20,8 @@ pub(super) struct Joiners {
     specs: BTreeMap<String, NodeSpec>,
     /// The nodes that were not started since their data was deleted.
     erased: BTreeSet<String>,
+    /// The nodes for which a request for removal has got no confirmation. It may still take effect.
+    doubtful: BTreeSet<String>,
 }
 
 impl Cluster {
@@ -35,6 +39,26 @@ impl Cluster {
         self.disk(node).inspect(|disk| disk.sync_all());
         self.clear_memory(node);
         Ok(())
+    }
+
+    /// Sends one request for a change to a node. After an error it is unknown whether the change will take place.
+    pub(crate) async fn ask_for_change(
+        &self,
+        node: &str,
+        change: &Change<'_>,
+        timeout: Duration,
+    ) -> Result<(), String> {
+        let members = self.system.membership().ok_or("the members of this system cannot be changed")?;
+        let answer = members.change(self.control_address(node), change, timeout).await;
+        if let (Change::Remove(removed), Err(_)) = (change, &answer) {
+            lock(&self.joiners).doubtful.insert((*removed).to_owned());
+        }
+        answer.map_err(|error| format!("{node}: {}", error.to_string().replace('\n', " ")))
+    }
+
+    /// Returns whether a request to remove a node has an unknown outcome.
+    pub(crate) fn may_be_removed(&self, node: &str) -> bool {
+        lock(&self.joiners).doubtful.contains(node)
     }
 
     /// Lets a node start as a new member from now on. `members` are those of the first role.

@@ -97,7 +97,20 @@ impl Cluster {
         self.ends().is_damaged(node)
     }
 
+    /// Returns whether a file of a node is damaged, as opposed to gone.
+    pub(super) fn has_wound(&self, node: &str) -> bool {
+        self.ends().damage.get(node).is_some_and(|damage| damage.iter().any(Option::is_some))
+    }
+
+    /// Frees a node from its votes and acknowledgements so far. A system whose files are known promises to notice damage.
+    pub(super) fn excuse_promises(&self, node: &str) {
+        if let Some(monitor) = self.monitor().filter(|_| self.system.data_files().is_none()) {
+            monitor.note_data_loss(node);
+        }
+    }
+
     pub(super) fn note_damage(&self, node: &str, wound: Option<Wound>) {
+        self.excuse_promises(node);
         let mut ends = self.ends();
         // The next start must not take an earlier stop for a reason to heal this wound.
         ends.open(node).for_each(|stop| stop.is_restarted = true);
@@ -106,6 +119,8 @@ impl Cluster {
 
     /// Notes that the last damage to the files of a node is undone.
     pub(crate) fn forget_damage(&self, node: &str) {
+        // The node goes back to its data from before the damage.
+        self.excuse_promises(node);
         self.ends().damage.get_mut(node).and_then(Vec::pop);
     }
 

@@ -146,6 +146,14 @@ impl Monitor {
         checker
     }
 
+    /// Notes that a node which does not run has lost data, so that it need not keep its promises so far.
+    pub(crate) fn note_data_loss(&self, node: &str) {
+        self.printed.iter().for_each(|printed| lock(printed).note_data_loss(node));
+        // A decoder may be behind, and need not say when a message was sent.
+        let until = self.decoder.as_ref().map_or(0, |_| monotonic_ns() + SILENCE_MAX.as_nanos() as u64);
+        self.checker().note_data_loss(self.position(node), until);
+    }
+
     /// Returns how often a node has sent each kind of rare message.
     pub fn events(&self, node: &str) -> impl Iterator<Item = (&'static str, Occurrences)> + use<> {
         self.checker().events(self.position(node))

@@ -6,7 +6,7 @@ use crate::{
 };
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read},
+    io::{self, BufRead, BufReader, Read, Write},
     path::PathBuf,
 };
 
@@ -26,6 +26,15 @@ impl Printed {
     pub fn create(path: PathBuf, reader: JsonReader) -> io::Result<Printed> {
         let file = BufReader::new(File::options().read(true).append(true).create(true).open(&path)?);
         Ok(Printed { path, file, length: 0, begun: Vec::new(), reader })
+    }
+
+    /// Adds a line for a later `check` of the file.
+    pub fn note_data_loss(&self, node: &str) {
+        let line = format!("{}\n", serde_json::json!({"lost_data": node}));
+        let written = File::options().append(true).open(&self.path).and_then(|mut it| it.write_all(line.as_bytes()));
+        if let Err(error) = written {
+            tracing::warn!("{} does not say that {node} has lost data: {error}", self.path.display());
+        }
     }
 
     pub fn read(&mut self, checker: &mut RaftMessages) {

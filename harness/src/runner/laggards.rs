@@ -90,11 +90,11 @@ async fn await_all(
             return vec![format!("the healed cluster served, and then did not for {}: {error}", Span(patience))];
         }
         let now = progress(cluster).await;
-        // Messages may cease to show the progress of all nodes, whereas a single status may only be late.
-        if now.is_empty() {
-            let nodes = Vec::from_iter(behind.into_keys()).join(", ");
-            remarks.push(format!("catching up was not checked for {nodes}: no node showed its progress any more"));
-            return Vec::new();
+        // Messages may cease to show that a node is a member, whereas a single status may only be late.
+        let is_hidden = |node: &String| now.is_empty() || !cluster.profile().reports_applied && !now.contains_key(node);
+        let hidden = Vec::from_iter(behind.extract_if(.., |node, _| is_hidden(node)).map(|(node, _)| node)).join(", ");
+        if !hidden.is_empty() {
+            remarks.push(format!("catching up was not checked for {hidden}: the progress was not shown any more"));
         }
         for (node, Progress { own, asked, .. }) in now {
             if let Some(best) = behind.get_mut(&node).filter(|best| best.own < own || asked < best.asked) {
@@ -118,7 +118,11 @@ async fn progress(cluster: &Cluster) -> BTreeMap<String, Progress> {
         let shown = |node: &str| {
             let monitor = cluster.monitor()?;
             let (position, checker) = (monitor.position(node), monitor.checker());
-            let [committed, own] = checker.progress(position)?;
+            // All changes are undone, so only a late request can have removed a founder. The log may show that it has not.
+            let [committed, own] = match cluster.may_be_removed(node) {
+                true => checker.progress(position)?,
+                false => checker.progress_of_member(position)?,
+            };
             Some(Progress { committed, own, asked: checker.asked(position).unwrap_or(i64::MAX) })
         };
         return members.into_iter().filter_map(|node| shown(&node).map(|indices| (node, indices))).collect();

@@ -225,11 +225,8 @@ impl<'a> Operator<'a> {
 
     /// Sends one request to the leader. After an error it is unknown whether the change will take place.
     async fn ask(&mut self, leader: &str, change: &Change<'_>) -> Result<(), String> {
-        let cluster = self.context.cluster;
-        let members = cluster.system().membership().ok_or("the members of this system cannot be changed")?;
         self.requests += 1;
-        let answer = members.change(cluster.control_address(leader), change, ANSWER_TIMEOUT).await;
-        answer.map_err(|error| format!("{leader}: {error}"))
+        self.context.cluster.ask_for_change(leader, change, ANSWER_TIMEOUT).await
     }
 
     /// Repeats the request until this node leads, or until the time is over.

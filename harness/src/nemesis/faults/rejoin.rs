@@ -178,7 +178,7 @@ impl<'a> Rejoiner<'a> {
 
     /// Sends one request to the leader or, if the system names none, to one of `others` after the other.
     async fn ask(&mut self, change: &Change<'_>, others: &Members) -> Result<(), String> {
-        let (cluster, system) = (self.context.cluster, self.context.cluster.system());
+        let cluster = self.context.cluster;
         let asked = if cluster.profile().names_leader {
             cluster.leader().await.map(|(leader, _)| leader).ok_or("no node leads")?
         } else {
@@ -186,9 +186,7 @@ impl<'a> Rejoiner<'a> {
             (*running.get(self.requests as usize % running.len().max(1)).ok_or("no member runs")?).clone()
         };
         self.requests += 1;
-        let members = system.membership().ok_or("the members of this system cannot be changed")?;
-        let answer = members.change(cluster.control_address(&asked), change, cluster.test().fail_over()).await;
-        answer.map_err(|error| format!("{asked}: {}", error.to_string().replace('\n', " ")))
+        cluster.ask_for_change(&asked, change, cluster.test().fail_over()).await
     }
 }
 
