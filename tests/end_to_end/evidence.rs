@@ -101,6 +101,15 @@ fn a_program_that_cannot_start_is_a_mistake_in_the_set_up() {
     assert_in_both_worlds(&machine("", &[("singleton_driver_a", "exit 127")]), SHORT, 1, &["failed by itself"]);
 }
 
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_node_may_create_the_program_that_asks_whether_it_is_ready() {
+    let with_probe = |server| with_server(server, "").replace("system.toml", "'log:is up'", "['/tmp/probe']");
+    let options = format!("{SHORT} --deterministic");
+    with_probe("sleep 1; ln -s /bin/true /tmp/probe; exec sleep 999").test(&options, 0);
+    assert!(with_probe("exec sleep 999").test(&options, 254).contains("/tmp/probe does not exist"));
+}
+
 /// Runs a test with a power failure, in which each process may have 256 open files. Returns the exit code and the output.
 fn with_few_descriptors(code: &str, world: &str) -> (Option<i32>, String) {
     let system =

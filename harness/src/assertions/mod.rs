@@ -134,14 +134,13 @@ impl Collector {
         self.error.failure(Part::Assertions, None)
     }
 
-    /// Returns and notes the reason if the output of a program says that it may not open its file. Without a view, that
-    /// happens to another user if a folder above that of the run is closed.
+    /// Returns and notes the reason if the output of a program says that it may not open its file. Another user may
+    /// not if root has created the file without FUSE, or if it has no view and a folder above that of the run is closed.
     pub(crate) fn note_refusal(&self, name: &str, output: &str) -> Option<String> {
         let folder = seen_folder(&self.folder, self.has_views).to_string_lossy();
         let is_refusal = |line: &&str| line.contains(&*folder) && line.to_lowercase().contains("permission denied");
         output.lines().find(is_refusal)?;
-        let reason =
-            format!("the user of {name} may not write to {folder}; choose a folder that it can reach with --out");
+        let reason = format!("the user of {name} may not write to its file for assertions in {folder}");
         self.so_far().doubt(reason.clone());
         Some(reason)
     }
@@ -236,8 +235,9 @@ impl Drop for Collector {
         let files = entries(&self.folder).map(|path| if path.is_dir() { path.join(SUFFIX) } else { path });
         for file in files {
             if !has_content(&file) {
-                let _stays = fs::remove_file(file);
-            } else if simulator::guest::is_inside() {
+                let _stays = fs::remove_file(&file);
+            }
+            if simulator::guest::is_inside() && file.is_file() {
                 // The simulator has opened it to all users.
                 let _stays_shared = fs::set_permissions(file, fs::Permissions::from_mode(0o644));
             }

@@ -94,9 +94,9 @@ impl Launch {
 
     /// Returns the mistake behind an error of the start, unless the machine is to blame.
     pub fn refused(&self, error: &io::Error) -> Option<CannotStart> {
-        use Errno::{E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
-        let mistakes = [E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR];
-        mistakes.contains(&Errno::from_raw(error.raw_os_error()?)).then_some(())?;
+        if !is_about_file(error) || self.is_data_program(&self.program) {
+            return None;
+        }
         Some(self.mistake(match self.defect(&self.program) {
             _ if !self.folder.is_dir() => format!("its folder {} does not exist", self.folder.display()),
             Some(defect) => defect.to_string(),
@@ -132,10 +132,21 @@ impl Launch {
         self.folder.join(path).starts_with(view::NODES)
     }
 
-    fn defect(&self, program: &Path) -> Option<Defect> {
-        let is_examined = program.components().count() == 1 || !self.is_data(program);
-        is_examined.then(|| file::defect(program, &self.folder, &self.search_path))?
+    fn is_data_program(&self, program: &Path) -> bool {
+        // A bare name is looked up in `PATH`.
+        program.components().count() > 1 && self.is_data(program)
     }
+
+    fn defect(&self, program: &Path) -> Option<Defect> {
+        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &self.search_path))?
+    }
+}
+
+/// Returns whether the error of a start comes from the command, and not from the machine.
+fn is_about_file(error: &io::Error) -> bool {
+    use Errno::{E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
+    let codes = [E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR];
+    error.raw_os_error().is_some_and(|code| codes.contains(&Errno::from_raw(code)))
 }
 
 /// The starts of programs that have failed.
@@ -149,11 +160,10 @@ pub struct FailedStarts {
 impl FailedStarts {
     /// Notes the error of a start. Returns the mistake behind it, if there is one.
     pub(crate) fn note_error(&self, launch: &Launch, error: &io::Error) -> Option<CannotStart> {
-        let mistake = self.note(launch.refused(error));
-        if mistake.is_none() {
+        if !is_about_file(error) {
             self.note_own_error(launch.node.as_deref(), error);
         }
-        mistake
+        self.note(launch.refused(error))
     }
 
     pub(crate) fn note_own_error(&self, node: Option<&str>, error: &io::Error) {
@@ -227,6 +237,14 @@ mod tests {
         assert!(is_mistake(NOT_FOUND, "db: error while loading shared libraries: libz.so.9: cannot open"));
         assert!(!is_mistake(1, "key 7: not found") && !is_mistake(NOT_FOUND, "127 rows are lost"));
         assert!(!is_mistake(NOT_FOUND, "./program: 3: /run/whitewater/n1/data/tool: not found"));
+    }
+
+    #[test]
+    fn a_program_that_is_missing_from_the_data_of_a_node_is_left_to_the_verdict() {
+        let starts = FailedStarts::default();
+        let launch = Launch::of("it".to_owned(), &Command::new("/run/whitewater/n1/data/tool"));
+        assert_eq!(starts.note_error(&launch, &Errno::ENOENT.into()), None);
+        assert_eq!(starts.own_failures(), []);
     }
 
     #[test]

@@ -45,6 +45,9 @@ pub(super) async fn collect(
 ) -> Result<Assertions, String> {
     let Some(collector) = cluster.assertions() else { return Ok(Assertions::default()) };
     collector.catch_up(true).await;
+    for node in cluster.nodes() {
+        collector.note_refusal(node, &cluster.last_output(node));
+    }
     if collector.may_lose_lines() {
         watchers.warn("without /dev/fuse and a sandbox, an older SDK may overwrite the assertions of another process of the same program".to_owned());
     }

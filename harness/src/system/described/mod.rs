@@ -193,6 +193,7 @@ impl System for DescribedSystem {
                 .in_view(view::data(spec.client.ip()).is_some()),
             failed_starts: Arc::clone(&self.failed_starts),
             log: Log::of(&spec.data),
+            setup_mark: self.setup_mark(test, spec),
             client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,

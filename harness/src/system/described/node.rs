@@ -27,7 +27,7 @@ use std::{
     path::PathBuf,
     process::Command,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering::Relaxed},
     },
     time::Duration,
@@ -40,6 +40,8 @@ use tokio::{
 
 /// The pause before a command `ready` is repeated.
 const READY_PAUSE: Duration = Duration::from_millis(100);
+/// How long a node may take to create the program of its command `ready`, after its set-up.
+const READY_PROGRAM_LIMIT: Duration = Duration::from_secs(5);
 
 pub struct Node {
     pub name: String,
@@ -53,6 +55,8 @@ pub struct Node {
     pub folder: PathBuf,
     pub values: Values,
     pub log: Log,
+    /// The file that appears when the set-up of the node is complete, if it has one.
+    pub setup_mark: Option<PathBuf>,
     pub assertions: Outlet,
     pub failed_starts: Arc<FailedStarts>,
     pub client_log: ClientLog,
@@ -67,6 +71,8 @@ pub struct Node {
 #[derive(Default)]
 pub struct Questions {
     is_ready: AtomicBool,
+    /// When the command `ready` first ran after the set-up.
+    asked_since: OnceLock<Instant>,
     ready: Probe,
     leader: Probe,
     api: Mutex<Option<HttpClient>>,
@@ -138,7 +144,10 @@ impl Node {
             Ready::Log(_) => Err(io::Error::other("the node has not printed this text")),
             Ready::Command(_) if self.questions.is_ready.load(Relaxed) => Ok(()),
             Ready::Command(command) => {
-                let errand = Errand { view: host, ..self.errand("ready", command, &self.control_values()) };
+                let mut errand = Errand { view: host, ..self.errand("ready", command, &self.control_values()) };
+                if self.may_lack_ready_program() {
+                    errand.failed_starts = Arc::default();
+                }
                 let limit = self.command_limit;
                 let question = async move {
                     let answer = errand.run(limit).await;
@@ -150,6 +159,13 @@ impl Node {
                 Ok(())
             }
         }
+    }
+
+    /// Returns whether it is no mistake yet if the command `ready` cannot start.
+    fn may_lack_ready_program(&self) -> bool {
+        let limit = READY_PROGRAM_LIMIT.min(self.command_limit / 2);
+        self.setup_mark.as_ref().is_some_and(|mark| !mark.exists())
+            || self.questions.asked_since.get_or_init(Instant::now).elapsed() < limit
     }
 
     async fn run_leader(&self, leader: &CommandLine) -> io::Result<String> {
