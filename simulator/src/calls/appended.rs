@@ -65,11 +65,13 @@ impl Kernel {
     /// Forgets the openings that were closed since the last call. `are_killed` says that a signal has closed them.
     pub fn end_openings(&mut self, are_killed: bool) {
         let Appended { openings, named, .. } = &mut self.appended;
-        for (_, (file, opening)) in openings.extract_if(.., |id, _| !self.files.is_open(*id)) {
-            if are_killed {
-                named.entry(file).and_modify(|worst| *worst = opening.unflushed(self.now).max(*worst));
+        openings.retain(|id, (file, opening)| {
+            let is_open = self.files.is_open(*id);
+            if !is_open && are_killed {
+                named.entry(*file).and_modify(|worst| *worst = opening.unflushed(self.now).max(*worst));
             }
-        }
+            is_open
+        });
     }
 
     /// See [`crate::guest::unflushed`].
