@@ -64,6 +64,14 @@ fn each_real_system_is_written_whole_and_accepted_in_each_variant() {
 }
 
 #[test]
+fn the_example_for_consul_is_accepted_in_each_variant() {
+    let system = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/consul.toml");
+    for variant in ["consistent", "stale"] {
+        assert_accepted(&system, &["--variant", variant]);
+    }
+}
+
+#[test]
 fn a_single_word_that_names_no_real_system_is_the_folder_of_mykv() {
     for (arguments, system) in [
         (&[][..], "mykv.toml"),

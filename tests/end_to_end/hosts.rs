@@ -113,3 +113,36 @@ fn the_doctor_names_a_refused_user_namespace_once() {
     let missing: Vec<_> = printed.lines().filter(|line| !line.starts_with("ok ")).collect();
     assert!(matches!(missing[..], [line] if line.contains("CAP_SETFCAP")), "{printed}");
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_second_host_name_may_name_the_leader_and_the_target_of_a_redirection() {
+    let server = r#"
+import http.server, socket
+values = {"/leader": b"west:8000"}
+class Api(http.server.BaseHTTPRequestHandler):
+    def do_PUT(self):
+        body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+        is_here = socket.gethostname() == "n2"
+        if is_here and body:
+            values[self.path] = body
+        answer = values.get(self.path, b"")
+        head = "200 OK" if is_here else f"307 Moved\r\nLocation: http://west:8000{self.path}"
+        self.wfile.write(f"HTTP/1.0 {head}\r\nContent-Length: {len(answer)}\r\n\r\n".encode() + answer)
+    do_GET = do_PUT
+http.server.HTTPServer(("", 8000), Api).serve_forever()
+"#;
+    let file = "
+        node = { command = ['python3', '-S', 'server.py'], ready = 'tcp:8000', host_names = ['east', 'west'] }
+        [http]
+        port = 8000
+        path = '/kv/{key}'
+        follow_redirects = true
+        read.value = ''
+        write = { method = 'PUT', body = '{value}' }
+        leader = { path = '/leader', value = '', follow_redirects = true }";
+    let system = SmallSystem::new("").file("server.py", server).file("system.toml", file);
+    system.run("test --system system.toml --nodes 2 --nemesis none --concurrency 2 --rate 30 --time-limit 1s", 0);
+    let history = fs::read_to_string(system.folder().join("runs/latest/history.jsonl")).expect("a history");
+    assert!(!history.contains("unknown place"), "{history}");
+}
