@@ -127,12 +127,9 @@ serve(lambda request: answer(request) if len(str(request)) < 999 else {'type': '
     );
 }
 
-#[test]
-#[ignore = "needs a sandbox and Python"]
-fn a_follower_may_be_slow_but_has_to_catch_up() {
-    // n1 prints the messages of all nodes. It turns to n3 only after some seconds.
-    let server = |seconds: u32| {
-        format!(
+/// n1 prints the messages of all nodes. It turns to n3 only after some seconds.
+fn with_late_follower(seconds: u32) -> SmallSystem {
+    let server = format!(
             "answer, log, start = in_memory(), [], time.time()
 def say(src, dest, **fields):
     open(os.environ['WHITEWATER_RAFT_MESSAGES'], 'a').write(json.dumps(dict(src=src, dest=dest, term=1, **fields)) + '\\n')
@@ -146,11 +143,29 @@ if NAME == 'n1':
         say('n1', peer, last_log_index=0, last_log_term=0); say(peer, 'n1', vote_granted=True)
     replicate()
 serve(through_n1(lambda request: replicate() or answer(request)))"
-        )
+        );
+    SmallSystem::new(&server).replace("system.toml", "[client]", "raft.messages = 'printed'\n[client]")
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_member_has_to_catch_up_after_a_change_unless_its_removal_is_in_doubt() {
+    let system = |remove: &str| {
+        with_late_follower(999)
+            .node("join_command = ['python3', '-S', 'server.py', '{name}', '{data}', '{hosts}']")
+            .tables(&format!("[members]\nadd = ['true']\nremove = ['sh', '-c', '{remove}']"))
+            .faults(&["nemesis = 'membership', kind = 'shrink', nodes = ['n3'], start = '300ms', duration = '1s'"])
     };
-    let system = |seconds| {
-        SmallSystem::new(&server(seconds)).replace("system.toml", "[client]", "raft.messages = 'printed'\n[client]")
-    };
+    let options = "--nodes 3 --schedule faults.toml";
+    assert_says(&system("true"), options, 3, &["n3 did not catch up"]);
+    let fails_once = system("test -e asked || ! : > asked");
+    assert_says(&fails_once, options, 0, &["catching up was not checked for n3"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_follower_may_be_slow_but_has_to_catch_up() {
+    let system = with_late_follower;
     assert_says(&system(20), "--nodes 3 --nemesis none", 0, &[]);
     let never = system(999);
     assert_says(&never, "--nodes 3 --nemesis none", 3, &["n3 did not catch up"]);

@@ -21,7 +21,7 @@ def answer(request):
 ";
 
 impl SmallSystem {
-    fn tables(self, lines: &str) -> SmallSystem {
+    pub(super) fn tables(self, lines: &str) -> SmallSystem {
         self.replace("system.toml", "[client]\n", &format!("{lines}\n[client]\n"))
     }
 
