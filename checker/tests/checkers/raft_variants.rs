@@ -281,6 +281,13 @@ fn a_loss_of_data_excuses_only_earlier_promises() {
 }
 
 #[test]
+fn a_loss_of_data_finds_a_node_that_prints_its_number() {
+    let request = json!({"src": 1, "dest": 2, "term": 1, "last_log_index": 0, "last_log_term": 0});
+    let checker = Record::default().line(request).line(json!({"lost_data": "n2"})).checked();
+    assert_eq!(checker.cluster.nodes, ["1", "2"]);
+}
+
+#[test]
 fn an_acknowledgement_of_a_dead_process_may_be_recorded_after_the_loss() {
     let sent = begun().append(3, (2, 1), json!([{"term": 1}]));
     let broken_after = |rest: Record, is_self_reported, until| {

@@ -92,7 +92,11 @@ impl JsonReader {
 
     fn node(&self, name: &str, checker: &mut RaftMessages) -> Result<Node, String> {
         let nodes = &mut checker.cluster.nodes;
-        let named = nodes.iter().position(|known| known == name || known.strip_prefix('n') == Some(name));
+        // A number stands for the node with that number, and one record may have both spellings.
+        let is_same = |known: &String| {
+            known == name || known.strip_prefix('n') == Some(name) || name.strip_prefix('n') == Some(known)
+        };
+        let named = nodes.iter().position(is_same);
         match named.or_else(|| (self.find_host)(name)) {
             None if self.learns_nodes && nodes.len() < Nodes::BITS as usize => {
                 nodes.push(name.to_owned());
