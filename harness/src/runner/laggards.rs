@@ -92,7 +92,8 @@ async fn await_all(
         let now = progress(cluster).await;
         // Messages may cease to show that a node is a member, whereas a single status may only be late.
         let is_hidden = |node: &String| now.is_empty() || !cluster.profile().reports_applied && !now.contains_key(node);
-        let hidden = Vec::from_iter(behind.extract_if(.., |node, _| is_hidden(node)).map(|(node, _)| node)).join(", ");
+        let hidden = Vec::from_iter(behind.keys().filter(|node| is_hidden(node)).cloned()).join(", ");
+        behind.retain(|node, _| !is_hidden(node));
         if !hidden.is_empty() {
             remarks.push(format!("catching up was not checked for {hidden}: the progress was not shown any more"));
         }
