@@ -1,9 +1,11 @@
 //! Reads the reports that runtimes print when a program fails inside: panics, exceptions and failed assertions.
 
 mod frame;
+mod last_words;
 mod marks;
 mod read;
 
+pub(crate) use last_words::{last_words, more_telling};
 pub(crate) use marks::{mark, mark_of_lines};
 pub(crate) use read::is_logged;
 
@@ -16,6 +18,8 @@ use std::collections::BTreeSet;
 const FRAMES_MAX: usize = 3;
 /// An exception with more lines than this after it has not ended the process.
 const LINES_AFTER_MAX: usize = 15;
+/// A script may print an error of its own after that of a program.
+const CAUSE_LINES: usize = 2;
 /// Parts of the messages of panics that only follow another panic.
 const CONSEQUENCES: [&str; 7] = [
     "PoisonError",
@@ -122,6 +126,18 @@ pub(crate) fn status_in(text: &str) -> String {
     signal.map(|signal| signal.as_str().to_owned()).or(code.map(|code| code.to_string())).unwrap_or_default()
 }
 
+/// Returns the lines that are neither empty nor a part of a stack.
+pub(crate) fn spoken(lines: &[String]) -> impl DoubleEndedIterator<Item = &String> {
+    lines.iter().filter(|line| !line.trim().is_empty() && !last_words::is_of_stack(line))
+}
+
+/// Returns the words with which a process has given the cause of its end: the message of its report, and its last lines.
+pub(crate) fn cause_given(lines: &[String], status: &str) -> String {
+    let report = Report::fatal(lines).filter(|report| report.may_end_with(status));
+    let last = spoken(lines).rev().take(if is_silent(status) { 0 } else { CAUSE_LINES }).cloned();
+    Vec::from_iter(report.map(|report| report.message).into_iter().chain(last)).join("\n")
+}
+
 /// Returns the last line of a process without a report, if it names an error with which the process can have ended.
 /// Go's `log.Fatal` and similar calls print any words and end with 1. Such a line counts unless a like one came before.
 pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a str> {
@@ -130,7 +146,7 @@ pub(crate) fn last_error<'a>(lines: &'a [String], status: &str) -> Option<&'a st
         let mut words = lower.split(|letter: char| !letter.is_alphabetic());
         words.any(|word| ERRORS.split(' ').any(|start| word.starts_with(start)) || word.ends_with("error"))
     };
-    let backwards = || lines.iter().rev().filter(|line| !line.trim().is_empty());
+    let backwards = || spoken(lines).rev();
     let is_new = |last: &&String| status == "1" && backwards().skip(1).all(|line| masked(line) != masked(last));
     let (last, named) = (backwards().next(), backwards().take(2).find(names_error));
     named.or(last.filter(is_new)).map(String::as_str).filter(|_| !is_silent(status))

@@ -96,6 +96,7 @@ mod symptom;
 pub mod system;
 pub mod test;
 mod threads;
+pub mod verdict;
 mod view;
 pub mod words;
 pub mod workload;

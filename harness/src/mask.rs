@@ -17,6 +17,14 @@ const NAMES_WITH_DIGITS: &str =
 /// The value after one of these words names a thing of one run.
 const KEYS: &str = "id uuid guid token nonce session request req trace span txn tx transaction lease ticket conn connection client \
     thread worker goroutine node host peer member replica";
+/// The word after one of these may be the name of a file.
+const FILES: &str = "file directory dir folder segment open";
+/// Usual extensions of files, and usual words of their names. Any other word of such a name may be random.
+const EXTENSIONS: &str = "log tmp temp wal db sst ldb dat data idx bin json txt snap seg lock part new old bak";
+const FILE_WORDS: &str = "active appendonly archive backup binlog block blocks cache catalog checkpoint checkpoints checksum chunk \
+    cluster commit config control current database entries entry epoch header history index journal ledger leveldb manifest \
+    member members meta metadata node nodes offsets options pages peers pending queue raft records replica rocksdb schema \
+    segment segments settings shard snapshot snapshots sqlite state storage store table tables term value values version vote";
 /// The first folders of paths of files. Other short paths may be those of URLs.
 const ROOTS: &str = "tmp var home root run usr opt mnt srv dev proc data work";
 /// For each letter, those that often follow it in the words of programs and manuals.
@@ -131,7 +139,34 @@ fn varies(words: &[Word<'_>], at: usize) -> bool {
         // The value of `request` or `connection` may well be a word that names the bug.
         is_name || is_assigned && !has("request req connection conn transaction trace span", key.text)
     });
-    is_value || is_random(word) && !is_identifier(word) || word == "MainThread"
+    let is_drawn = is_random(word) || is_random_in_file_name(words, at);
+    is_value || is_drawn && !is_identifier(word) || word == "MainThread"
+}
+
+/// Returns whether a word is a part of the name of a file, and may differ in the next run.
+fn is_random_in_file_name(words: &[Word<'_>], at: usize) -> bool {
+    let (word, name) = (words[at].text, joined(words, at, "-_."));
+    let (before, last) = (words[..name.start].last(), &words[name.end - 1]);
+    let letters: usize = words[joined(words, at, "_")].iter().map(|it| it.text.len()).sum();
+    if letters < 5 || has(FILE_WORDS, word) || has(EXTENSIONS, word) {
+        return false;
+    }
+    let dots = words[name.start..name.end - 1].iter().filter(|it| it.gap == ".").count();
+    // `without_folders` has replaced the folders by 0.
+    let is_certain = before.is_some_and(|it| it.text == "0" && it.gap.starts_with('/'))
+        || dots > 0 && (has(EXTENSIONS, last.text) || has(EXTENSIONS, words[name.start].text));
+    let is_likely = dots == 1 || before.is_some_and(|it| it.gap.ends_with('/') || has(FILES, it.text));
+    let has_inner_capital = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);
+    is_certain || is_likely && word.len() >= 5 && (rare_pairs(word) > 0 || has_inner_capital)
+}
+
+/// Returns the words that only these characters separate from the one at a position.
+fn joined(words: &[Word<'_>], at: usize, joints: &str) -> std::ops::Range<usize> {
+    let is_joint =
+        |at: &usize| !words[*at].gap.is_empty() && words[*at].gap.chars().all(|letter| joints.contains(letter));
+    let first = (0..at).rev().take_while(is_joint).last().unwrap_or(at);
+    let last = (at..words.len() - 1).find(|at| !is_joint(at)).unwrap_or(words.len() - 1);
+    first..last + 1
 }
 
 fn is_hexadecimal(word: &str) -> bool {
@@ -228,6 +263,26 @@ mod tests {
             ("n1 lags by -5 after 3 ms: [1, 2]", "n22 lags by 7 after 1.5s: [9]"),
         ] {
             assert_eq!(masked(one), masked(other));
+        }
+    }
+
+    #[test]
+    fn random_names_of_files_are_masked_without_digits_too() {
+        use rand::RngExt;
+        let mut rng = crate::seed::rng(1, "names");
+        for form in ["cannot read /data/db/seg-{}.log", "no header in wal.{}", "bad {}.sst: short"] {
+            for letters in ["abcdefghijklmnopqrstuvwxyz", "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"] {
+                let mut name = || {
+                    String::from_iter((0..8).map(|_| letters.as_bytes()[rng.random_range(0..letters.len())] as char))
+                };
+                let differing =
+                    (0..1000).filter(|_| masked(&form.replace("{}", &name())) != masked(&form.replace("{}", "7")));
+                assert!(differing.count() <= 5, "{form}");
+            }
+        }
+        for line in ["cannot open #/snapshot.tmp", "file manifest.json is torn", "sqlite.DatabaseError: no index.html"]
+        {
+            assert_eq!(masked(&line.replace('#', "/var/db")), line);
         }
     }
 

@@ -71,6 +71,10 @@ impl RunDir {
     pub fn certainty(&self) -> PathBuf {
         self.0.join("certainty.json")
     }
+    /// Returns the path of the values from which the verdict follows.
+    pub fn evidence(&self) -> PathBuf {
+        self.0.join("evidence.json")
+    }
     /// Returns the path of the [`Subject`]. Only a finding of a search has it.
     pub fn subject(&self) -> PathBuf {
         self.0.join("subject.json")

@@ -33,15 +33,16 @@ const HARNESS: &[(&str, &str)] = &[
     ("workload", "checker client generator outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),
     ("symptom", "checker exit"),
+    ("verdict", "checker exit store symptom system test"),
     (
         "runner",
-        "assertions checker client cluster disk exit generator history nemesis net outcome store system test workload world",
+        "assertions checker client cluster disk exit generator history nemesis net outcome store system test verdict workload world",
     ),
-    ("simulation", "assertions checker exit nemesis runner store test world"),
+    ("simulation", "assertions checker exit nemesis runner store system test verdict world"),
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
-    ("shrink", "checker exit nemesis series store symptom system test"),
-    ("search", "checker disk exit history nemesis series shrink simulation store system test"),
+    ("shrink", "checker exit nemesis series store symptom system test verdict"),
+    ("search", "checker disk exit history nemesis series shrink simulation store system test verdict"),
 ];
 
 /// The modules of the node, each with those that it may import.

@@ -32,6 +32,9 @@ pub struct Fingerprint {
     /// right after that.
     #[serde(default)]
     pub missing_files: BTreeMap<String, bool>,
+    /// The children of the first process that failed right after they had missed a file or a call, each with its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_after: BTreeMap<u32, String>,
     /// Whether the processor lets the simulator answer `cpuid`, and so hide `rdrand` from programs.
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.

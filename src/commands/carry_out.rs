@@ -102,7 +102,10 @@ impl Host for Program {
         let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
         Box::pin(async move {
             let ended = match test.deterministic {
-                true => simulation::run(test, &faults, console.as_slice(), interrupt).await,
+                true => {
+                    let rules = system_file::system(&test).map(|system| system.log_rules()).unwrap_or_default();
+                    simulation::run_with_rules(test, &rules, &faults, console.as_slice(), interrupt).await
+                }
                 false => run_here(test, faults, console, interrupt).await,
             };
             ended.map_err(|Failure { exit, text }| (exit, text))

@@ -11,12 +11,11 @@ use crate::{
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use harness::{
-    checker::Results,
     nemesis::Targets,
     series::Keep,
-    shrink::{Shrinking, Symptom},
-    store::{RunDir, new_folder, read_json},
-    test::{Commands, Test},
+    shrink::Shrinking,
+    store::{RunDir, new_folder},
+    test::Test,
 };
 use plan::{config::Span, recorded::Recorded, system_file};
 use reports::{
@@ -55,7 +54,7 @@ type Found = Result<(ShrinkResult, Option<RunDir>), String>;
 
 /// Shrinks a run and saves the result.
 pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
-    let (mut shrinking, name, before) = prepare(options).map_err(Failure::bad_input)?;
+    let (mut shrinking, name) = prepare(options).map_err(Failure::bad_input)?;
     writable(&shrinking.test)?;
     enter_world(&shrinking.test)?;
     let folder = new_folder(&shrinking.test.out, &name).map_err(Failure::trouble)?;
@@ -68,30 +67,11 @@ pub fn search(options: &ShrinkOptions) -> Result<Found, Failure> {
     };
     let outcome = ShrinkResult::new(&shrinking, shrunk, (&folder, run.as_ref()), plan::reproduce);
     outcome.save().map_err(Failure::trouble)?;
-    if let Some(line) = run.as_ref().and_then(|run| other_output(&before, run, &outcome.symptom)) {
-        eprint!(
-            "{}",
-            beside("warning: ", &format!("the smaller run may fail for another reason; only it printed `{line}`"))
-        );
-    }
     Ok(Ok((outcome, run)))
 }
 
-/// Returns a line of a failed command that it has not printed before, whatever its numbers are.
-fn other_output(before: &Results, run: &RunDir, symptom: &Symptom) -> Option<String> {
-    let lines = |results: &Results| {
-        let failures = results.checkers.get(Commands::NAME).into_iter().flat_map(|result| &result.violations);
-        let failures = failures.filter(|failure| failure.property == symptom.property);
-        // The first sentence names the faults.
-        Vec::from_iter(failures.flat_map(|failure| failure.explanation.iter().skip(1).cloned()))
-    };
-    let words = |line: &String| line.replace(|it: char| it.is_ascii_hexdigit() || !it.is_alphabetic(), "");
-    let known = Vec::from_iter(lines(before).iter().map(words));
-    lines(&read_json(&run.results()).ok()?).into_iter().rfind(|line| !known.contains(&words(line)))
-}
-
-/// Reads the run. Also returns the name for the folder of the result, and the results of the run.
-fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String, Results), String> {
+/// Reads the run. Also returns the name for the folder of the result.
+fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
     if let Some(budget) = options.budget.filter(|Span(budget)| !(BUDGET_MIN..=BUDGET_MAX).contains(budget)) {
         return Err(format!("--budget {budget} is not between 5s and 24h"));
     }
@@ -106,5 +86,5 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String, Results), Stri
     shrinking.test.file_system = options.file_system.unwrap_or(shrinking.test.file_system);
     shrinking.budget = options.budget.map_or(shrinking.budget, |Span(budget)| budget);
     shrinking.jobs = options.jobs.map(usize::from).or(shrinking.jobs);
-    Ok((shrinking, format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display()), run.1.clone()))
+    Ok((shrinking, format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display())))
 }

@@ -9,6 +9,7 @@ mod assertions;
 mod bad_input;
 mod bench;
 mod black_box;
+mod blame;
 mod bugs;
 mod check;
 mod clients;

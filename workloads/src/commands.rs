@@ -1,14 +1,14 @@
 //! The workload of `--commands`: each operation is the start of a file. The runner starts `first_`, `finally_` and
 //! `eventually_` itself, because no faults and no other commands come beside them.
 
-mod exits;
 #[cfg(test)]
 mod tests;
 
 use harness::{
-    checker::Checker,
+    checker::{Budget, CheckResult, Checker, Record, Remark},
     generator::{Generator, Invocation, Next},
     history::{Event, ProcessId},
+    runner::{check_commands, remarks_on_commands},
     seed,
     test::{
         CommandKind::{self, Anytime, Parallel, Serial, Singleton},
@@ -62,6 +62,20 @@ impl Workload for CommandFiles {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![Box::new(self.clone())]
+    }
+}
+
+impl Checker for CommandFiles {
+    fn name(&self) -> &'static str {
+        Commands::NAME
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        check_commands(record)
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        remarks_on_commands(&self.0, record)
     }
 }
 

@@ -38,7 +38,7 @@ struct Row {
     /// How often each node has reached the assertion. A `sometimes` counts only if it was true.
     reached: BTreeMap<Option<String>, Occurrences>,
     /// The source, the time and the facts of the first failure.
-    failure: Option<(String, u64, Vec<String>)>,
+    failure: Option<(Source, u64, Vec<String>)>,
 }
 
 /// All that the lines so far have said. Its times are those of the machine's monotonic clock, in ns.
@@ -120,7 +120,7 @@ impl Assertions {
             row.reached.entry(source.node.clone()).or_default().note(time);
         }
         if result == Some(false) && row.failure.as_ref().is_none_or(|(_, first, _)| time < *first) {
-            row.failure = Some((source.name.clone(), time, assertion.facts()));
+            row.failure = Some((source.clone(), time, assertion.facts()));
         }
         Ok(())
     }
@@ -168,10 +168,18 @@ impl Assertions {
         })
     }
 
+    /// Returns the node that was the first to report this violation, unless a program beside the nodes was.
+    pub fn node_of(&self, violation: &Violation) -> Option<&str> {
+        let rows = self.rows.iter().filter_map(|((message, _), row)| Some((message, row.failure.as_ref()?)));
+        let failures = rows.filter(|(message, _)| property(message) == violation.property);
+        let (_, (source, ..)) = failures.min_by_key(|(_, (_, time, _))| *time)?;
+        source.node.as_deref()
+    }
+
     /// Returns the verdict, unless no program has assertions. The times of the faults count from `epoch`.
     pub fn judge(&self, faults: &[Fault], epoch: u64) -> Option<CheckResult> {
         let violations = self.rows.iter().filter_map(|((message, kind), row)| {
-            let (source, time, facts) = row.failure.as_ref()?;
+            let (Source { name: source, .. }, time, facts) = row.failure.as_ref()?;
             let summary = match kind {
                 Kind::Unreachable => format!("{source} reached `{message}`, which must be unreachable"),
                 _ => format!("{source} found `{message}` false, which must always hold"),
@@ -179,7 +187,7 @@ impl Assertions {
             let time = time.saturating_sub(epoch);
             let explanation = facts.iter().cloned().chain([Fault::around(faults, time..=time)]).collect();
             Some(Violation {
-                property: format!("Assertion `{message}`"),
+                property: property(message),
                 summary,
                 explanation,
                 time: Some(time),
@@ -201,6 +209,10 @@ impl Assertions {
         .not_judged_unless(reached > 0, &format!("none of {all} was reached{cut}"));
         (all > 0 || self.cut > 0 || self.doubt.is_some()).then_some(result)
     }
+}
+
+fn property(message: &str) -> String {
+    format!("Assertion `{message}`")
 }
 
 /// Returns a sentence that names the assertions among these situations that never arose.

@@ -5,9 +5,11 @@
 
 mod appending;
 mod buffers;
+mod left;
 mod reader;
 
 pub use crate::checker::assertions::{Assertions, Source};
+pub(crate) use left::left_in;
 pub use reader::Followed;
 
 use crate::{

@@ -68,6 +68,10 @@ impl Cluster {
         self.ends().crashes.clone()
     }
 
+    pub(crate) fn ended_processes(&self) -> BTreeMap<Instant, u32> {
+        self.world.ended_processes()
+    }
+
     pub(crate) fn stops(&self) -> Vec<Stop> {
         self.ends().stops.clone()
     }

@@ -24,8 +24,8 @@ const ARCHITECTURE_64: u32 = 1 << 31;
 pub(super) enum Call {
     Sync,
     Syncfs(PathBuf),
-    /// A call with this name that the kernel refuses for a served disk, but not for ext4.
-    Unsupported(PathBuf, &'static str),
+    /// A call with this name that the kernel refuses for a served disk, but not for ext4, and its thread.
+    Unsupported(PathBuf, &'static str, u32),
 }
 
 /// Lets `answer` see the calls of all processes that this thread starts from now on. It returns the result of a call, or
@@ -53,8 +53,8 @@ fn call(notice: &seccomp_notif) -> Call {
     match libc::c_long::from(notice.data.nr) {
         libc::SYS_sync => Call::Sync,
         libc::SYS_syncfs => Call::Syncfs(file),
-        libc::SYS_ioctl => Call::Unsupported(file, "ioctl FS_IOC_FIEMAP"),
-        _ => Call::Unsupported(file, "fallocate with FALLOC_FL_COLLAPSE_RANGE or FALLOC_FL_INSERT_RANGE"),
+        libc::SYS_ioctl => Call::Unsupported(file, "ioctl FS_IOC_FIEMAP", notice.pid),
+        _ => Call::Unsupported(file, "fallocate with FALLOC_FL_COLLAPSE_RANGE or FALLOC_FL_INSERT_RANGE", notice.pid),
     }
 }
 

@@ -36,7 +36,7 @@ pub use server::DEVICE;
 pub(crate) use server::serve;
 pub use step::{DiskAction, DiskStep, is_meant};
 pub use unsynced::Unsynced;
-pub(crate) use usage::{DiskError, refusal};
+pub(crate) use usage::{DiskError, Refusal, refusal};
 pub use watch::{FileEvent, Hold};
 pub(crate) use wound::Wound;
 

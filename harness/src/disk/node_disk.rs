@@ -1,7 +1,7 @@
 //! The disk of a node, mounted at its data directory.
 
 use super::{
-    DiskAction, DiskError, DiskStep, FileEvent, FileSystem, Hold, Loss, Space, Unsynced,
+    DiskAction, DiskError, DiskStep, FileEvent, FileSystem, Hold, Loss, Refusal, Space, Unsynced,
     call::{self, Call},
     lock,
     mirror::Mirror,
@@ -194,9 +194,15 @@ impl NodeDisk {
         self.parts.volume.usage().error
     }
 
-    /// Returns the calls that this disk has refused although real ones serve them, each with the first time.
-    pub(crate) fn refusals(&self) -> BTreeMap<&'static str, Instant> {
+    /// Returns the calls that this disk has refused although real ones serve them.
+    pub(crate) fn refusals(&self) -> Vec<Refusal> {
         self.parts.volume.usage().refusals.clone()
+    }
+
+    /// Removes the refusals of a program, and returns the first one.
+    pub(crate) fn take_refusal(&self, program: u32) -> Option<Refusal> {
+        let refusals = &mut self.parts.volume.usage().refusals;
+        Vec::from_iter(refusals.extract_if(.., |refusal| refusal.program == Some(program))).first().copied()
     }
 
     /// Makes everything durable.
@@ -285,13 +291,13 @@ impl Parts {
         let mount = lock(&self.mount);
         mount.as_ref()?;
         let device = fs::metadata(&self.path).ok()?.dev();
-        if let Call::Syncfs(file) | Call::Unsupported(file, _) = &call
+        if let Call::Syncfs(file) | Call::Unsupported(file, ..) = &call
             && fs::metadata(file).ok()?.dev() != device
         {
             return None;
         }
-        if let Call::Unsupported(_, name) = call {
-            self.volume.usage().note_refusal(name);
+        if let Call::Unsupported(_, name, thread) = call {
+            self.volume.usage().note_refusal(name, thread);
             return None;
         }
         self.write_maps(device);

@@ -81,8 +81,8 @@ macro_rules! answer {
 
 impl Server {
     /// Refuses a call that real file systems serve.
-    fn refuse(&self, call: &'static str, error: Error) -> Error {
-        self.0.usage().note_refusal(call);
+    fn refuse(&self, request: &Request, call: &'static str, error: Error) -> Error {
+        self.0.usage().note_refusal(call, request.pid());
         error
     }
 
@@ -231,7 +231,7 @@ impl Filesystem for Server {
         let rename = match flags.difference(RenameFlags::RENAME_NOREPLACE) {
             RenameFlags::RENAME_EXCHANGE => Volume::exchange,
             flags if flags.is_empty() => Volume::rename,
-            _ => return reply.error(code(self.refuse("renameat2 with RENAME_WHITEOUT", Error::EINVAL))),
+            _ => return reply.error(code(self.refuse(request, "renameat2 with RENAME_WHITEOUT", Error::EINVAL))),
         };
         let reached = self.count(request, DiskAction::Rename, newparent, Some(newname));
         let (from, to) = (name.to_owned(), newname.to_owned());
@@ -320,7 +320,7 @@ impl Filesystem for Server {
 
     fn fallocate(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         _: FileHandle,
         offset: u64,
@@ -330,7 +330,7 @@ impl Filesystem for Server {
     ) {
         match self.0.allocate(ino.0, offset..offset + length, mode) {
             // The disk below has no holes.
-            Err(error @ Error::EOPNOTSUPP) => reply.error(code(self.refuse("fallocate", error))),
+            Err(error @ Error::EOPNOTSUPP) => reply.error(code(self.refuse(request, "fallocate", error))),
             allocated => empty(reply, allocated),
         }
     }
@@ -358,7 +358,7 @@ impl Filesystem for Server {
 
     fn ioctl(
         &self,
-        _: &Request,
+        request: &Request,
         _: INodeNo,
         _: FileHandle,
         _: IoctlFlags,
@@ -374,7 +374,7 @@ impl Filesystem for Server {
             // Real file systems refuse the others too, such as those for terminals.
             _ => return reply.error(Errno::ENOTTY),
         };
-        reply.error(code(self.refuse(call, Error::ENOTTY)));
+        reply.error(code(self.refuse(request, call, Error::ENOTTY)));
     }
 
     /// A sync that takes long has a thread of its own, and delays no other request.

@@ -1,7 +1,8 @@
 //! What a node has done with its disk, and which errors it got.
 
+use nix::unistd::{Pid, getpgid};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     time::{Duration, Instant},
 };
 
@@ -18,8 +19,17 @@ pub(super) struct Usage {
     failed: BTreeSet<u64>,
     /// The first time after the last error at which one of these was changed.
     resumed: Option<Instant>,
-    /// The calls that only this disk refuses, each with the first time.
-    pub refusals: BTreeMap<&'static str, Instant>,
+    /// The first refusal of each call in each program.
+    pub refusals: Vec<Refusal>,
+}
+
+/// A call that only this disk refuses.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Refusal {
+    pub call: &'static str,
+    pub time: Instant,
+    /// The process group of the caller, which is the ID of the program that Whitewater has started.
+    pub program: Option<u32>,
 }
 
 /// An error that a fault of its disk has given to a node.
@@ -57,7 +67,11 @@ impl Usage {
         }
     }
 
-    pub fn note_refusal(&mut self, call: &'static str) {
-        self.refusals.entry(call).or_insert_with(Instant::now);
+    pub fn note_refusal(&mut self, call: &'static str, thread: u32) {
+        let group = getpgid(Some(Pid::from_raw(thread.cast_signed())));
+        let program = group.ok().map(|group| group.as_raw().cast_unsigned());
+        if !self.refusals.iter().any(|known| known.call == call && known.program == program) {
+            self.refusals.push(Refusal { call, time: Instant::now(), program });
+        }
     }
 }

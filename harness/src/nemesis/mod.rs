@@ -18,7 +18,7 @@ mod target;
 mod traits;
 
 pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families};
-pub(crate) use family::{gaps, warnings};
+pub(crate) use family::{excuses, gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
 pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
 pub use injection::run::{Sink, run, run_requested};

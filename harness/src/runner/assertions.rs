@@ -3,11 +3,12 @@
 use super::{Clock, watch::Watchers};
 use crate::{
     assertions::Assertions,
-    checker::{CheckResult, Record, Situation, Violation, Witness, assertions},
+    checker::{CheckResult, Record, Violation, Witness, assertions},
     cluster::Cluster,
     span::Span,
+    verdict::{Judged, Origin},
 };
-use std::{collections::BTreeMap, mem, time::Duration};
+use std::{mem, time::Duration};
 use tokio::time::{sleep, timeout};
 
 const POLL: Duration = Duration::from_millis(20);
@@ -69,28 +70,26 @@ pub(super) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
     Some(format!("{}: {}", assertions::NAME, first.summary))
 }
 
-/// Adds the verdict and, if the user has asked for it, the gate. Returns the assertions that have to be reached.
-pub(super) fn judge(
-    all: &Assertions,
-    record: &Record,
-    has_gate: bool,
-    results: &mut BTreeMap<String, CheckResult>,
-) -> Vec<Situation> {
-    results.extend(all.judge(&record.faults, record.epoch).map(|result| (assertions::NAME.to_owned(), result)));
+pub(super) fn judge(all: &Assertions, record: &Record) -> Option<Judged> {
+    let result = all.judge(&record.faults, record.epoch)?;
+    let origin = |violation: &Violation| Origin {
+        node: all.node_of(violation).map(str::to_owned),
+        said: violation.explanation.join("\n"),
+        ..Origin::of_witness(assertions::NAME, violation)
+    };
+    Some(Judged { origins: result.violations.iter().map(origin).collect(), result })
+}
+
+/// Returns whether each assertion was reached that has to be.
+pub(super) fn gate(all: &Assertions) -> CheckResult {
     let situations = Vec::from_iter(all.situations());
-    if has_gate {
-        let missed =
-            assertions::missed_gate(&Vec::from_iter(situations.iter().map(|it| (it.name.as_str(), it.count > 0))));
-        let property = "Reached Assertions".to_owned();
-        let missed = missed.map(|summary| Violation {
-            property,
-            summary,
-            explanation: Vec::new(),
-            time: None,
-            witness: Witness::None,
-        });
-        let result = CheckResult::of(Vec::from_iter(missed), [], || "every assertion was reached".to_owned());
-        results.insert(assertions::GATE.to_owned(), result);
-    }
-    situations
+    let missed = assertions::missed_gate(&Vec::from_iter(situations.iter().map(|it| (it.name.as_str(), it.count > 0))));
+    let missed = missed.map(|summary| Violation {
+        property: "Reached Assertions".to_owned(),
+        summary,
+        explanation: Vec::new(),
+        time: None,
+        witness: Witness::None,
+    });
+    CheckResult::of(Vec::from_iter(missed), [], || "every assertion was reached".to_owned())
 }

@@ -1,17 +1,18 @@
 //! What the disks of a run mean for its verdict: which stops of nodes they excuse, when they are to blame themselves, and
 //! which file system a finding assumes.
 
-use super::{Clock, judging::Facts};
+use super::{Clock, facts::Facts};
 use crate::{
-    checker::Results,
+    checker::CheckResult,
     cluster::{Cluster, stop::Stop},
-    disk::refusal,
-    exit::Exit,
+    disk::{Refusal, refusal},
     history::{Fault, Operation, Outcome},
     nemesis::{Family, FaultKind, Need},
     test::Commands,
+    verdict::{Harm, PROCESSES, Trouble},
+    world::UnexpectedExit,
 };
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// Adds what the disks know to the facts of a run.
 pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
@@ -22,7 +23,9 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
             prolong_cause(&stop, &mut facts.progress.faults, facts.clock);
         }
     }
-    facts.trouble = facts.trouble.take().or_else(|| harmful_refusal(cluster, facts));
+    let refusals = Vec::from_iter(cluster.nodes().iter().filter_map(|node| harmful_refusal(node, cluster, facts)));
+    facts.troubles.extend(refusals);
+    facts.file_system = file_system(cluster, &facts.progress.faults);
     if let Some(error) = cluster.nodes().iter().find_map(|node| cluster.disk(node)?.blindness()) {
         facts.warnings.push(format!("calls of sync and syncfs stored nothing: this machine refuses seccomp ({error})"));
     }
@@ -76,18 +79,23 @@ fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], cl
 }
 
 /// Describes a call that only the served disk refuses, if a node failed after it.
-fn harmful_refusal(cluster: &Cluster, facts: &Facts) -> Option<String> {
-    cluster.nodes().iter().find_map(|node| {
-        let mut refusals = cluster.disk(node)?.refusals().into_iter();
-        let (call, _) = refusals.find(|(_, time)| has_failed_from(facts.clock.time(*time), node, cluster, facts))?;
-        Some(format!("{node} failed after {}", refusal(call)))
-    })
+fn harmful_refusal(node: &String, cluster: &Cluster, facts: &Facts) -> Option<Trouble> {
+    let mut refusals = cluster.disk(node)?.refusals().into_iter();
+    let Refusal { call, time, .. } = refusals.find(|refusal| has_failed_from(refusal, node, cluster, facts))?;
+    let harm = Harm::Programs { node: Some(node.clone()), since: facts.clock.time(time) };
+    Some(Trouble::of_harness(harm, format!("{node} failed after {}", refusal(call))))
 }
 
-/// Returns whether a node failed after a refusal at this time, without having shown that it does without the call, as many
+/// Returns whether a process of a node failed after a refusal, without having shown that it does without the call, as many
 /// programs do. A refusal during the first start has the time 0.
-fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
-    let end = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
+fn has_failed_from(refusal: &Refusal, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
+    let refused = facts.clock.time(refusal.time);
+    let exits = Vec::from_iter(facts.exits.iter().filter(|exit| exit.node == *node));
+    let process = |exit: &UnexpectedExit| facts.ended_processes.get(&exit.noticed).copied();
+    if refusal.program.is_some() && !exits.is_empty() && exits.iter().all(|exit| process(exit) != refusal.program) {
+        return false;
+    }
+    let end = exits.iter().map(|exit| facts.clock.time(exit.noticed)).min();
     let (has_failed, end) = (end.is_some() || facts.progress.not_recovered.is_some(), end.unwrap_or(u64::MAX));
     if end < refused {
         return false;
@@ -104,32 +112,28 @@ fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts
     has_failed && refused > 0 && !has_lived_until_fault && served < proof_time(cluster)
 }
 
-/// Adds the file system to each finding of a run in which data was lost by its rules.
-pub(super) fn name_file_system(cluster: &Cluster, results: &mut Results) {
+/// Returns the file system by whose rules a fault has lost data, and a sentence about these rules.
+fn file_system(cluster: &Cluster, faults: &[Fault]) -> Option<(&'static str, String)> {
     let is_served = cluster.nodes().iter().any(|node| cluster.disk(node).is_some());
     let loses = |kind: &FaultKind| kind.needs == Need::Power || is_served && kind.traits.loses_unsynced;
-    if !results.faults.iter().any(|fault| fault.started.is_some() && FaultKind::of(fault).is_some_and(loses)) {
-        return;
-    }
-    let file_system = cluster.test().file_system;
-    let (name, sentence) = match is_served {
-        true => (
-            file_system.name(),
-            format!("The disks lost {} (--file-system {}).", file_system.summary(), file_system.name()),
-        ),
+    faults.iter().find(|fault| fault.started.is_some() && FaultKind::of(fault).is_some_and(loses))?;
+    let (name, summary) = (cluster.test().file_system.name(), cluster.test().file_system.summary());
+    Some(match is_served {
+        true => (name, format!("The disks lost {summary} (--file-system {name}).")),
         false => ("posix", "The nodes simulate their own disks, which lose what POSIX allows.".to_owned()),
-    };
-    for (checker, result) in &mut results.checkers {
-        // Their later lines quote the program, and the last one tells its failures apart.
-        let is_quoting = [Commands::NAME, "processes"].contains(&checker.as_str());
+    })
+}
+
+/// Adds the sentence about the file system to each violation.
+pub(super) fn add_to_explanations(sentence: &str, checkers: &mut BTreeMap<String, CheckResult>) {
+    for (checker, result) in checkers {
+        // Their later lines quote the program.
+        let is_quoting = [Commands::NAME, PROCESSES].contains(&checker.as_str());
         for lines in result.violations.iter_mut().map(|violation| &mut violation.explanation) {
             match lines.first_mut().filter(|_| is_quoting) {
                 Some(first) => *first = format!("{sentence} {first}"),
-                None => lines.push(sentence.clone()),
+                None => lines.push(sentence.to_owned()),
             }
         }
-    }
-    if [Exit::Violation, Exit::Gate].contains(&Exit::of(results)) {
-        results.reason += &format!(" (file system: {name})");
     }
 }

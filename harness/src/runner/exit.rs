@@ -1,29 +1,11 @@
-//! The exit code of a run and the reason for it.
+//! The exit code of a run, for programs that run the checkers themselves.
 
+use super::gaps;
 use crate::{
-    checker::{
-        CheckResult, Obstacles, Verdict, Violation, assertions,
-        judge::{is_gate, is_judged, is_trouble},
-        raft_messages,
-    },
-    exit::Exit,
+    checker::CheckResult,
+    verdict::{Accusation, Evidence, Harm, Trouble, judge},
 };
-use std::{cmp::Reverse, collections::BTreeMap};
-
-/// The name of the result of checking the harness's own record. A failure is an error of the harness, not of the
-/// system.
-pub(super) const RECORD: &str = "record";
-/// The name of the result that reports nodes that ended unexpectedly.
-pub(super) const PROCESSES: &str = "processes";
-
-/// The name of the result of checking the harness's own proxies.
-pub(super) const NETWORK: &str = "network";
-
-/// The name of the result of the system's own check.
-pub(super) const OWN_CHECK: &str = "own-check";
-
-/// The reason for exit code 4 if operations succeeded, but no checker could judge them.
-pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
+use std::collections::BTreeMap;
 
 /// The findings that determine the exit code.
 #[derive(Clone, Copy, Debug)]
@@ -49,111 +31,26 @@ pub struct Findings<'a> {
 
 /// Returns the documented exit code of a run, and the reason in one sentence. The worst finding decides.
 pub fn exit_code(findings: &Findings<'_>) -> (i32, String) {
-    let worst = reasons(findings).min_by_key(|(exit, _)| Reverse(*exit));
-    let (exit, reason) = worst.unwrap_or_else(|| (Exit::Valid, approval(findings.checkers)));
-    (exit.into(), reason)
-}
-
-/// Returns all that keeps a run from being valid, apart from violations and untested nemeses. `gap` is a reason why its
-/// operations prove nothing, although checkers have judged them.
-pub(super) fn obstacles(findings: &Findings<'_>, gap: Option<String>) -> Obstacles {
-    let findings = Findings { untested: &[], ..*findings };
-    let of = |wanted| reasons(&findings).find(|(exit, _)| *exit == wanted).map(|(_, reason)| reason);
-    Obstacles {
-        interrupted: findings.interrupted,
-        trouble: of(Exit::Trouble),
-        unknown: of(Exit::Unknown),
-        not_recovered: findings.not_recovered.filter(|_| !findings.interrupted).map(str::to_owned),
-        not_judged: of(Exit::Nothing).or(gap),
+    let mut evidence = Evidence { is_interrupted: findings.interrupted, ..Evidence::default() };
+    evidence.accusations.extend(findings.not_recovered.map(|reason| Accusation::not_recovered(reason.to_owned())));
+    evidence.troubles.extend(findings.trouble.map(|sentence| Trouble::of_harness(Harm::Nothing, sentence)));
+    evidence.gaps.extend(gaps::nothing_judged(findings.served, findings.checkers));
+    if evidence.gaps.is_empty() {
+        evidence.gaps = gaps::of_nemeses(findings.untested, findings.nemeses, findings.are_named);
     }
-}
-
-/// Returns each reason for another exit code than 0.
-fn reasons(findings: &Findings<'_>) -> impl Iterator<Item = (Exit, String)> {
-    let found = |verdict, names: &dyn Fn(&str) -> bool| {
-        let mut results = findings.checkers.iter();
-        results.find(|(name, result)| result.verdict == verdict && names(name)).map(|(name, result)| said(name, result))
-    };
-    let until_then = |cause: &str| match found(Verdict::Invalid, &is_gate) {
-        Some(missed) => format!("{cause}; until then, a limit was missed: {missed}"),
-        None => format!("{cause}; nothing was violated until then"),
-    };
-    let interruption = findings.trouble.map_or("interrupted".to_owned(), |trouble| format!("interrupted; {trouble}"));
-    let broken = findings.checkers.iter().find(|(_, result)| is_trouble(result));
-    let reasons = [
-        (Exit::Violation, first_violation(findings.checkers)),
-        (Exit::Interrupted, findings.interrupted.then(|| until_then(&interruption))),
-        (Exit::Trouble, findings.trouble.map(until_then)),
-        (Exit::Trouble, found(Verdict::Invalid, &|name| name == RECORD)),
-        (Exit::Trouble, broken.map(|(name, result)| said(name, result))),
-        (Exit::Unknown, found(Verdict::Unknown, &|_| true)),
-        (Exit::Gate, findings.not_recovered.map(str::to_owned)),
-        (Exit::Gate, found(Verdict::Invalid, &is_gate)),
-        (Exit::Nothing, lack(findings)),
-    ];
-    reasons.into_iter().filter_map(|(exit, reason)| Some((exit, reason?)))
-}
-
-/// Returns the reason for exit code 0, with the names of the checkers that had nothing to judge.
-fn approval(checkers: &BTreeMap<String, CheckResult>) -> String {
-    let idle = checkers.iter().filter(|(_, result)| !is_judged(result));
-    let idle: Vec<&str> = idle.map(|(name, _)| name.as_str()).collect();
-    match idle.as_slice() {
-        [] => "no violation was found, and all limits were kept".to_string(),
-        idle => format!("no checker found a violation; not judged: {}", idle.join(", ")),
+    for (checker, result) in findings.checkers {
+        evidence.add(checker, &result.clone().into());
     }
-}
-
-/// Returns the safety violation that occurred first, because later ones may be its consequences.
-fn first_violation(checkers: &BTreeMap<String, CheckResult>) -> Option<String> {
-    let accusing =
-        checkers.iter().filter(|(name, it)| it.verdict == Verdict::Invalid && !is_gate(name) && *name != RECORD);
-    // Each checker lists its earliest violation first. Violations without a known time are sorted last.
-    let place = |result: &CheckResult| result.violations.first().map_or((true, None), Violation::place);
-    accusing.min_by_key(|(_, result)| place(result)).map(|(name, result)| said(name, result))
-}
-
-/// Returns the reason why a run without a violation has not tested enough, if there is one.
-fn lack(findings: &Findings<'_>) -> Option<String> {
-    if !findings.served {
-        return Some("no operation succeeded: nothing was tested".to_string());
-    }
-    // The harness's checks of itself, and the fact that no node crashed, say nothing about the behaviour of the nodes.
-    let besides = [
-        RECORD,
-        PROCESSES,
-        NETWORK,
-        super::logs::LOGS,
-        OWN_CHECK,
-        super::traffic::PROTOCOL,
-        assertions::NAME,
-        assertions::GATE,
-        raft_messages::NAME,
-    ];
-    let others = findings.checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
-    let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
-    let judges = if others.is_empty() { gates } else { others };
-    if judges.iter().all(|(_, result)| !is_judged(result)) {
-        return Some(NOTHING_TO_JUDGE.to_string());
-    }
-    let (untested, all) = (findings.untested, findings.nemeses);
-    if findings.are_named {
-        (!untested.is_empty()).then(|| untested.join("; "))
-    } else {
-        (untested.len() * 2 > all).then(|| format!("only {} of {all} nemeses were tested", all - untested.len()))
-    }
-}
-
-fn said(name: &str, result: &CheckResult) -> String {
-    let summary = result.violations.first().map_or(&result.summary, |violation| &violation.summary);
-    format!("{name}: {summary}")
+    let judgement = judge(&evidence);
+    (judgement.exit.into(), judgement.reason)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::Witness;
     use crate::checker::judge::{BREAKDOWNS, CONTRADICTIONS};
+    use crate::checker::{Verdict, Violation, Witness};
+    use crate::verdict::{NETWORK, PROCESSES, RECORD};
 
     /// A set of findings. All values that are not given are those of a successful run with two nemeses.
     #[derive(Clone, Copy, Default)]
@@ -182,26 +79,6 @@ mod tests {
             interrupted: situation.interrupted,
             trouble: situation.trouble.then_some("the disk is full"),
         })
-    }
-
-    #[test]
-    fn a_violation_hides_no_obstacle() {
-        let result = |verdict| CheckResult { verdict, ..CheckResult::default() };
-        let checkers = [("logs".to_owned(), result(Verdict::Invalid)), ("set".to_owned(), result(Verdict::Valid))];
-        let served = Findings {
-            checkers: &checkers.into(),
-            nemeses: 2,
-            are_named: true,
-            untested: &["no kill took effect".to_owned()],
-            served: true,
-            not_recovered: None,
-            interrupted: false,
-            trouble: None,
-        };
-        assert_eq!(obstacles(&served, None), Obstacles::default());
-        let broken = Findings { served: false, not_recovered: Some("down"), trouble: Some("full"), ..served };
-        let Obstacles { trouble, not_recovered, not_judged, .. } = obstacles(&broken, None);
-        assert!(exit_code(&broken).0 == 1 && trouble.is_some() && not_recovered.is_some() && not_judged.is_some());
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::{
     cluster::Cluster,
     net::{Distribution, Rule},
     span::Span,
+    verdict::Gap,
 };
 use std::{
     collections::BTreeMap,
@@ -14,6 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+const NOT_CHECKED: &str = "catching up was not checked";
 /// A node may stand still for at least this long. Leaders and TCP wait longer after each attempt that has failed.
 const PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// The pause between two looks doubles from the first of these to the second.
@@ -33,13 +35,13 @@ struct Progress {
 
 /// Waits until each node has the entries that are committed by now. Returns a sentence for each one that comes no closer,
 /// although the cluster serves. Adds a remark on the nodes that it cannot check.
-pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, remarks: &mut Vec<String>) -> Vec<String> {
+pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, gaps: &mut Vec<Gap>) -> Vec<String> {
     let test = cluster.test();
     let has_messages = cluster.monitor().is_some_and(|monitor| monitor.checker().role(0).is_some());
     if !(test.has_probes() && test.demands_service() && (has_messages || cluster.profile().reports_applied)) {
         return Vec::new();
     } else if !is_healed {
-        remarks.push("catching up was not checked, because a fault was not undone".to_owned());
+        gaps.push(Gap::skipped(NOT_CHECKED, ", because a fault was not undone"));
         return Vec::new();
     }
     let mut members = test.first_nodes();
@@ -55,13 +57,13 @@ pub(super) async fn find(cluster: &Cluster, data: DataType, is_healed: bool, rem
             true => "no status came",
             false => "the messages do not show who is a member",
         };
-        remarks.push(format!("catching up was not checked for {}: {reason}", members.join(", ")));
+        gaps.push(Gap::skipped(NOT_CHECKED, &format!(" for {}: {reason}", members.join(", "))));
     }
     // Two nodes may repeat a request and its refusal without a pause. A simulation would need minutes for 30 s of that.
     let (links, delay) = (cluster.links(), DELAY_MAX.min(test.fail_over() / DELAYS_PER_FAIL_OVER));
     let rule = Rule::Delay { delay, jitter: Duration::ZERO, distribution: Distribution::Uniform };
     let rule = test.deterministic.then(|| links.add_rule(&Vec::from_iter(links.counters().into_keys()), rule));
-    let failures = await_all(cluster, data, shown, remarks).await;
+    let failures = await_all(cluster, data, shown, gaps).await;
     rule.into_iter().for_each(|rule| links.remove_rule(rule));
     failures
 }
@@ -70,7 +72,7 @@ async fn await_all(
     cluster: &Cluster,
     data: DataType,
     mut behind: BTreeMap<String, Progress>,
-    remarks: &mut Vec<String>,
+    gaps: &mut Vec<Gap>,
 ) -> Vec<String> {
     let test = cluster.test();
     let [timeout, recovery] = [test.operation_timeout_ms, test.recovery_ms].map(Duration::from_millis);
@@ -95,7 +97,7 @@ async fn await_all(
         let hidden = Vec::from_iter(behind.keys().filter(|node| is_hidden(node)).cloned()).join(", ");
         behind.retain(|node, _| !is_hidden(node));
         if !hidden.is_empty() {
-            remarks.push(format!("catching up was not checked for {hidden}: the progress was not shown any more"));
+            gaps.push(Gap::skipped(NOT_CHECKED, &format!(" for {hidden}: the progress was not shown any more")));
         }
         for (node, Progress { own, asked, .. }) in now {
             if let Some(best) = behind.get_mut(&node).filter(|best| best.own < own || asked < best.asked) {

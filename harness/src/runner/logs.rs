@@ -6,6 +6,7 @@ use crate::{
     mask::{masked, plain},
     store::RunDir,
     system::{LogMatch, LogRules},
+    verdict::{Evidence, Gap, GapKind, Identity, Judged, LOGS, Origin, Printed, Weight},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,8 +15,6 @@ use std::{
     path::Path,
 };
 
-/// The name of the result.
-pub(super) const LOGS: &str = "logs";
 const PROPERTY: &str = "Clean Logs";
 const REMEDY: &str = "; name the harmless ones in `allowed`, in the table `logs` of the system's file";
 /// A longer line is searched in parts of this length.
@@ -45,6 +44,11 @@ struct Found {
 }
 
 impl Found {
+    fn origin(&self) -> Origin {
+        let said = self.message.as_ref().unwrap_or(&self.lines[0]).clone();
+        Origin { said, ..Origin::new(Identity::of_lines(&self.lines), Some(&self.node)) }
+    }
+
     fn sentence(&self) -> String {
         let Found { node, place, lines, message, count } = self;
         let quoted = |text: &str| text.trim().chars().take(CHARACTERS_IN_SENTENCE).collect::<String>();
@@ -65,13 +69,8 @@ struct Matches {
     left_out: u64,
 }
 
-/// Returns the result if the rules have violations, and adds a warning for each crash that is only shown.
-pub(super) fn judge(
-    rules: &LogRules,
-    run: &RunDir,
-    nodes: &[String],
-    warnings: &mut Vec<String>,
-) -> Option<CheckResult> {
+/// Returns the result if the rules have violations, and adds the crashes that are only shown to the evidence.
+pub(super) fn judge(rules: &LogRules, run: &RunDir, nodes: &[String], evidence: &mut Evidence) -> Option<Judged> {
     let (mut all, mut lines, mut unread) = (BTreeMap::new(), 0, None);
     for node in nodes {
         let mut files: Vec<_> =
@@ -100,24 +99,31 @@ pub(super) fn judge(
             format!("{left_out} more lines with `{pattern}` differ from the {} that are reported", found.len())
         });
         if let LogMatch::Shown(_) = matched {
-            warnings.extend(found.iter().map(Found::sentence).chain(rest));
+            let printed = |it: &Found| Printed { identity: it.origin().identity, sentence: it.sentence() };
+            evidence.printed.extend(found.iter().map(printed));
+            evidence.gaps.extend(rest.map(|sentence| Gap::new(GapKind::Operations, Weight::Warning, sentence)));
             continue;
         }
         let rule = format!("The system's file makes lines with `{pattern}` a violation. From the first one on:");
-        violations
-            .extend(found.into_iter().map(|it| violation(it.sentence(), [vec![rule.clone()], it.lines].concat())));
-        violations.extend(rest.map(|summary| violation(summary + REMEDY, Vec::new())));
-    }
-    warnings.extend(unread.clone());
-    rules.has_violations().then(|| match unread {
-        Some(sentence) if violations.is_empty() => CheckResult::unfit(sentence),
-        _ => {
-            let valid = || format!("none of {lines} lines of output is a violation");
-            // Each violation may be another bug, so all are kept.
-            CheckResult { violations: violations.clone(), ..CheckResult::of(violations, [("lines", lines)], valid) }
-                .not_judged_unless(lines > 0, "the nodes printed nothing")
+        for it in found {
+            violations.push((violation(it.sentence(), [vec![rule.clone()], it.lines.clone()].concat()), it.origin()));
         }
-    })
+        if let Some(summary) = rest {
+            let overflow = violation(summary + REMEDY, Vec::new());
+            let origin = Origin::of_witness(LOGS, &overflow);
+            violations.push((overflow, origin));
+        }
+    }
+    if let Some(sentence) = unread {
+        if rules.has_violations() && violations.is_empty() {
+            return Some(CheckResult::unfit(sentence).into());
+        }
+        evidence.gaps.push(Gap::new(GapKind::Operations, Weight::Warning, sentence));
+    }
+    let valid = || format!("none of {lines} lines of output is a violation");
+    let Judged { result, origins } = Judged::of(violations, [("lines", lines)], valid);
+    let result = result.not_judged_unless(lines > 0, "the nodes printed nothing");
+    rules.has_violations().then_some(Judged { result, origins })
 }
 
 /// Returns whether a file is this output of the main process, or the same output of another process.
@@ -227,8 +233,9 @@ mod tests {
         fs::write(run.node("n1").join("stderr-proxy"), b"ok\n\xff bad hash 1\nin block 7\n\xff bad hash 2")
             .expect("a file");
         let judged = |rules| {
-            let (rules, mut warnings) = (serde_json::from_value(rules).expect("rules"), Vec::new());
-            (judge(&rules, &run, &["n1".to_owned(), "n2".to_owned()], &mut warnings), warnings)
+            let (rules, mut evidence) = (serde_json::from_value(rules).expect("rules"), Evidence::default());
+            let judged = judge(&rules, &run, &["n1".to_owned(), "n2".to_owned()], &mut evidence);
+            (judged.map(|it| it.result), Vec::from_iter(evidence.printed.into_iter().map(|it| it.sentence)))
         };
         assert_eq!(judged(json!({})), (None, vec!["n1 printed `panic: no log` (nodes/n1/stdout, line 2)".to_owned()]));
         let result = judged(json!({"violations": ["bad hash"]})).0.expect("a result");
@@ -237,29 +244,30 @@ mod tests {
         assert_eq!(judged(json!({"violations": ["lost"]})).0.expect("a result").verdict, Verdict::Valid);
     }
 
-    fn judged(rules: serde_json::Value, output: &str) -> (Vec<Violation>, Vec<String>) {
+    fn judged(rules: serde_json::Value, output: &str) -> (Vec<Violation>, Vec<Origin>, Evidence) {
         let folder = tempfile::tempdir().expect("a folder");
-        let (run, mut warnings) = (RunDir::new(folder.path()), Vec::new());
+        let (run, mut evidence) = (RunDir::new(folder.path()), Evidence::default());
         fs::create_dir_all(run.node("n1")).expect("a folder");
         fs::write(run.node_stderr("n1"), output).expect("a file");
-        let result = judge(&serde_json::from_value(rules).expect("rules"), &run, &["n1".to_owned()], &mut warnings);
-        (result.map(|result| result.violations).unwrap_or_default(), warnings)
+        let judged = judge(&serde_json::from_value(rules).expect("rules"), &run, &["n1".to_owned()], &mut evidence);
+        let Judged { result, origins } = judged.unwrap_or_default();
+        (result.violations, origins, evidence)
     }
 
     #[test]
     fn a_line_hides_no_other_line_and_a_limit_shows() {
         let rules = json!({"violations": ["ERROR", "FATAL"]});
-        let (found, _) = judged(rules.clone(), "Sat 1 ERROR no metrics\nSun 2 ERROR no metrics\nERROR bad checksum\n");
+        let (found, ..) = judged(rules.clone(), "Sat 1 ERROR no metrics\nSun 2 ERROR no metrics\nERROR bad checksum\n");
         assert_eq!(
             Vec::from_iter(found.iter().map(|it| &it.explanation[1])),
             ["Sat 1 ERROR no metrics", "ERROR bad checksum"]
         );
         let many: String =
             (0..VIOLATIONS_MAX + 3).map(|n| format!("ERROR {n:b}\n").replace('0', "!").replace('1', "?")).collect();
-        let (found, _) = judged(rules, &(many + "FATAL no log"));
+        let (found, origins, _) = judged(rules, &(many + "FATAL no log"));
         assert_eq!(found.len(), VIOLATIONS_MAX + 2);
         assert!(found[VIOLATIONS_MAX].summary.starts_with("3 more lines with `ERROR` differ"));
-        let is_overflow = |at: usize| crate::search::Identity::of(LOGS, &found[at]).is_overflow();
+        let is_overflow = |at: usize| origins[at].identity.is_overflow();
         assert!(is_overflow(VIOLATIONS_MAX) && !is_overflow(VIOLATIONS_MAX - 1));
     }
 
@@ -275,12 +283,12 @@ mod tests {
         let reports = reports.map(|(function, error)| traceback(function, error)).concat() + node;
         for before in [0, 3 * LINES_AHEAD - 5, 4 * LINES_AHEAD - 5] {
             let output = "fine\n".repeat(before) + &reports + &"fine\n".repeat(LINES_AHEAD);
-            let (found, _) = judged(json!({"crashes": "violation", "allowed": ["BrokenPipe"]}), &output);
+            let (found, ..) = judged(json!({"crashes": "violation", "allowed": ["BrokenPipe"]}), &output);
             let frames = |it: &Violation| Report::at(&it.explanation[1..], 0).expect("a report").frames.concat();
             assert_eq!(Vec::from_iter(found.iter().map(frames)), ["apply (a.js)", "load (a.py)", "save (a.py)"]);
             let end = format!("with `KeyError: 1` (nodes/n1/stderr, line {}; 2 such lines in all)", before + 1);
             assert!(found[1].summary.ends_with(&end), "{}", found[1].summary);
         }
-        assert_eq!(judged(json!({}), &reports).1.len(), 4);
+        assert_eq!(judged(json!({}), &reports).2.printed.len(), 4);
     }
 }

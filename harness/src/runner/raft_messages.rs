@@ -2,8 +2,13 @@
 
 use super::Clock;
 use crate::{
-    checker::{CheckResult, Verdict, judge::is_judged, raft_messages::NAME},
+    checker::{
+        CheckResult, Verdict,
+        judge::is_judged,
+        raft_messages::{NAME, Skipped},
+    },
     cluster::Cluster,
+    verdict::{Gap, GapKind},
 };
 
 /// Returns the first violation so far.
@@ -12,8 +17,8 @@ pub(super) fn failure(cluster: &Cluster, clock: Clock) -> Option<String> {
     Some(format!("{NAME}: {}", first.summary))
 }
 
-/// Returns the result, and adds what was not checked to the remarks for the verdict line.
-pub(super) async fn judge(cluster: &Cluster, clock: Clock, remarks: &mut Vec<String>) -> Option<CheckResult> {
+/// Returns the result, and adds what was not checked to the gaps.
+pub(super) async fn judge(cluster: &Cluster, clock: Clock, gaps: &mut Vec<Gap>) -> Option<CheckResult> {
     let monitor = cluster.monitor()?;
     let failure = monitor.finish().await.err();
     let (checker, settings) = (monitor.checker(), cluster.profile().raft.as_ref()?);
@@ -28,10 +33,16 @@ pub(super) async fn judge(cluster: &Cluster, clock: Clock, remarks: &mut Vec<Str
     let result = checker.judge(clock.epoch()).or_else(|| is_demanded.then(none))?;
     match failure.or_else(|| (is_demanded && !is_judged(&result)).then(|| result.summary.clone())) {
         Some(reason) if result.verdict == Verdict::Valid => return Some(CheckResult::unfit(reason)),
-        _ => remarks.extend(checker.unchecked().iter().map(|phrase| format!("{NAME} did not check {phrase}"))),
+        _ => gaps.extend(checker.skipped().iter().map(gap)),
     }
     if monitor.has_silent_decoder() {
-        remarks.push(format!("{NAME} did not check the last traffic, because the decoder printed nothing for it"));
+        let topic = format!("{NAME} did not check the last traffic");
+        gaps.push(Gap::skipped(topic, ", because the decoder printed nothing for it"));
     }
     Some(result)
+}
+
+fn gap(skipped: &Skipped) -> Gap {
+    let topic = format!("{NAME} did not check {}", skipped.kind().replace('-', " "));
+    Gap::remark(GapKind::Skipped { topic }, format!("{NAME} did not check {skipped}"), false)
 }

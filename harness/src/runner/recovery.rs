@@ -15,12 +15,18 @@ use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
 const KEY: &str = "whitewater:probe";
-/// The end of the error if the cluster answers, but does not keep a write.
-pub(super) const FORGOTTEN: &str = "a read does not return what was written";
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
 const PATIENCE: Duration = Duration::from_millis(500);
+
+/// Why the last attempt to use a cluster has failed.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NotServed {
+    pub sentence: String,
+    /// `Ok` if the cluster answers, but does not keep a write. `None` if no attempt has ended.
+    pub outcome: Option<Outcome>,
+}
 
 /// Returns the timeout of an operation that has to succeed within `limit` after the workload. A workload's clients may be
 /// too impatient for a correct system, and that must not look like a cluster that does not come back.
@@ -42,6 +48,18 @@ pub async fn wait_for_service(
     timeout: Duration,
     limit: Duration,
 ) -> Result<Duration, String> {
+    await_service(system, data, nodes, homes, timeout, limit).await.map_err(|error| error.sentence)
+}
+
+/// As [`wait_for_service`], with the outcome of the last attempt.
+pub(super) async fn await_service(
+    system: &dyn System,
+    data: DataType,
+    nodes: &Arc<[Endpoint]>,
+    homes: usize,
+    timeout: Duration,
+    limit: Duration,
+) -> Result<Duration, NotServed> {
     let timeout = patient(timeout, limit);
     let has_register = ["write", "read"].iter().all(|function| system.offers(DataType::Register, function));
     let data = if has_register { DataType::Register } else { data };
@@ -53,7 +71,7 @@ pub async fn wait_for_service(
             let spec = ClientSpec { nodes: Arc::clone(nodes), homes, process, concurrency, data, reads };
             let new_client = || system.client(spec.clone(), Arc::new(StandardMapping { data, reads }));
             let (mut client, mut starting) = (new_client(), Duration::ZERO);
-            let mut last = String::new();
+            let mut last = NotServed::default();
             for attempt in 0.. {
                 let begun = Instant::now();
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
@@ -62,7 +80,7 @@ pub async fn wait_for_service(
                 match serves(&mut *client, &operations(data, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err((error, outcome)) => {
-                        last = error;
+                        last = NotServed { sentence: error, outcome: Some(outcome) };
                         if outcome == Outcome::Info || client.moves_on() {
                             client = new_client();
                         }
@@ -96,7 +114,7 @@ async fn serves(
             return Err((format!("{node}: {}", completion.error.unwrap_or_default()), completion.outcome));
         }
         if operation.f == "read" && completion.value == operation.value {
-            return Err((format!("{node}: {FORGOTTEN}"), completion.outcome));
+            return Err((format!("{node}: a read does not return what was written"), completion.outcome));
         }
     }
     Ok(())

@@ -8,20 +8,22 @@ use super::{
     comeback::{self, Shortfalls},
     commands::CommandRunner,
     disks,
+    facts::{Facts, Progress, Sources},
     fail_over::Leaders,
     folder::{Folders, deleted},
-    judging::{self, Facts, Progress, Sources},
-    laggards,
+    judging, laggards,
     long_values::with_long_values,
     messages,
     offered::offered,
     raft_messages,
-    recovery::{FORGOTTEN, wait_for_service},
+    recovery::{NotServed, await_service},
+    salvage,
     setup::{NotUp, await_cluster},
+    troubles,
     watch::{FaultLog, Watchers},
 };
 use crate::{
-    checker::{Aftermath, CheckResult, Results, Rounds, Verdict, judge::message},
+    checker::{Aftermath, CheckResult, Results, Rounds, judge::message},
     client::{Client, ClientSpec, Endpoint, ReadConsistency},
     cluster::Cluster,
     exit::Exit,
@@ -33,14 +35,14 @@ use crate::{
     net::{ProxyCost, Traffic, measure_cost},
     span::Span,
     store::{HistoryWriter, RunDir, replace_json, reserve, save_json},
-    system::{self, Profile, System},
+    system::{self, LogRules, Profile, System},
     test::{KeepData, NetworkKind, Pacing, Test},
+    verdict::{Evidence, Gap, GapKind, Harm, Trouble, judge},
     words::plural,
     workload::Workload,
-    world::{UnexpectedExit, WorldError},
+    world::WorldError,
 };
 use futures_util::{FutureExt as _, future::OptionFuture};
-use nix::sys::statvfs::statvfs;
 use serde::Serialize;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -61,8 +63,6 @@ const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 
 /// The disk space that is reserved for the verdict at the start, in bytes.
 const RESULTS_BYTES: usize = 256 << 10;
-/// A disk with less free space than this, in bytes, counts as full.
-const DISK_FREE_MIN: u64 = 1 << 20;
 
 /// The reason why a run has no results, or results for only a part of it. Except for [`RunError::Refused`], it is a
 /// failure of the harness or the machine.
@@ -170,7 +170,12 @@ pub async fn run(
         directory: run.path().to_path_buf(),
         time_limit: Duration::from_millis(test.time_limit_ms),
     });
-    let results = Box::pin(begin(&test, system, workload.into(), plan, &run, &watchers, interrupt)).await;
+    let rules = system.log_rules();
+    let results = match Box::pin(begin(&test, system, workload.into(), plan, &run, &watchers, interrupt)).await {
+        Ok(Some(results)) => Ok(results),
+        Ok(None) => never_begun(&test, &run, &rules),
+        Err(error) => despite(error, &test, &run, &rules),
+    };
     let is_valid = results.as_ref().is_ok_and(|results| Exit::of(results) == Exit::Valid);
     if (test.keep_data == KeepData::Never || test.keep_data == KeepData::Failed && is_valid)
         && let Err(error) = run.delete_data(&test)
@@ -182,7 +187,8 @@ pub async fn run(
     Ok((results, run))
 }
 
-/// Runs all phases from the start of the first node to the end of the last one.
+/// Runs all phases from the start of the first node to the end of the last one. Returns `None` if the run is interrupted
+/// while the nodes start.
 async fn begin(
     test: &Test,
     system: Arc<dyn System>,
@@ -191,7 +197,7 @@ async fn begin(
     run: &RunDir,
     watchers: &Watchers<'_>,
     interrupt: flag::Receiver<bool>,
-) -> Result<Results, RunError> {
+) -> Result<Option<Results>, RunError> {
     let refusals = machine::refusals();
     watchers.phase(Phase::Setup);
     // Measure the proxies before the nodes compete for the processors.
@@ -205,7 +211,7 @@ async fn begin(
     });
     let cluster = tokio::select! {
         cluster = Cluster::start(Arc::clone(&system), test, run) => cluster.map_err(not_started)?,
-        () = told(&interrupt) => return never_begun(test, run),
+        () = told(&interrupt) => return Ok(None),
     };
     let folders = Folders::hold(run, cluster.nodes())?;
     let nodes = cluster.client_endpoints().into();
@@ -227,7 +233,6 @@ async fn begin(
     };
     let results = tokio::select! {
         results = Box::pin(life.live(plan)) => results,
-        mistake = cluster.await_cannot_start() => Err(RunError::Refused(mistake.to_string())),
         never = cluster.restart_stopped() => match never {},
         Some(never) = OptionFuture::from(commands.as_ref().map(CommandRunner::grant_quiet)) => match never {},
         never = cluster.print_logs() => match never {},
@@ -246,17 +251,24 @@ fn not_started(error: WorldError) -> RunError {
 }
 
 /// Saves and returns the results of a run that was interrupted while its nodes started.
-fn never_begun(test: &Test, run: &RunDir) -> Result<Results, RunError> {
-    let results = Results {
-        version: 1,
-        verdict: Verdict::Unknown,
-        exit_code: Exit::Interrupted.into(),
-        reason: "interrupted while the nodes started; nothing was tested".to_owned(),
-        reproduce: test.reproduce.clone(),
-        ..Results::default()
+fn never_begun(test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
+    let evidence = Evidence { is_interrupted: true, ..Evidence::default() };
+    let results = salvage(test, run, rules, evidence).map_err(|error| RunError::Io { path: run.results(), error })?;
+    Ok(results.expect("an interrupted run has results"))
+}
+
+/// Returns the results of a run that has failed, if its programs have reported a violation before.
+fn despite(error: RunError, test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
+    let rules = match error {
+        RunError::Refused(_) | RunError::Deleted { .. } => return Err(error),
+        // The output of a node that cannot start tells of a mistake in the set-up.
+        RunError::Cluster(_) => &LogRules::default(),
+        _ => rules,
     };
-    fs::write(run.history(), "").map_err(|error| RunError::Io { path: run.history(), error })?;
-    save(run.results(), &results).map(|()| results)
+    let trouble = Trouble::of_harness(Harm::Nothing, error.to_string());
+    let mut evidence = Evidence { troubles: vec![trouble], ..Evidence::default() };
+    evidence.troubles.extend(troubles::full_disk(run));
+    salvage(test, run, rules, evidence).ok().flatten().ok_or(error)
 }
 
 fn save(path: PathBuf, value: &impl Serialize) -> Result<(), RunError> {
@@ -326,7 +338,7 @@ struct Core {
 
 impl TestRun<'_> {
     /// Runs all phases between the start of the nodes and their stop.
-    async fn live(&self, plan: Vec<PlannedFault>) -> Result<Results, RunError> {
+    async fn live(&self, plan: Vec<PlannedFault>) -> Result<Option<Results>, RunError> {
         let (mut not_recovered, mut first_clients) = (None, Vec::new());
         tokio::select! {
             up = self.come_up() => match up {
@@ -335,13 +347,15 @@ impl TestRun<'_> {
                 Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
             },
             sentence = self.cluster.await_mistake() => not_recovered = Some(sentence),
-            () = told(&self.interrupt) => return never_begun(self.test, self.run),
+            mistake = self.cluster.await_cannot_start() => return Err(RunError::Refused(mistake.to_string())),
+            () = told(&self.interrupt) => return Ok(None),
         }
         let has_waited = self.cluster.assertions().is_some_and(|all| all.so_far().setup.is_some());
         if let Some(commands) = self.commands.filter(|_| not_recovered.is_none()) {
             tokio::select! {
                 begun = commands.begin() => not_recovered = begun.map_err(|error| self.commands_error(error))?,
-                () = told(&self.interrupt) => return never_begun(self.test, self.run),
+                mistake = self.cluster.await_cannot_start() => return Err(RunError::Refused(mistake.to_string())),
+                () = told(&self.interrupt) => return Ok(None),
             }
         }
         let clock = Clock::start().map_err(RunError::Clock)?;
@@ -367,24 +381,30 @@ impl TestRun<'_> {
         let mut progress = Progress { not_recovered, ..Progress::default() };
         let mut lived = Ok(());
         if progress.not_recovered.is_none() {
-            lived = Box::pin(unless_panic(self.act((&clients, first_clients), &plan, &log, &mut progress))).await;
+            let acted = Box::pin(unless_panic(self.act((&clients, first_clients), &plan, &log, &mut progress)));
+            tokio::select! {
+                biased;
+                acted = acted => lived = acted,
+                _ = self.cluster.await_cannot_start() => {}
+                // A few seconds of virtual time can take hours if a program never waits.
+                () = told(&self.interrupt), if self.test.deterministic => {}
+            }
         }
         let lived = lived.and(history.sync().map_err(|error| self.history_error(error)));
-        if lived.is_err() {
-            // After a panic, the faults have not been returned, so take them from the log.
+        if lived.is_err() || progress.not_recovered.is_none() && progress.workload_end.is_none() {
+            // The faults have not been returned, so take them from the log.
             progress.faults = log.known();
         }
         self.folders.look()?;
         let exits = self.cluster.unexpected_exits();
-        if let Some(mistake) = self.cluster.cannot_start() {
-            return Err(RunError::Refused(mistake.to_string()));
-        }
         let traffic = self.traffic(&clients.counts).await;
-        let own_failures = self.cluster.own_failures();
-        let trouble = lived.err().map(|error| error.to_string()).or_else(|| traffic.as_ref()?.failure.clone());
-        let trouble = trouble.or_else(|| self.disk_trouble());
-        let trouble = trouble.or_else(|| own_failures.first().map(ToString::to_string));
-        let trouble = trouble.or_else(|| self.refused()).or_else(|| ended_from_outside(&exits));
+        let mut troubles = Vec::from_iter(lived.err().map(|it| Trouble::of_harness(Harm::Nothing, it.to_string())));
+        troubles.extend(traffic.as_ref().and_then(troubles::of_pipes));
+        troubles.extend(troubles::full_disk(self.run));
+        troubles.extend(troubles::of_cluster(self.cluster, clock));
+        troubles.extend(troubles::refused_connection(self.refusals));
+        troubles.extend(troubles::ended_from_outside(&exits, clock));
+        progress.gaps.extend(self.commands.into_iter().flat_map(CommandRunner::excused));
 
         self.watchers.phase(Phase::Check);
         let assertions =
@@ -403,8 +423,10 @@ impl TestRun<'_> {
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: (profile.names_leader || !leaders.0.is_empty()).then_some(leaders),
             exits,
+            ended_processes: self.cluster.ended_processes(),
+            failed_commands: self.commands.map(CommandRunner::failed).unwrap_or_default(),
             assertions,
-            raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.remarks).await,
+            raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.gaps).await,
             log_rules: self.system.log_rules(),
             clock,
             scans: self.watchers.scans(),
@@ -412,32 +434,33 @@ impl TestRun<'_> {
             proxies: self.proxies,
             traffic,
             interrupted: self.is_interrupted(),
-            trouble,
+            troubles,
+            file_system: None,
             warnings: self.watchers.warnings(),
             progress,
         };
         disks::weigh(self.cluster, &mut facts);
         log.revise(&facts.progress.faults);
-        let mut results = spawn_blocking(|| judging::judge(facts)).await.map_err(RunError::Judging)?;
-        disks::name_file_system(self.cluster, &mut results);
+        let (mut results, mut evidence) = spawn_blocking(|| judging::judge(facts)).await.map_err(RunError::Judging)?;
+        if Exit::of(&results) == Exit::BadInput {
+            return Err(RunError::Refused(judge(&Evidence { promise: None, ..evidence }).reason));
+        }
         for (name, result) in &results.checkers {
             self.watchers.tell(&RunEvent::Judged { name: name.clone(), result: result.clone() });
         }
         if let Err(error) = messages::save(self.run, self.cluster, clock, &results).await {
             self.watchers.warn(format!("the messages between the nodes were not saved: {error}"));
         }
-        if let Err(error) = save(self.run.results(), &results) {
+        // Only the results have reserved space, so they come first.
+        if let Err(error) = save(self.run.results(), &results).and_then(|()| save(self.run.evidence(), &evidence)) {
             self.folders.look()?;
             // The verdict can still be printed.
             let unsaved = format!("the verdict was not saved: {error}");
             self.watchers.warn(unsaved.clone());
-            if Exit::of(&results) < Exit::Trouble {
-                (results.exit_code, results.reason) =
-                    (Exit::Trouble.into(), format!("{unsaved}; nothing was violated"));
-            }
-            results.warnings.push(unsaved);
+            evidence.troubles.push(Trouble::of_harness(Harm::Nothing, unsaved));
+            evidence.conclude(&mut results);
         }
-        Ok(results)
+        Ok(Some(results))
     }
 
     /// Runs all phases from the first leader to the final reads. `progress` contains what is known so far, even if a
@@ -454,26 +477,27 @@ impl TestRun<'_> {
             return Ok(());
         }
         let served = self.recover(&worked.core).await;
-        let mut failures = Vec::from_iter(served.clone().err());
+        let mut failures = Vec::from_iter(served.clone().err().map(|error| error.sentence));
         tokio::select! {
             biased;
             () = told(&self.interrupt) => {}
             missing = comeback::await_nodes(self.cluster, &worked.core.names, worked.healing) => failures.extend(missing),
         }
+        let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
         let compares_nodes = self.workload.checkers().iter().any(|checker| checker.rounds() == Rounds::UntilNodesAgree);
         // A cluster that drops writes still answers, and its final reads show what it has lost.
-        let answers = served.as_ref().err().is_none_or(|error| error.ends_with(FORGOTTEN));
+        let answers = served.as_ref().err().is_none_or(|error| error.outcome == Some(Outcome::Ok));
         if let Some(commands) = self.commands {
             if failures.is_empty() && !self.is_interrupted() {
                 let ended = commands.end(clients, worked.next_process, &worked.core.names, &self.interrupt).await;
                 failures.extend(ended.map_err(|error| self.commands_error(error))?);
-                progress.remarks.extend(commands.await_children().await);
+                progress.gaps.extend(commands.await_children().await);
             }
         } else if answers && self.has_waited().await {
             let shortfalls = self.read_finally(clients, &mut worked).await?;
             if !self.is_interrupted() {
                 failures.extend(shortfalls.failures);
-                progress.remarks = shortfalls.remarks;
+                progress.gaps.extend(shortfalls.remarks.into_iter().map(remark));
             }
         }
         let is_healed = progress.faults.iter().all(|fault| fault.started.is_none() || fault.healed.is_some());
@@ -481,13 +505,13 @@ impl TestRun<'_> {
             tokio::select! {
                 biased;
                 () = told(&self.interrupt) => {}
-                behind = laggards::find(self.cluster, self.workload.data(), is_healed, &mut progress.remarks) => failures = behind,
+                behind = laggards::find(self.cluster, self.workload.data(), is_healed, &mut progress.gaps) => failures = behind,
             }
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         progress.aftermath = Some(self.aftermath(&worked.core, served.as_ref().ok()));
         if !self.test.demands_service() && !compares_nodes {
-            progress.remarks.append(&mut failures);
+            progress.gaps.extend(failures.drain(..).map(remark));
         }
         progress.not_recovered = (!failures.is_empty()).then(|| failures.join("; "));
         Ok(())
@@ -592,22 +616,6 @@ impl TestRun<'_> {
         }
     }
 
-    /// Returns an error message if the disk is full. A node that cannot write may end, and that is not the node's
-    /// fault.
-    fn disk_trouble(&self) -> Option<String> {
-        let disk = statvfs(self.run.path()).ok()?;
-        let is_full = disk.blocks_available() as u64 * (disk.fragment_size() as u64) < DISK_FREE_MIN;
-        is_full.then(|| format!("{}: the disk is full", self.run.path().display()))
-    }
-
-    /// Returns an error message if the machine refused the harness a connection during this run. Then operations may
-    /// not have been sent, and nodes may have been disconnected, without a failure of the system.
-    fn refused(&self) -> Option<String> {
-        let error = machine::last_refusal();
-        let is_new = machine::refusals() > self.refusals;
-        is_new.then(|| format!("this machine refused the harness a connection: {}", Mend(&error)))
-    }
-
     /// Waits until the cluster can serve, and returns the clients of the first processes, ready for their operations.
     async fn come_up(&self) -> Result<Vec<Box<dyn Client>>, NotUp> {
         let (data, concurrency) = (self.workload.data(), self.test.concurrency as u64);
@@ -646,7 +654,7 @@ impl TestRun<'_> {
     }
 
     /// Waits until the healed part of the cluster serves, and returns how long that took.
-    async fn recover(&self, core: &Core) -> Result<Duration, String> {
+    async fn recover(&self, core: &Core) -> Result<Duration, NotServed> {
         if self.test.has_probes() || !self.test.wait().is_zero() {
             self.watchers.phase(Phase::Recovery);
         }
@@ -659,7 +667,7 @@ impl TestRun<'_> {
         }
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
         let (data, homes) = (self.workload.data(), core.homes);
-        let served = wait_for_service(&**self.system, data, &core.nodes, homes, timeout, limit);
+        let served = await_service(&**self.system, data, &core.nodes, homes, timeout, limit);
         tokio::select! {
             served = served => served.map_err(|error| {
                 let (limit, all) = (humantime::format_duration(limit), self.cluster.nodes().len());
@@ -667,11 +675,14 @@ impl TestRun<'_> {
                     healed if healed == all => "cluster".to_owned(),
                     _ => format!("majority, {},", core.names.join(" ")),
                 };
-                format!("the healed {healed} did not serve again within {limit}: {error}")
+                let sentence = format!("the healed {healed} did not serve again within {limit}: {}", error.sentence);
+                NotServed { sentence, ..error }
             }),
             // After an interruption, the wait continues for at most this time. A second one ends the whole program
             // immediately.
-            () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => Err("interrupted while recovering".to_string()),
+            () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => {
+                Err(NotServed { sentence: "interrupted while recovering".to_owned(), outcome: None })
+            }
         }
     }
 
@@ -715,14 +726,6 @@ impl TestRun<'_> {
             None => RunError::Io { path: self.run.history(), error },
         }
     }
-}
-
-/// Returns an error message if a node was ended by something outside the test, such as another program.
-fn ended_from_outside(exits: &[UnexpectedExit]) -> Option<String> {
-    let UnexpectedExit { node, status, .. } = exits.iter().find(|exit| exit.is_from_outside())?;
-    Some(format!(
-        "node {node} was ended from outside of this test ({status}): by another program, or for want of memory"
-    ))
 }
 
 /// Awaits a future and converts a panic into an error.

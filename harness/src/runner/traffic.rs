@@ -3,13 +3,14 @@
 mod answers;
 mod stalls;
 
-use super::{Clock, exit::NETWORK};
+use super::Clock;
 use crate::{
     checker::{Broadcast, CheckResult, LIMITS, Record, Verdict, Violation, Witness},
     history::{MISMATCH, Operation, Outcome},
     net::{Mistake, Traffic},
     span::Span,
     test::Conventions,
+    verdict::{NETWORK, Origin},
 };
 use stalls::Stalls;
 use std::{collections::BTreeMap, time::Duration};
@@ -80,6 +81,16 @@ pub(super) fn judge(
     if conventions.demands_answers && is_whole && mistakes.is_empty() {
         results.extend(answers::judge(record, &stalls).map(|result| (answers::NAME.to_owned(), result)));
     }
+}
+
+/// Returns the origins of the violations of the protocol.
+pub(super) fn origins(traffic: &Traffic, result: &CheckResult, record: &Record, clock: Clock) -> Vec<Origin> {
+    let origin = |violation: &Violation| {
+        let mistake = traffic.mistakes.iter().find(|it| Some(clock.time(it.moment)) == violation.time);
+        let node = mistake.and_then(|it| record.nodes.get(it.node)).cloned();
+        Origin { node, ..Origin::of_witness(PROTOCOL, violation) }
+    };
+    result.violations.iter().map(origin).collect()
 }
 
 /// In Maelstrom, a commit is a part of the poll before it.

@@ -1,14 +1,31 @@
 //! Warnings about runs that tested less than it seems, although no check failed.
 
+use super::facts::Facts;
 use crate::{
+    checker,
     checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, SURVIVAL, Situation, Stats},
     history::{MISMATCH, Operation, Outcome},
+    nemesis,
     words::duration_of,
 };
 use std::collections::BTreeMap;
 
 /// Refusals explain a low rate if they are one in so many operations, or more.
 const REFUSED_SHARE: usize = 4;
+
+/// Returns the warnings about the load, the faults and the machine.
+pub(super) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> {
+    let test = &facts.sources.test;
+    let mut warnings = facts.warnings.clone();
+    warnings.extend(stopped(&checker::standstills(record)));
+    let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
+    warnings.extend(slow(test.rate.filter(|_| !is_cut_short && test.commands.is_none()), stats, &record.operations));
+    warnings.extend(nemesis::warnings(&record.faults));
+    let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
+    let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
+    warnings.extend(announced(&Vec::from_iter(stops.cloned())));
+    warnings
+}
 
 /// Returns a remark if the last outage was longer than a fail-over may take, but only with its time after the load.
 pub(super) fn late_service(

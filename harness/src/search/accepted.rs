@@ -54,7 +54,9 @@ impl Entry {
         let is_meant = |it: &Observed| it.variant == *variant && written(finding, it) == identity;
         let symptoms = shown(finding).filter(|(observed, _)| is_meant(observed)).map(|(_, name)| name);
         let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
-        Entry { variant: variant.clone(), symptoms: Some(symptoms.collect()), ..entry }
+        // Which command meets a bug first is a matter of chance.
+        let symptoms = (!identity.is_of_any_command()).then(|| symptoms.collect());
+        Entry { variant: variant.clone(), symptoms, ..entry }
     }
 
     /// Returns the fields that belong to an identity.

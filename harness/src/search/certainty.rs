@@ -83,7 +83,7 @@ impl Search<'_> {
     ) -> Result<Vec<Observed>, Failure> {
         let Some(halving) = self.halvings.get_mut(&number) else { return Ok(violations) };
         let finding = self.state.finding(number);
-        let has_shown = violations.extract_if(.., |it| it.identity == finding.first().identity).count() > 0;
+        let has_shown = violations.extract_if(.., |it| finding.first().identity.is_shown_by(&it.identity)).count() > 0;
         if has_shown || is_judged {
             halving.note(has_shown);
             let run = RunDir::new(finding.folder(&self.folder, 0).join(saved::RUN));

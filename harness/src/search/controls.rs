@@ -1,8 +1,12 @@
 //! An entry that accepts a symptom under some nemeses must not hide a bug that needs none of them. So the trial of such a
 //! symptom is replayed once without these nemeses. What this *control* shows counts as in any other trial.
 
-use super::{Observed, Search, State, reduction::without, saved};
-use crate::{exit::Failure, series::Proposal, shrink::RECOVERY};
+use super::{Observed, Search, State, saved};
+use crate::{
+    exit::Failure,
+    series::Proposal,
+    shrink::{RECOVERY, cut::without},
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

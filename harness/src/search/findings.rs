@@ -11,8 +11,9 @@ use crate::{
     exit::Failure,
     nemesis::Round,
     series::Proposal,
-    store::{RunDir, Subject, replace_json},
+    store::{RunDir, Subject},
     test::Test,
+    verdict::save_subject,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -84,9 +85,9 @@ impl Search<'_> {
     fn keep_run(&mut self, run: &Path, number: u32, position: usize) -> Result<(), Failure> {
         let folder = self.folder_of(number, position);
         saved::keep_run(run, &folder)?;
-        let Observed { symptom, summary, .. } = &self.state.finding(number).cases[position].observed;
+        let Observed { symptom, summary, identity, .. } = &self.state.finding(number).cases[position].observed;
         let subject = Subject { checker: symptom.checker.clone(), summary: summary.clone() };
-        replace_json(&RunDir::new(folder.join(saved::RUN)).subject(), &subject).map_err(Failure::trouble)
+        save_subject(&RunDir::new(folder.join(saved::RUN)), subject, identity).map_err(Failure::trouble)
     }
 
     /// Saves the test of a case, and lets it be shrunk if it is the first one of its finding. In a real trial, the
@@ -169,7 +170,8 @@ impl Search<'_> {
         // The finding may have turned out to be another one meanwhile.
         let Some(mut shrinking) = self.shrinking.remove(&number) else { return self.note(violations, run) };
         let (reduction, first) = (&mut shrinking.reduction, self.state.finding(number).first().clone());
-        let shown = violations.iter().filter(|it| it.identity == first.identity).min_by_key(|it| !it.is_like(&first));
+        let shown = violations.iter().filter(|it| first.identity.is_shown_by(&it.identity));
+        let shown = shown.min_by_key(|it| !it.is_like(&first));
         let (shown, is_replay) = (shown.cloned(), attempt.is_replay);
         if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
             self.replace_first(number, shown, run)?;

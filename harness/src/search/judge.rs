@@ -11,11 +11,11 @@ use super::{
 };
 use crate::{
     checker::{AvailabilityRule, Checker, Results, judge},
-    exit::Failure,
+    exit::{Exit, Failure},
     nemesis::{Round, Sighting},
     series::{Outcome, Proposal},
-    shrink::Symptom,
     store::{RunDir, read_json},
+    verdict::{Evidence, GapKind},
     words::duration_of,
 };
 use std::{collections::BTreeSet, fs, path::Path, rc::Rc, time::Duration};
@@ -45,11 +45,14 @@ impl Search<'_> {
     fn judge(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome, run: &Path) -> Result<End, Failure> {
         let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
         let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
-        let all = outcome.results.iter().flat_map(|results| Observed::all(results, proposal.test.variant.as_deref()));
+        let evidence = evidence_of(outcome, run);
+        let variant = proposal.test.variant.as_deref();
+        let all = outcome.results.iter().flat_map(|results| Observed::of(&evidence, results, variant));
         let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
         let has_crash = violations.iter().any(Observed::is_crash);
         self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty());
+        self.count_gaps(&evidence, outcome);
         // The last lines of a node that has crashed would lead later trials to the same crash.
         if !has_crash {
             self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty());
@@ -57,12 +60,13 @@ impl Search<'_> {
         self.add_findings(&violations, &mut shown);
         let late = late_service(&proposal.test, outcome);
         let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
-        let has_missed =
-            late.is_some() || outcome.results.iter().any(|it| has_missed_limit(it, crash, proposal.test.fail_over()));
+        let has_missed = late.is_some()
+            || evidence.standing().iter().any(|it| it.is_limit())
+            || outcome.results.iter().any(|it| has_outage(it, crash, proposal.test.fail_over()));
         // The results do not say whether the crash has caused the outage.
         self.state.account.excused_by_crash += u64::from(has_crash && has_missed && !shown.has_open && !is_cut_short);
-        for warning in outcome.results.iter().flat_map(|results| &results.warnings) {
-            self.state.note_printed(warning, run, &self.folder)?;
+        for report in &evidence.printed {
+            self.state.note_printed(report, run, &self.folder)?;
         }
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
@@ -145,12 +149,9 @@ impl Search<'_> {
             (tally.tried, tally.worked) = (tally.tried + 1, tally.worked + u64::from(is_judged));
         }
         let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
-        if let Some(profile) = state.profile.as_mut().filter(|_| !proposal.test.deterministic) {
+        if let Some(profile) = state.profile.as_mut().filter(|it| !it.is_simulated && !proposal.test.deterministic) {
             profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
         }
-        // A trial with a finding has its gaps among the warnings.
-        let gaps = BTreeSet::from_iter(results.warnings.iter().chain([&results.reason]).flat_map(|it| unchecked(it)));
-        gaps.into_iter().for_each(|gap| *state.unchecked.entry(gap).or_default() += 1);
         for (name, result) in &results.checkers {
             *state.judged_by.entry(name.clone()).or_default() += u64::from(judge::is_judged(result));
         }
@@ -158,6 +159,20 @@ impl Search<'_> {
         for kind in proposal.faults.iter().map(|fault| fault.kind) {
             self.untried.retain(|other| *other != kind);
             self.untried.extend(state.coverage.needs_try(kind).then_some(kind));
+        }
+    }
+
+    /// Counts what a trial has skipped or excused.
+    fn count_gaps(&mut self, evidence: &Evidence, outcome: &Outcome) {
+        let mut topics = BTreeSet::from_iter(evidence.gaps.iter().filter_map(|gap| match &gap.kind {
+            GapKind::Skipped { topic } => Some(topic.as_str()),
+            _ => None,
+        }));
+        if outcome.exit == Exit::Interrupted && outcome.results.is_none() && !self.is_ended() {
+            topics.insert("a simulation had to be killed, so what its programs had reported was not read");
+        }
+        for topic in topics {
+            *self.state.unchecked.entry(topic.to_owned()).or_default() += 1;
         }
     }
 
@@ -192,29 +207,15 @@ impl Search<'_> {
     }
 }
 
-/// Returns whether a trial with a crash at this time has missed a limit. The rule of availability demands nothing of a crashed
-/// node, so each long gap in the service after the crash counts, too.
-fn has_missed_limit(results: &Results, crash: u64, fail_over: Duration) -> bool {
-    let mut gaps = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start.max(crash)));
-    results.obstacles.not_recovered.is_some()
-        || Symptom::all(results).iter().any(|(symptom, _)| !symptom.is_safety())
-        || results.checkers.contains_key(AvailabilityRule.name()) && gaps.any(|ns| Duration::from_nanos(ns) > fail_over)
+pub(super) fn evidence_of(outcome: &Outcome, run: &Path) -> Evidence {
+    outcome.results.as_ref().map(|results| Evidence::read(&RunDir::new(run), results)).unwrap_or_default()
 }
 
-/// Returns the parts of a verdict line that name a skipped check, an excuse or a command that hung. They lack the numbers and
-/// the causes, which vary.
-fn unchecked(reason: &str) -> BTreeSet<String> {
-    let parts = reason.split("; ").map(|part| part.trim_start_matches("but "));
-    let heads = parts.filter_map(|part| match part.split_inclusive(" was not checked").next() {
-        Some(head) if head.ends_with(" was not checked") => Some(head),
-        _ if part.contains(" did not run, because") || part.contains(": it did not end") => Some(part),
-        _ if part.contains(", which is allowed") => part.split(" (").next(),
-        _ => part.split(", because").next()?.split(", which").next().filter(|head| head.contains(" did not check ")),
-    });
-    let is_count = |word: &str| word.parse::<u64>().is_ok();
-    heads
-        .map(|head| Vec::from_iter(head.split(' ').map(|word| if is_count(word) { "some" } else { word })).join(" "))
-        .collect()
+/// Returns whether a trial has a long gap in its service after a crash at this time. The rule of availability demands
+/// nothing of a crashed node, so it does not report that.
+fn has_outage(results: &Results, crash: u64, fail_over: Duration) -> bool {
+    let mut gaps = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start.max(crash)));
+    results.checkers.contains_key(AvailabilityRule.name()) && gaps.any(|ns| Duration::from_nanos(ns) > fail_over)
 }
 
 #[cfg(test)]
@@ -226,21 +227,9 @@ mod tests {
     fn only_the_part_of_a_gap_after_a_crash_is_put_down_to_it() {
         let mut results = Results::default();
         results.availability.gaps.push(Gap { start: 10, end: 50, majority: 0 });
-        let has_missed = |results: &Results, crash| has_missed_limit(results, crash, Duration::from_nanos(20));
+        let has_missed = |results: &Results, crash| has_outage(results, crash, Duration::from_nanos(20));
         assert!(!has_missed(&results, 5), "no service is demanded");
         results.checkers.insert(AvailabilityRule.name().to_owned(), Default::default());
         assert_eq!([5, 25, 35, 60].map(|crash| has_missed(&results, crash)), [true, true, false, false]);
-    }
-
-    #[test]
-    fn skipped_checks_are_named_alike_in_all_trials() {
-        let line = "no violation; but catching up was not checked for n2: no status came; no leader was hit; \
-                    raft-messages did not check 7 quorums, because the members changed";
-        assert_eq!(
-            unchecked(line),
-            ["catching up was not checked", "raft-messages did not check some quorums"].map(str::to_owned).into()
-        );
-        let excuse = "a node ended by itself while it joined, which is allowed";
-        assert_eq!(unchecked(&format!("{excuse} (2×)")), [excuse.to_owned()].into());
     }
 }

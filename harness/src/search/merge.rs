@@ -60,8 +60,10 @@ fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Resu
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;
         }
     }
-    for (position, warning) in part.printed.iter().enumerate() {
-        whole.note_printed(warning, &printed_folder(folder, position).join(saved::RUN), merged)?;
+    for position in 0..part.printed.len() {
+        if let Some(report) = part.printed_at(position, folder) {
+            whole.note_printed(&report, &printed_folder(folder, position).join(saved::RUN), merged)?;
+        }
     }
     let of_findings = Vec::from_iter(part.findings.iter().map(|finding| finding.folder(folder, 0)));
     let of_doubts = Vec::from_iter(part.doubts.iter().map(|doubt| doubt.folder(folder)));

@@ -9,13 +9,14 @@ mod accepted;
 mod account;
 mod branches;
 mod certainty;
+#[allow(clippy::disallowed_methods)]
+mod comparison;
 mod controls;
 mod coverage;
 mod earlier;
 mod episodes;
 mod finding;
 mod findings;
-mod identity;
 mod judge;
 mod learning;
 mod load;
@@ -26,7 +27,6 @@ mod observed;
 mod outages;
 mod planner;
 mod printed;
-mod reduction;
 mod reveal;
 #[allow(clippy::disallowed_methods)]
 mod run;
@@ -44,13 +44,19 @@ mod variants;
 #[allow(clippy::disallowed_methods)]
 mod worlds;
 
-pub use crate::nemesis::Purpose;
+pub use crate::{
+    nemesis::Purpose,
+    shrink::{
+        cut::episode_at,
+        reduction::{Attempt, Reduction},
+    },
+    verdict::Identity,
+};
 pub use accepted::Accepted;
 pub use account::{Account, Group, Undecided};
 pub use coverage::{Coverage, Tally};
 pub use finding::{Case, Finding};
 pub use findings::MESSAGES_MAX;
-pub use identity::Identity;
 pub use learning::Measurements;
 pub use load::Load;
 pub use merge::{merge, read_parts};
@@ -58,7 +64,6 @@ pub use moments::{Moments, Seen};
 pub use observed::Observed;
 pub use planner::{Planner, Settings};
 pub use printed::{PRINTED_MAX, printed_folder};
-pub use reduction::{Attempt, Reduction, episode_at};
 pub use run::{Listener, Search};
 pub use signature::{Signature, Suspect, cause};
 pub use space::Space;

@@ -1,13 +1,11 @@
 //! The violations and the missed limits of a trial, each as the data by which a search compares it with others.
 
-use super::{
-    Identity,
-    signature::{PROCESSES, Signature, kind, nemeses_until},
-};
+use super::signature::{Signature, nemeses_until};
 use crate::{
-    checker::{AvailabilityRule, Checker as _, Results, Verdict, Violation, Witness},
+    checker::{AvailabilityRule, Checker as _, Results},
     pattern,
-    shrink::{RECOVERY, Symptom},
+    shrink::Symptom,
+    verdict::{Accusation, Evidence, Identity, PROCESSES, kind_in_words},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -31,39 +29,33 @@ pub struct Observed {
 }
 
 impl Observed {
+    /// Returns the symptoms of a run that was stored without its evidence.
+    pub fn all(results: &Results, variant: Option<&str>) -> Vec<Observed> {
+        Observed::of(&Evidence::of_earlier(results), results, variant)
+    }
+
+    fn new(accusation: &Accusation, results: &Results, variant: Option<&str>) -> Observed {
+        let Accusation { checker, summary, origin, .. } = accusation;
+        let time = accusation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
+        let mut violations = results.checkers.get(checker).into_iter().flat_map(|result| &result.violations);
+        let violation = violations.find(|it| it.summary == *summary && it.time == accusation.time);
+        Observed {
+            identity: origin.identity.clone(),
+            signature: Signature { kind: origin.identity.to_string(), nemeses: nemeses_until(results, time) },
+            earlier_kind: kind_in_words(&accusation.symptom(), summary, violation.map_or(&[], |it| &it.explanation)),
+            symptom: accusation.symptom(),
+            variant: variant.map(str::to_owned),
+            summary: summary.clone(),
+            time,
+        }
+    }
+
     /// Returns each different symptom of a run, with its earliest violation. Consequences are left out: wrong answers
     /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself.
-    pub fn all(results: &Results, variant: Option<&str>) -> Vec<Observed> {
-        let invalid = results.checkers.iter().filter(|(_, result)| result.verdict == Verdict::Invalid);
-        // A failed check of the record is a failure of the harness.
-        let invalid = invalid.filter(|(name, _)| *name != "record");
-        let mut violations = Vec::new();
-        for (checker, result) in invalid {
-            violations.extend(result.violations.iter().map(|violation| (checker.as_str(), violation.clone())));
-            violations
-                .extend(result.violations.is_empty().then(|| (checker.as_str(), plain(checker, &result.summary))));
-        }
-        // The results of earlier versions have only the exit code for that.
-        let is_only_reason =
-            violations.is_empty() && Symptom::all(results).iter().any(|(it, _)| it.checker == RECOVERY);
-        let not_recovered = results.obstacles.not_recovered.as_ref().or(is_only_reason.then_some(&results.reason));
-        violations.extend(not_recovered.map(|reason| (RECOVERY, plain("Recovery", reason))));
-        violations.sort_by_key(|(_, violation)| violation.place());
-
+    pub(super) fn of(evidence: &Evidence, results: &Results, variant: Option<&str>) -> Vec<Observed> {
         let mut all = Vec::<Observed>::new();
-        for (checker, violation) in violations {
-            let symptom = Symptom { checker: checker.to_owned(), property: violation.property.clone() };
-            let identity = Identity::of(checker, &violation);
-            let time = violation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
-            let observed = Observed {
-                signature: Signature { kind: identity.to_string(), nemeses: nemeses_until(results, time) },
-                earlier_kind: kind(&symptom, &violation.summary, &violation.explanation),
-                variant: variant.map(str::to_owned),
-                summary: violation.summary,
-                time,
-                identity,
-                symptom,
-            };
+        for accusation in evidence.standing() {
+            let observed = Observed::new(accusation, results, variant);
             if !all.iter().any(|known| known.is_like(&observed)) {
                 all.push(observed);
             }
@@ -106,9 +98,4 @@ impl Observed {
         [&self.earlier_kind, &self.signature.kind].iter().any(|words| pattern::matches(kind, words))
             && earlier(nemeses).explains(&earlier(&self.signature.nemeses))
     }
-}
-
-fn plain(property: &str, summary: &str) -> Violation {
-    let (property, summary) = (property.to_owned(), summary.to_owned());
-    Violation { property, summary, explanation: Vec::new(), time: None, witness: Witness::None }
 }

@@ -23,6 +23,8 @@ use std::{fs, path::Path, time::Duration};
 
 /// The number of replays in which a missed limit has to come back, each with no other trial beside it.
 const ALONE: u32 = 2;
+/// After so many replays that proved nothing, a doubt stays without further ones.
+const VAIN_MAX: u32 = 3;
 /// The factor by which replays wait longer for the cluster to recover.
 const MORE_RECOVERY: u64 = 3;
 /// A real replay without faults may take one of so many parts of the rest of the budget.
@@ -43,6 +45,8 @@ pub(super) struct Replays {
     rounds: Vec<Round>,
     /// How often the last of them has missed the limit.
     shown: u32,
+    /// The number of replays that proved nothing.
+    vain: u32,
     is_running: bool,
     /// Whether they keep the seed of their simulation.
     is_exact: bool,
@@ -109,7 +113,7 @@ impl Search<'_> {
         let calm = (has_time && !whole.faults.is_empty()).then(|| Round { faults: Vec::new(), ..whole });
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         let is_exact = test.deterministic && !self.may_be_chance(doubt, &test);
-        self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, is_running: false, is_exact });
+        self.replays.insert(doubt.number, Replays { test, rounds, shown: 0, vain: 0, is_running: false, is_exact });
         Ok(())
     }
 
@@ -182,7 +186,14 @@ impl Search<'_> {
         let is_doubted = |limit: &Observed| doubt.limits.iter().any(|it| it.is_like(limit) && !self.is_known(it));
         let (again, others): (Vec<_>, Vec<_>) = limits.into_iter().partition(is_doubted);
         replays.is_running = false;
-        if again.is_empty() {
+        // A replay that proves nothing, for example because no fault took effect, does not speak for the system.
+        let is_vain = shown.obstacle.as_ref().is_some_and(|(kind, _)| *kind == Undecided::Nothing);
+        if again.is_empty() && is_vain && (replays.rounds.len() == 1 || replays.shown > 0) {
+            replays.vain += 1;
+            if replays.vain == VAIN_MAX {
+                return Ok(others);
+            }
+        } else if again.is_empty() {
             // A busy moment in the replay without faults says nothing about the faults.
             if replays.rounds.pop().is_some_and(|round| round.faults.is_empty()) {
                 replays.shown = 0;

@@ -2,18 +2,16 @@
 //! so does a search.
 
 use super::{saved, state::State};
-use crate::exit::Failure;
+use crate::{
+    checker::Results,
+    exit::Failure,
+    store::{RunDir, read_json},
+    verdict::{Evidence, Printed},
+};
 use std::path::{Path, PathBuf};
 
 /// The number of different reports that keep a run.
 pub const PRINTED_MAX: usize = 10;
-
-/// Returns the quoted part of a run's warning about such a report, without its numbers.
-fn quoted(warning: &str) -> Option<String> {
-    let (quoted, _place) = warning.split_once(" printed `")?.1.rsplit_once('`')?;
-    let words = quoted.split_whitespace().filter(|word| !word.contains(|letter: char| letter.is_ascii_digit()));
-    Some(words.collect())
-}
 
 /// Returns the folder of the report at this position.
 pub fn printed_folder(search: &Path, position: usize) -> PathBuf {
@@ -21,13 +19,19 @@ pub fn printed_folder(search: &Path, position: usize) -> PathBuf {
 }
 
 impl State {
-    /// Keeps the run of a warning if it is about a new report.
-    pub(super) fn note_printed(&mut self, warning: &str, run: &Path, search: &Path) -> Result<(), Failure> {
-        let report = quoted(warning);
-        let is_new = report.is_some() && self.printed.iter().all(|known| quoted(known) != report);
-        if is_new && self.printed.len() < PRINTED_MAX {
+    /// Returns the report at this position, as its run has it.
+    pub(super) fn printed_at(&self, position: usize, search: &Path) -> Option<Printed> {
+        let run = RunDir::new(printed_folder(search, position).join(saved::RUN));
+        let evidence = Evidence::read(&run, &read_json::<Results>(&run.results()).ok()?);
+        evidence.printed.into_iter().find(|it| it.sentence == self.printed[position])
+    }
+
+    /// Keeps the run of a report if that is new.
+    pub(super) fn note_printed(&mut self, report: &Printed, run: &Path, search: &Path) -> Result<(), Failure> {
+        let mut known = (0..self.printed.len()).filter_map(|position| self.printed_at(position, search));
+        if self.printed.len() < PRINTED_MAX && !known.any(|known| known.identity.covers(&report.identity)) {
             saved::keep_run(run, &printed_folder(search, self.printed.len()))?;
-            self.printed.push(warning.to_owned());
+            self.printed.push(report.sentence.clone());
         }
         Ok(())
     }

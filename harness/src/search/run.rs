@@ -4,6 +4,7 @@ use super::{
     Accepted, State, Variants,
     branches::Branches,
     certainty::Halving,
+    comparison::Comparison,
     controls::Control,
     findings::Shrinking,
     learning::Measured,
@@ -50,6 +51,7 @@ pub struct Search<'a> {
     pub(super) variants: &'a Variants,
     /// The deterministic form of the variants, if the search may choose it.
     pub(super) simulated: Option<&'a Variants>,
+    pub(super) comparison: Option<Comparison>,
     pub(super) accepted: Accepted,
     pub state: State,
     pub folder: PathBuf,
@@ -113,6 +115,7 @@ impl<'a> Search<'a> {
             jobs,
             variants,
             simulated: None,
+            comparison: None,
             accepted,
             earlier_s: state.spent_s,
             state,

@@ -175,7 +175,7 @@ impl State {
         // Until a finding is shrunk, any of its nemeses may be the cause.
         let is_open = |it: &Finding| {
             let has_common = !it.first().signature.nemeses.is_disjoint(&observed.signature.nemeses);
-            !it.is_shrunk && !it.is_accepted && it.first().identity == observed.identity && has_common
+            !it.is_shrunk && !it.is_accepted && it.first().identity.is_shown_by(&observed.identity) && has_common
         };
         let findings = &mut self.findings;
         let explains = |it: &Finding| it.first().explains(&observed);

@@ -36,8 +36,8 @@ const MEASURING_GROWTH: u64 = 4;
 const PARTS_MIN: u32 = 4;
 /// The share of the deterministic trials that are branches, once each kind of faults has had its first try.
 const BRANCHES: f64 = 0.5;
-/// A simulation that outlasts the budget by this time is abandoned.
-const OVERTIME: Duration = Duration::from_secs(30);
+/// A simulation that outlasts the budget by this time is interrupted.
+const OVERTIME: Duration = Duration::from_secs(15);
 
 /// The purpose of a trial.
 pub(super) enum Task {
@@ -276,14 +276,13 @@ impl Strategy for Search<'_> {
             _ if task.is_refining() => took.div_f64(self.jobs().max(1.0)),
             _ => Duration::ZERO,
         };
-        let excused = self.excused(proposal, outcome);
-        let outcome = excused.as_ref().unwrap_or(outcome);
+        let outcome = &self.excused(proposal, outcome)?;
         // The end of a trial deletes its history.
         self.measured = self.state.profile.is_none().then(|| Measured::of(outcome, took));
         let end = self.end_trial(task, proposal, outcome)?;
         if self.measured.is_some() && !self.is_ended() {
             // Most likely, the system's file has a mistake, and each further trial would end like this one.
-            if outcome.operations == 0 && !self.has_served {
+            if outcome.operations == 0 && !self.has_served && !self.must_leave_simulator() {
                 self.failure = Some(self.first_failure(outcome, &end));
             }
             self.has_served |= outcome.operations > 0;

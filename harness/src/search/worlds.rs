@@ -1,12 +1,13 @@
 //! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
 //! real ones have threads that run at the same time, and the real TCP.
 
-use super::{Search, Variants, learning::Measured, trials::Task, variants::whole_seconds};
+use super::{Search, Variants, comparison::Comparison, learning::Measured, trials::Task, variants::whole_seconds};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
     simulation::Record,
     store::RunDir,
+    verdict::TroubleKind,
 };
 use std::time::{Duration, Instant};
 
@@ -36,7 +37,7 @@ impl Strategy for Probe {
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
-        if outcome.exit == Exit::Violation && outcome.operations > 0 {
+        if outcome.exit == Exit::Violation {
             self.violated = Some((proposal.clone(), outcome.clone()));
         }
         self.ended.push((outcome.clone(), self.start.elapsed()));
@@ -53,9 +54,9 @@ impl Probe {
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
         for (outcome, _) in &self.ended {
-            if outcome.exit == Exit::Interrupted {
+            if outcome.exit == Exit::Interrupted || outcome.results.iter().any(|it| it.obstacles.interrupted) {
                 return Some(format!("a short simulation took more than {}", whole_seconds(self.limit)));
-            } else if outcome.operations == 0 {
+            } else if outcome.operations == 0 || outcome.exit == Exit::Trouble {
                 // Only a real trial can show whether the simulator is the cause.
                 return Some(format!("a short simulation ended like this: {}", outcome.reason));
             }
@@ -83,6 +84,8 @@ impl<'a> Search<'a> {
             self.say(if self.is_simulating() { "the trials are deterministic" } else { "the trials are real" });
             return self.explore(series);
         };
+        let beside = series.beside().map_err(Failure::machine)?;
+        self.comparison = Some(Comparison::new(beside, given.first().usual.network));
         self.state.real_because = self.probe(simulated, series)?;
         if self.state.real_because.is_none() {
             let real = if budget >= BOTH_MIN { budget / PARTS } else { Duration::ZERO };
@@ -112,9 +115,13 @@ impl<'a> Search<'a> {
         let mut probe = Probe { waiting, limit, start: Instant::now(), ended: Vec::new(), violated: None };
         series.jobs = Some(self.jobs.unwrap_or(2));
         series.run(&mut probe)?;
-        let obstacle = probe.obstacle();
+        let obstacle = match probe.obstacle() {
+            None => self.compare_first(&trial.test)?,
+            obstacle => obstacle,
+        };
         // No later trial would repeat it.
         if let Some((trial, outcome)) = probe.violated.filter(|_| obstacle.is_some()) {
+            let outcome = self.excused(&trial, &outcome)?;
             self.state.trials += 1;
             self.state.deterministic_trials += 1;
             self.end_trial(Task::Measure { is_bearable: true }, &trial, &outcome)?;
@@ -135,13 +142,27 @@ impl<'a> Search<'a> {
     }
 
     /// Notes a deterministic trial that the simulator could not serve, or cannot repeat. The user has not asked for a
-    /// simulation, so its failure only proves nothing.
-    pub(super) fn excused(&mut self, proposal: &Proposal, outcome: &Outcome) -> Option<Outcome> {
-        self.simulated.filter(|_| proposal.test.deterministic && !self.is_ended())?;
-        let failure = (outcome.exit == Exit::Trouble && outcome.results.is_none()).then(|| outcome.reason.clone());
-        let excused = failure.as_ref().map(|_| Outcome { exit: Exit::Nothing, ..outcome.clone() });
-        let inexact = || Some(format!("a simulation was not exact: {}", record(outcome)?.fingerprint?.inexact?));
-        self.state.real_because = self.state.real_because.take().or(failure).or_else(inexact);
-        excused
+    /// simulation, so its failure only proves nothing. Returns the outcome as it counts.
+    pub(super) fn excused(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<Outcome, Failure> {
+        if self.simulated.is_none() || !proposal.test.deterministic {
+            return Ok(outcome.clone());
+        }
+        let (mut outcome, evidence) = self.compared(proposal, outcome)?;
+        let is_interrupted = outcome.exit == Exit::Interrupted || evidence.is_interrupted;
+        let failure = match evidence.troubles.iter().find(|it| it.kind == TroubleKind::Simulator) {
+            None if outcome.exit == Exit::Trouble && outcome.results.is_none() => Some(outcome.reason.clone()),
+            trouble => trouble.map(|it| it.sentence.clone()),
+        };
+        let inexact = record(&outcome).and_then(|it| it.fingerprint?.inexact).filter(|_| !is_interrupted);
+        let inexact = inexact.map(|reason| format!("a simulation was not exact: {reason}"));
+        if failure.is_some() && outcome.exit == Exit::Violation {
+            outcome.results.iter_mut().for_each(|results| results.obstacles.trouble = None);
+        } else if failure.is_some() {
+            outcome = Outcome { exit: Exit::Nothing, results: None, ..outcome };
+        }
+        if !self.is_ended() {
+            self.state.real_because = self.state.real_because.take().or(failure).or(inexact);
+        }
+        Ok(outcome)
     }
 }

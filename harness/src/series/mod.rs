@@ -32,6 +32,9 @@ use tokio::{
     time::sleep_until,
 };
 
+/// The time in which a test that is interrupted at its deadline has to judge what it has recorded.
+const LAST_CHANCE: Duration = Duration::from_secs(60);
+
 /// The results of a test, or the exit code and the reason if it could not be run.
 pub type Ended = Result<(Results, RunDir), (Exit, String)>;
 
@@ -89,6 +92,12 @@ impl Series {
             start,
             runtime,
         })
+    }
+
+    /// Returns a silent series with the same host, for tests that a strategy needs before it can go on.
+    pub(crate) fn beside(&self) -> io::Result<Series> {
+        let series = Series::new(Arc::clone(&self.host), self.interrupt.clone(), Keep::All)?;
+        Ok(Series { is_verbose: false, ..series })
     }
 
     pub fn is_interrupted(&self) -> bool {
@@ -176,14 +185,22 @@ struct Signals {
 }
 
 impl Signals {
-    /// Interrupts the test if the user or the strategy asks for that. Returns when the series has ended.
-    async fn pass_on(mut self) {
+    /// Interrupts the test if the user or the strategy asks for that, or at its deadline. Returns when the series has ended.
+    async fn pass_on(mut self, deadline: Option<Instant>) {
         tokio::select! {
             Ok(_) = self.interrupt.wait_for(|is_set| *is_set) => {}
             _ = self.is_done.wait_for(|is_set| *is_set) => {}
+            () = until(deadline) => {}
         }
         self.stop.send_replace(true);
         while self.is_done.changed().await.is_ok() {}
+    }
+}
+
+async fn until(time: Option<Instant>) {
+    match time {
+        Some(time) => sleep_until(time.into()).await,
+        None => std::future::pending().await,
     }
 }
 
@@ -197,10 +214,10 @@ fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals, d
     runtime.map_err(|error| (Exit::Trouble, format!("the test gets no thread: {error}")))?.block_on(async {
         tokio::select! {
             ended = run => ended,
-            () = sleep_until(deadline.unwrap_or_else(Instant::now).into()), if deadline.is_some() => {
+            () = until(deadline.map(|deadline| deadline + LAST_CHANCE)) => {
                 Err((Exit::Interrupted, "it took too much real time".to_owned()))
             }
-            () = signals.pass_on() => Err((Exit::Interrupted, "the series has ended".to_owned())),
+            () = signals.pass_on(deadline) => Err((Exit::Interrupted, "the series has ended".to_owned())),
         }
     })
 }

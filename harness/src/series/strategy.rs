@@ -24,7 +24,8 @@ pub trait Strategy {
         false
     }
 
-    /// Returns the time at which a test is abandoned. It is then observed as interrupted, without results.
+    /// Returns the time at which a test is interrupted. If it does not end then, it is abandoned, and observed without
+    /// results.
     fn deadline(&self, _proposal: &Proposal) -> Option<Instant> {
         None
     }

@@ -2,7 +2,7 @@
 //!
 //! A part has whole nemeses, whole episodes or neighbouring faults. The parts that remove the most come first.
 
-use crate::nemesis::{PlannedFault, Wait, earliest};
+use crate::nemesis::{Family, PlannedFault, Round, Wait, earliest};
 use std::{collections::BTreeSet, iter::successors, time::Duration};
 
 /// With so few nemeses, a single one is likely to be enough.
@@ -112,6 +112,46 @@ pub fn retained(faults: &[PlannedFault], is_kept: impl Fn(usize) -> bool) -> Vec
 pub fn beginning_before(faults: &[PlannedFault], end: Duration) -> Vec<PlannedFault> {
     let starts = earliest(faults);
     retained(faults, |position| Duration::from_nanos(starts[position]) < end)
+}
+
+/// Returns whether a nemesis is another one, or can act as it.
+pub fn acts_as(nemesis: &str, other: &str) -> bool {
+    nemesis == other || Family::find(nemesis).is_some_and(|family| family.kinds[0].traits.may_act_as == Some(other))
+}
+
+/// Returns a round with only the episode in which this time lies.
+pub fn episode_at(round: &Round, time_ns: u64) -> Round {
+    let episodes = episodes(&round.faults);
+    let last = earliest(&round.faults).into_iter().rposition(|start| start <= time_ns);
+    keeping(round, |position| last.is_some_and(|last| episodes[last] == episodes[position]))
+}
+
+/// Returns a round of the same length without these nemeses, and without those that can act as their partition.
+pub fn without(round: &Round, nemeses: &BTreeSet<String>) -> Round {
+    let is_named = |name| nemeses.iter().any(|other| acts_as(name, other));
+    Round { length: round.length, ..keeping(round, |position| !is_named(cause_of(&round.faults[position]))) }
+}
+
+/// Returns a round with some of the faults, and without the time of the episodes that have none left.
+pub fn keeping(round: &Round, is_kept: impl Fn(usize) -> bool) -> Round {
+    let (episodes, starts) = (episodes(&round.faults), earliest(&round.faults));
+    // A fault that took the exact time of a strike would hit its event by chance, and only with this seed.
+    let start_of = |episode| {
+        let first = episodes.iter().position(|it| *it == episode);
+        first.map_or(round.length, |first| Duration::from_millis(starts[first] / 1_000_000).min(round.length))
+    };
+    let is_left = |episode| (0..episodes.len()).any(|position| episodes[position] == episode && is_kept(position));
+    let saved_before = |episode| -> Duration {
+        (0..episode).filter(|it| !is_left(*it)).map(|it| start_of(it + 1) - start_of(it)).sum()
+    };
+    let kept = (0..episodes.len()).filter(|position| is_kept(*position));
+    let moved = |(fault, position): (PlannedFault, usize)| {
+        fault.moved(|time| time.saturating_sub(saved_before(episodes[position])))
+    };
+    let faults = Vec::from_iter(retained(&round.faults, &is_kept).into_iter().zip(kept).map(moved));
+    let saved =
+        if faults.is_empty() { Duration::ZERO } else { saved_before(episodes.last().map_or(0, |last| last + 1)) };
+    Round { faults, length: round.length - saved }
 }
 
 #[cfg(test)]

@@ -22,6 +22,8 @@
 
 mod candidate;
 pub(crate) mod cut;
+mod reducer;
+pub(crate) mod reduction;
 mod run;
 mod scenario;
 mod search;

@@ -11,6 +11,7 @@ use crate::{
     store::{RunDir, read_json},
     system::Profile,
     test::Test,
+    verdict::{Accusation, Evidence},
 };
 use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 
@@ -27,6 +28,8 @@ pub struct Shrinking {
     pub budget: Duration,
     /// The number of trials that run at the same time, or `None` if the cost of a cluster has to be measured first.
     pub jobs: Option<usize>,
+    /// Only violations of the same bug count, also among the wanted symptoms.
+    bug: Accusation,
     starts: Vec<Scenario>,
     seen_ns: Option<u64>,
 }
@@ -46,7 +49,15 @@ impl Shrinking {
         (folder, results): (&Path, &Results),
         property: Option<&str>,
     ) -> Result<Shrinking, String> {
-        let (wanted, seen_ns) = symptoms(folder, results, property)?;
+        let evidence = Evidence::read(&RunDir::new(folder), results);
+        let shown = violations(&evidence, (folder, results), property)?;
+        let (bug, seen_ns) = (shown[0].clone(), shown.iter().filter_map(|it| it.time).min());
+        let mut wanted = Vec::new();
+        for symptom in shown.iter().map(|it| it.symptom()) {
+            if !wanted.contains(&symptom) {
+                wanted.push(symptom);
+            }
+        }
         // A trial of a search comes back for certain if nothing is changed, so that is tried before any part of it.
         let seen_ns = seen_ns.filter(|_| !test.is_cued());
         if profile.recovers_in_fail_over && !test.is_cued() && !wanted.iter().any(|symptom| symptom.checker == RECOVERY)
@@ -56,7 +67,7 @@ impl Shrinking {
         let each = if !test.deterministic && test.rate.is_some_and(|rate| rate <= CALM) { 2 } else { 1 };
         let jobs = (profile.is_light || test.deterministic).then(|| JOBS_MAX.min(each * parallel::threads()));
         let budget = Tempo::of(test.fail_over()).scaled(BUDGET);
-        Ok(Shrinking { starts: starts(&test, faults, seen_ns), test, wanted, budget, jobs, seen_ns })
+        Ok(Shrinking { starts: starts(&test, faults, seen_ns), test, wanted, bug, budget, jobs, seen_ns })
     }
 
     /// Returns the scenario of the recorded run.
@@ -71,13 +82,15 @@ impl Shrinking {
     /// If a trial cannot be run, or the folder cannot be changed.
     pub fn run(&mut self, folder: &Path, mut series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
         self.test.out = folder.join("trials");
-        let wanted = self.wanted.clone();
-        series.wanted = Box::new(move |symptom| wanted.contains(symptom));
-        (series.keep, series.jobs, series.budget, series.is_verbose) =
-            (Keep::FirstFinding, self.jobs, self.budget, false);
+        series.keep = Keep::All;
+        series.jobs = self.jobs;
+        series.budget = self.budget;
+        series.is_verbose = false;
         let mut trials = Trials {
             series,
             test: self.test.clone(),
+            bug: self.bug.clone(),
+            wanted: self.wanted.clone(),
             shown: Vec::new(),
             failures: BTreeMap::new(),
             tell_failure,
@@ -105,27 +118,26 @@ impl Shrinking {
     }
 }
 
-/// Returns the symptoms to look for, the most conclusive first, and the time at which the first of them was seen.
-/// Missed gates count only if there is no other violation.
-fn symptoms(folder: &Path, results: &Results, property: Option<&str>) -> Result<(Vec<Symptom>, Option<u64>), String> {
-    let mut all = Symptom::all(results);
+/// Returns the violations of the bug to shrink, at least one. It is the bug for which a search has kept the run, or else
+/// the one that the run's verdict names.
+fn violations<'a>(
+    evidence: &'a Evidence,
+    (folder, results): (&Path, &Results),
+    property: Option<&str>,
+) -> Result<Vec<&'a Accusation>, String> {
+    let mut all = evidence.standing();
+    if all.is_empty() {
+        return Err(format!("{} shows no violation that could be shrunk: {}", folder.display(), results.reason));
+    }
     if let Some(property) = property {
-        let shown = all.iter().map(|(symptom, _)| symptom.property.clone()).collect::<Vec<_>>();
-        all.retain(|(symptom, _)| symptom.property == property);
-        if all.is_empty() && !shown.is_empty() {
-            let known = nearest(property, shown.iter().map(String::as_str));
+        let known = nearest(property, all.iter().map(|it| it.property.as_str()));
+        all.retain(|it| it.property == property);
+        if all.is_empty() {
             return Err(format!("--property {property}: the run does not show that it is violated{known}"));
         }
     }
-    if all.iter().any(|(symptom, _)| symptom.is_safety()) {
-        all.retain(|(symptom, _)| symptom.is_safety());
-    }
-    if all.is_empty() {
-        let (folder, reason) = (folder.display(), &results.reason);
-        return Err(format!("{folder} shows no violation that could be shrunk: {reason}"));
-    }
-    let seen_ns = all.iter().filter_map(|(_, time)| *time).min();
-    Ok((all.into_iter().map(|(symptom, _)| symptom).collect(), seen_ns))
+    let bug = evidence.subject(&RunDir::new(folder)).filter(|subject| all.contains(subject)).unwrap_or(all[0]);
+    Ok([bug].into_iter().chain(all.into_iter().filter(|it| it.is_same_bug(bug))).collect())
 }
 
 /// Returns the scenarios from which the search may start, the best first. The first ones contain only the faults before

@@ -3,7 +3,8 @@
 use super::{
     Batch, Scenario, Step, Symptom, Tempo, Trial, TrialRunner,
     candidate::{Accepted, Candidate},
-    cut::{Cut, FEW_FAULTS, cuts},
+    cut::{Cut, FEW_FAULTS},
+    reducer::Reducer,
 };
 use crate::statistics::Rate;
 use std::{collections::BTreeSet, time::Duration};
@@ -260,31 +261,18 @@ impl<R: TrialRunner> Search<'_, R> {
         }
     }
 
-    /// Removes as many faults as possible. The parts of a rejected candidate are tried last.
+    /// Removes as many faults as possible.
     ///
     /// In the first pass, the idle time that a removed fault leaves behind is removed too. A fault may then seem
     /// necessary only because of the time that it takes. So in a second pass, all other faults keep their times.
     fn remove_faults(&mut self, keeps_times: bool) -> Result<(), R::Error> {
         let whole = self.current().clone();
-        let mut left = Vec::from_iter(0..whole.faults.len());
-        let mut rejected = Vec::<Vec<usize>>::new();
-        let is_within = |part: &[usize], other: &[usize]| part.iter().all(|place| other.contains(place));
-        while !self.is_over() {
-            let parts = cuts(&whole.keeping(|place| left.contains(&place)).faults).into_iter();
-            let mut parts = parts.map(|cut| Cut { kept: cut.kept.iter().map(|place| left[*place]).collect(), ..cut });
-            let is_open = |cut: &Cut| !rejected.iter().any(|other| is_within(&cut.kept, other));
-            let Some(Cut { change, kept }) = parts.find(is_open) else {
-                // A rejection may have been bad luck. Those of larger scenarios are no proof for this one.
-                if rejected.extract_if(.., |other| !is_within(other, &left)).count() == 0 {
-                    break;
-                }
-                continue;
-            };
-            let part = whole.keeping(|place| kept.contains(&place));
-            match self.attempt(&change, if keeps_times { part } else { self.tempo.tightened(&part) })? {
-                true => left = kept,
-                false => rejected.push(kept),
-            }
+        let mut reducer = Reducer::new(whole.faults.clone(), (0..whole.faults.len()).collect());
+        while let Some(Cut { change, kept }) = reducer.next().filter(|_| !self.is_over()) {
+            reducer.begin(&kept);
+            let part = Scenario { faults: reducer.faults(&kept), ..whole.clone() };
+            let is_accepted = self.attempt(&change, if keeps_times { part } else { self.tempo.tightened(&part) })?;
+            reducer.end(kept, is_accepted);
         }
         Ok(())
     }

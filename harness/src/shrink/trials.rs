@@ -5,7 +5,9 @@ use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series},
     statistics::Rate,
+    store::RunDir,
     test::Test,
+    verdict::{Accusation, Evidence},
 };
 use std::{collections::BTreeMap, fs, path::PathBuf, time::Instant};
 
@@ -14,6 +16,8 @@ pub struct Trials {
     pub series: Series,
     /// The settings that all trials share.
     pub test: Test,
+    pub bug: Accusation,
+    pub wanted: Vec<Symptom>,
     /// For each scenario that may be the result, the last run that showed a symptom.
     pub shown: Vec<(Scenario, PathBuf)>,
     /// The trials that showed no wanted symptom, by their exit code: how many there were, and the reason of the last one.
@@ -21,6 +25,13 @@ pub struct Trials {
     pub tell_failure: fn(&str),
     /// The scenario of each deterministic trial so far.
     pub tried: Vec<Scenario>,
+}
+
+/// Returns the wanted symptoms with which a run shows the bug.
+fn shown(evidence: &Evidence, bug: &Accusation, wanted: &[Symptom]) -> Trial {
+    let of_bug = evidence.standing().into_iter().filter(|it| it.is_same_bug(bug) && wanted.contains(&it.symptom()));
+    // The earliest violation of a symptom is inserted last.
+    Trial { shown: of_bug.rev().map(|it| (it.symptom(), it.time)).collect() }
 }
 
 impl Trials {
@@ -54,23 +65,34 @@ impl TrialRunner for Trials {
             }
             Proposal::new("trial", (test, scenario.faults.clone()))
         };
-        let outcomes =
-            self.series.run_all((0..count).map(propose).collect(), &mut |outcome| match outcome.judged() {
+        let proposals = (0..count).map(propose).collect();
+        let mut ended = Vec::new();
+        self.series.run_all(proposals, &mut |outcome| {
+            ended.push(outcome.clone());
+            Ok::<_, Failure>(())
+        })?;
+        let proposed = ended.len();
+        for outcome in ended {
+            let results = match outcome.judged() {
                 // The clusters may have kept each other from starting.
-                Err(failure) if count > 1 && failure.exit == Exit::Trouble => Ok(()),
-                results => {
-                    results.map(|results| trials.push(Trial { shown: Symptom::all(results).into_iter().collect() }))
+                Err(failure) if count > 1 && failure.exit == Exit::Trouble => {
+                    self.note_failure(outcome);
+                    continue;
                 }
-            })?;
-        let have_all_started = trials.len() == outcomes.len();
-        for outcome in outcomes {
-            if let Some(run) = outcome.folder {
-                self.forget(scenario);
-                self.shown.push((scenario.clone(), run));
-            } else if outcome.symptom.is_none() {
+                results => results?,
+            };
+            let run = RunDir::new(outcome.folder.clone().unwrap_or_default());
+            let trial = shown(&Evidence::read(&run, results), &self.bug, &self.wanted);
+            if trial.shown.is_empty() {
+                let _removed_in_the_end = fs::remove_dir_all(run.path());
                 self.note_failure(outcome);
+            } else {
+                self.forget(scenario);
+                self.shown.push((scenario.clone(), run.path().to_owned()));
             }
+            trials.push(trial);
         }
+        let have_all_started = trials.len() == proposed;
         if self.series.is_interrupted() {
             trials.clear();
         } else if !have_all_started {

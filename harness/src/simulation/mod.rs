@@ -14,7 +14,7 @@ mod stopped;
 mod supervisor;
 
 pub use inside::inside;
-pub use outside::{Simulated, run};
+pub use outside::{Simulated, run, run_with_rules};
 pub use record::Record;
 pub use simulator::START_NS;
 pub use stopped::StoppedNode;

@@ -9,12 +9,15 @@ use crate::{
     program,
     runner::{self, Observer, RunEvent},
     store::{RunDir, read_json, save_json},
+    system::LogRules,
     test::Test,
+    verdict::{Evidence, Harm, Trouble, TroubleKind},
 };
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
 };
+use serde::de::DeserializeOwned;
 use std::{
     fs, io,
     path::PathBuf,
@@ -39,6 +42,20 @@ pub async fn run(
     observers: &[Arc<dyn Observer>],
     interrupt: watch::Receiver<bool>,
 ) -> Result<(Results, RunDir), Failure> {
+    run_with_rules(test, &LogRules::default(), faults, observers, interrupt).await
+}
+
+/// As [`run`]. If the simulator fails, the output of the nodes is still judged by these rules.
+///
+/// # Errors
+/// As for [`run`].
+pub async fn run_with_rules(
+    test: Test,
+    rules: &LogRules,
+    faults: &[PlannedFault],
+    observers: &[Arc<dyn Observer>],
+    interrupt: watch::Receiver<bool>,
+) -> Result<(Results, RunDir), Failure> {
     let mut simulated = Simulated::start(test, faults, None)?;
     let followed = simulated.follow(observers, interrupt).await;
     let run = simulated.run.clone();
@@ -46,18 +63,10 @@ pub async fn run(
         observed.time_limit_ms = observed.time_limit_ms.max(simulated.test.time_limit_ms);
         save_json(&run.test(), &observed.placed_as(&simulated.test)).map_err(|error| unsaved(&run, &error))?;
     }
-    if let Err(Failure { exit, text }) = followed {
-        let text = simulated.warnings(exit).fold(text, |text, warning| format!("{text}\n({warning})"));
-        // A verdict from a simulation that has failed must not be read as that of the run.
-        let _missing =
-            if simulated.inside.is_some() { fs::remove_file(run.results()) } else { fs::remove_dir_all(run.path()) };
-        return Err(Failure { exit, text: simulated.with_real_paths(&text, str::to_owned) });
+    if let Err(failure) = followed {
+        simulated.salvage(failure, rules)?;
     }
     let results = simulated.results().map_err(|error| unsaved(&run, &error))?;
-    if let Some(error) = lack::error(&simulated.fingerprint(), &results) {
-        let _missing = fs::remove_file(run.results());
-        return Err(Failure::trouble(error));
-    }
     let finished = RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_owned() };
     observers.iter().for_each(|observer| observer.observe(&finished));
     Ok((results, run))
@@ -166,16 +175,48 @@ impl Simulated {
         missing.into_iter().chain(run.inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")))
     }
 
-    /// Adds what the runner could not know to its results.
-    fn results(&self) -> io::Result<Results> {
+    /// Gives a simulation that has failed results, if its programs have reported a violation before.
+    fn salvage(&self, Failure { exit, text }: Failure, rules: &LogRules) -> Result<(), Failure> {
+        let text = self.with_real_paths(&text, str::to_owned);
+        if self.inside.is_none() {
+            let _missing = fs::remove_dir_all(self.run.path());
+        } else if exit == Exit::Trouble {
+            // The runner may have judged the run before the simulator failed.
+            let judged = read_json::<Evidence>(&self.run.evidence()).ok();
+            let is_judged = judged.is_some();
+            let mut evidence = judged.unwrap_or_default();
+            evidence.troubles.push(Trouble::new(TroubleKind::Simulator, Harm::Nothing, &text));
+            if is_judged {
+                return save_json(&self.run.evidence(), &evidence).map_err(|error| unsaved(&self.run, &error));
+            }
+            // The output of a node that cannot start tells of a mistake in the set-up.
+            let rules = if self.run.history().exists() { rules } else { &LogRules::default() };
+            if runner::salvage(&self.test, &self.run, rules, evidence).is_ok_and(|results| results.is_some()) {
+                return Ok(());
+            }
+        }
+        let _missing = fs::remove_file(self.run.results());
+        let text = self.warnings(exit).fold(text, |text, warning| format!("{text}\n({warning})"));
+        Err(Failure { exit, text })
+    }
+
+    /// Reads a file of the run, with the real path of its folder.
+    fn read<T: DeserializeOwned>(&self, path: PathBuf) -> io::Result<T> {
         let as_json = |text: &str| {
             let quoted = serde_json::Value::from(text).to_string();
             quoted[1..quoted.len() - 1].to_owned()
         };
-        let text = self.with_real_paths(&fs::read_to_string(self.run.results())?, as_json);
-        let mut results = Results { reproduce: self.test.reproduce.clone(), ..serde_json::from_str(&text)? };
+        Ok(serde_json::from_str(&self.with_real_paths(&fs::read_to_string(path)?, as_json))?)
+    }
+
+    /// Adds what the runner could not know to its evidence, and judges the run again.
+    fn results(&self) -> io::Result<Results> {
+        let mut results = Results { reproduce: self.test.reproduce.clone(), ..self.read(self.run.results())? };
+        let mut evidence: Evidence = self.read(self.run.evidence())?;
+        lack::add(&self.fingerprint(), &mut evidence);
+        evidence.conclude(&mut results);
         results.warnings.extend(self.warnings(Exit::of(&results)));
-        results.warnings.extend(lack::warning(&self.fingerprint(), &results));
+        save_json(&self.run.evidence(), &evidence)?;
         save_json(&self.run.results(), &results).map(|()| results)
     }
 }

@@ -168,6 +168,11 @@ pub trait World: Send + Sync {
     /// Returns the unexpected exits of all nodes, by node, and for each node in the order in which they were noticed.
     fn unexpected_exits(&self) -> Vec<UnexpectedExit>;
 
+    /// Returns the process ID of each unexpected exit, by the time at which it was noticed.
+    fn ended_processes(&self) -> std::collections::BTreeMap<Instant, u32> {
+        Default::default()
+    }
+
     /// Returns the error that reports the end of a node's main process.
     fn ended(&self, node: &str) -> WorldError;
 

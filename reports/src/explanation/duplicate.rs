@@ -8,7 +8,7 @@ use super::{
 };
 use crate::text::{at, listed, plain};
 use harness::{
-    checker::{Violation, WitnessOperation},
+    checker::{Violation, WitnessOperation, objects::WrongAnswer},
     history::{Operation, Outcome},
 };
 use std::{cmp::Reverse, collections::BTreeSet};
@@ -19,10 +19,12 @@ pub fn explain<'a>(
     records: &Records<'a>,
     violation: &Violation,
     last: &'a WitnessOperation,
+    lacks_something: impl FnOnce() -> bool,
 ) -> Option<(Blame<'a>, (u64, u64))> {
     let summary = &violation.summary;
     // The read may also lack an element, and the violation be about that one.
-    if !summary.contains(" twice") && (is_final(violation) || summary.contains(" without ")) {
+    let class = WrongAnswer::marked_in(violation);
+    if is_final(violation) || matches!(class, Some(WrongAnswer::Lost | WrongAnswer::Stale | WrongAnswer::Missed)) {
         return None;
     }
     let twice = seen(records.operation(last)?).into_iter().flat_map(|(key, all)| {
@@ -34,9 +36,12 @@ pub fn explain<'a>(
             .map(move |element| (key, element))
     });
     let (key, element) = twice.min_by_key(|(key, element)| {
-        let is_said = summary.contains(&format!(" {} twice", plain(element)));
-        Reverse((is_about(violation, key), is_said, names(summary, element), names(&last.text, element)))
+        let mention = summary.split(|letter: char| !letter.is_alphanumeric()).position(|word| word == plain(element));
+        Reverse((is_about(violation, key), mention.map(Reverse), names(&last.text, element)))
     })?;
+    if class.is_none() && !names(summary, element) && lacks_something() {
+        return None;
+    }
     let [add] = writers(records.operations, key, element)[..] else { return None };
     let counted = records.operations.iter().filter_map(|read| Some((read, times(seen_at(read, key)?, element))));
     let counted: Vec<(&Operation, usize)> = counted.collect();

@@ -44,8 +44,9 @@ use harness::{
         checker::{Violation, Witness},
         exit::Exit,
         history::Operation,
-        store::{Certainty, RunDir, Subject, read_json},
+        store::{Certainty, RunDir, read_json},
         test::Test,
+        verdict::Evidence,
     },
 };
 use moment::Moment;
@@ -141,8 +142,10 @@ impl Explanation {
         let outage =
             results.availability.gaps.iter().find(|gap| (Some(gap.start)..Some(gap.end)).contains(&violation.time));
         let outage = outage.filter(|_| violation.property == AVAILABILITY).map(|gap| (gap.start, gap.end));
+        let evidence = Evidence::read(&run.dir, results);
+        let node = evidence.find(checker, violation).and_then(|it| it.origin.node.as_deref());
         let explained = with_records(run, &moments(violation), |records| {
-            ExplainedViolation::new(records, checker, violation, outage)
+            ExplainedViolation::at_node(records, checker, violation, node, outage)
         });
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
@@ -155,9 +158,9 @@ impl Explanation {
 fn chosen<'a>(run: &'a Run, question: &Question) -> Result<Option<(&'a str, &'a Violation)>, String> {
     let violations = run.violations();
     let Question::Key(wanted) = question else {
-        let subject = read_json::<Subject>(&run.dir.subject()).ok();
-        let kept = subject
-            .and_then(|it| violations.iter().find(|(name, one)| *name == it.checker && one.summary == it.summary));
+        let evidence = run.results.as_ref().map(|results| Evidence::read(&run.dir, results)).unwrap_or_default();
+        let subject = evidence.subject(&run.dir);
+        let kept = subject.and_then(|_| violations.iter().find(|(checker, it)| evidence.find(checker, it) == subject));
         return Ok(kept.or(violations.first()).copied());
     };
     let keys = |violation: &'a Violation| match &violation.witness {

@@ -15,6 +15,7 @@ use harness::{
     history::{Effect, Fault, Operation, Outcome, Processes},
     runner::PROCESS_LIVENESS,
     test::Commands,
+    verdict::Origin,
 };
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -73,6 +74,17 @@ pub struct Cause {
 impl ExplainedViolation {
     /// Explains a violation. If it is an outage, `outage` is its period.
     pub fn new(records: &Records, checker: &str, violation: &Violation, outage: Option<(u64, u64)>) -> Self {
+        Self::at_node(records, checker, violation, Origin::of_earlier(checker, violation).node.as_deref(), outage)
+    }
+
+    /// `origin` is the node on which the violation arose, if it is known.
+    pub(super) fn at_node(
+        records: &Records,
+        checker: &str,
+        violation: &Violation,
+        origin: Option<&str>,
+        outage: Option<(u64, u64)>,
+    ) -> Self {
         let outage = outage.map(|period| Outage::new(records, period));
         let mut between = None;
         let (key, blame) = match &violation.witness {
@@ -86,9 +98,9 @@ impl ExplainedViolation {
             // A program may notice harm long after the fault that did it, so each earlier one is a suspect.
             Witness::None if [assertions::NAME, Commands::NAME].contains(&checker) => {
                 between = violation.time.map(|time| (0, time));
-                (None, of_summary(records, violation).map(|blame| Blame { sign: None, ..blame }))
+                (None, of_origin(records, violation, origin).map(|blame| Blame { sign: None, ..blame }))
             }
-            Witness::None => (None, of_summary(records, violation)),
+            Witness::None => (None, of_origin(records, violation, origin)),
         };
         let (answer, sign) = blame.map_or((None, None), |Blame { answer, sign }| (Some(answer), sign));
         let sign = sign.or_else(|| outage.as_ref()?.sign(records));
@@ -162,7 +174,7 @@ fn of_operations<'a>(
         let sign = if blame.sign.is_some() { blame.sign } else { only() };
         Some((Blame { answer: blame.answer, sign }, period))
     };
-    (duplicate::explain(records, violation, last))
+    (duplicate::explain(records, violation, last, || lost().is_some()))
         .or_else(|| Some((sign::find_denied(records, last, context)?, period)))
         .or_else(lost)
         .or_else(other)
@@ -233,14 +245,11 @@ fn of_protocol<'a>(records: &Records<'a>, events: &'a [WitnessEvent], time: Opti
     })
 }
 
-/// Blames the node with whose name a summary begins, as in `n3 printed …` and `node n3 ended …`. Other names may be part
-/// of what it quotes.
-fn of_summary<'a>(records: &Records<'a>, violation: &'a Violation) -> Option<Blame<'a>> {
-    let subject = violation.summary.strip_prefix("node ").unwrap_or(&violation.summary);
-    let mut words = subject.split([' ', ':']);
+/// Blames the node that has ended, or whose program has reported the violation.
+fn of_origin<'a>(records: &Records<'a>, violation: &Violation, node: Option<&'a str>) -> Option<Blame<'a>> {
     let is_node =
-        |word: &&str| records.nodes.iter().chain(records.lives.iter().map(|it| &it.node)).any(|it| it == word);
-    let node = words.next().filter(is_node).filter(|_| words.next() != Some("and"))?;
+        |name: &&str| records.nodes.iter().chain(records.lives.iter().map(|it| &it.node)).any(|it| it == name);
+    let node = node.filter(is_node)?;
     let end = violation.time.unwrap_or(0);
     let has_ended = violation.property == PROCESS_LIVENESS;
     // The state that matters is the last one before the end.

@@ -31,7 +31,7 @@ pub struct Process {
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
-    /// The last file of the machine that it has missed, and its processor time by then.
+    /// The last file or call of the machine that it has missed, and its processor time by then.
     pub missed: Option<(String, i64)>,
 }
 
@@ -203,8 +203,9 @@ impl Kernel {
         self.leave_program(pid, true);
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code) && process.lineage.len() == 2;
-        if let Some((path, _)) = process.missed.filter(|(_, then)| has_failed && process.used - then < LAST_STEPS) {
-            self.recorder.so_far.missing_files.insert(path, true);
+        if let Some((name, _)) = process.missed.filter(|(_, then)| has_failed && process.used - then < LAST_STEPS) {
+            self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
+            self.recorder.so_far.failed_after.insert(pid as u32, name);
         }
         self.end_openings(false);
         process.descriptors.into_values().for_each(|file| self.release(file));

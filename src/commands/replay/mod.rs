@@ -15,12 +15,13 @@ use crate::{
 use harness::{
     checker::Results,
     nemesis::{PlannedFault, Targets},
-    series::{Keep, Proposal, Series},
+    series::{Keep, Outcome, Proposal, Series},
     shell::quote,
-    shrink::{RECOVERY, Symptom},
+    shrink::RECOVERY,
     simulation::Record,
     store::RunDir,
     test::Test,
+    verdict::{Accusation, Evidence},
 };
 use plan::recorded::Recorded;
 use reports::wrap::beside;
@@ -45,6 +46,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         is_same.then(|| Record::read(&RunDir::new(&recorded.folder))).transpose().map_err(Failure::bad_input)?;
     let mut series = Program { shows_tests: true }.series(Keep::All)?;
     let (mut number, mut times, mut has_diverged) = (0, 0, false);
+    let before = recorded.results().map(|results| Expected::of(&RunDir::new(&recorded.folder), results));
     let proposal = Proposal::new("replay", (test, plan));
     let outcomes =
         series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
@@ -61,29 +63,27 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
                     |hash| format!("exact: the same fingerprint, {hash}"),
                 ));
             }
-            times += usize::from(recorded.results().is_ok_and(|before| is_again(results, before)));
+            times += usize::from(before.as_ref().is_ok_and(|before| before.is_shown_by(outcome, results)));
             Ok::<_, Failure>(())
         })?;
-    print(&match recorded.results().map(phrase) {
+    print(&match before.as_ref().map(Expected::phrase) {
         Ok(verdict) => format!("the recorded verdict, {verdict}, came back in {times} of {} runs", outcomes.len()),
         Err(missing) => format!("there is no recorded verdict to compare with: {missing}"),
     });
     let mut exit = outcomes.iter().map(|outcome| outcome.exit).max().unwrap_or(Exit::Trouble);
-    if let Some(before) =
-        recorded.results().ok().filter(|before| has_diverged && times == 0 && !Symptom::all(before).is_empty())
-    {
+    if let Some(before) = before.as_ref().ok().filter(|before| has_diverged && times == 0 && !before.bugs.is_empty()) {
         exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
     }
     Ok(exit_of(exit))
 }
 
 /// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
-fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Results) -> Result<Exit, Failure> {
+fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
     let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
         series.run_all(vec![proposal.clone()], &mut |outcome| {
-            (worst, is_back) = (worst.max(outcome.exit), is_again(outcome.judged()?, before));
+            (worst, is_back) = (worst.max(outcome.exit), before.is_shown_by(outcome, outcome.judged()?));
             remember_violation(outcome.exit);
             Ok::<_, Failure>(())
         })?;
@@ -111,61 +111,44 @@ fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorde
     Ok((test, plan, recorded))
 }
 
-/// Returns the checker and the property of each violation.
-fn violated(results: &Results) -> BTreeSet<String> {
-    let symptoms = Symptom::all(results).into_iter().filter(|(symptom, _)| symptom.checker != RECOVERY);
-    symptoms.map(|(symptom, _)| symptom.to_string()).collect()
+/// The verdict that a replay should repeat.
+struct Expected<'a> {
+    results: &'a Results,
+    /// The violation for which a search has kept the run, or else all that decide its exit code.
+    bugs: Vec<Accusation>,
 }
 
-/// Returns whether a run repeats an earlier one. Both must have the same exit code, and violations must have at least one
-/// property in common: one bug can violate many properties, and not always the same ones. If the earlier run was
-/// interrupted, its exit code says nothing about the system, so only the verdicts are compared.
-fn is_again(results: &Results, before: &Results) -> bool {
-    match Exit::of(before) {
-        Exit::Interrupted => results.verdict == before.verdict,
-        exit if exit != Exit::of(results) => false,
-        exit => exit != Exit::Violation || !violated(results).is_disjoint(&violated(before)),
+impl<'a> Expected<'a> {
+    fn of(run: &RunDir, results: &'a Results) -> Expected<'a> {
+        let evidence = Evidence::read(run, results);
+        let mut bugs = evidence.subject(run).map_or_else(|| evidence.standing(), |subject| vec![subject]);
+        let is_safe = bugs.iter().all(|it| it.is_limit());
+        bugs.retain(|it| it.is_limit() == is_safe);
+        Expected { results, bugs: bugs.into_iter().cloned().collect() }
     }
-}
 
-/// Returns a short text, such as `invalid (raft-safety: Durability)` or `valid`.
-fn phrase(results: &Results) -> String {
-    let (verdict, violated) = (results.verdict, Vec::from_iter(violated(results)).join(", "));
-    match Exit::of(results) {
-        Exit::Gate if !violated.is_empty() => format!("a missed limit ({violated})"),
-        _ if !violated.is_empty() => format!("{verdict} ({violated})"),
-        Exit::Valid | Exit::Violation | Exit::Interrupted => verdict.to_string(),
-        exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use harness::checker::{CheckResult, Verdict, Violation};
-
-    fn finding(exit: Exit, verdict: Verdict, violated: &[&str]) -> Results {
-        let violation = |property: &&str| Violation::shown(property, ("", ""), String::new(), vec![], vec![]);
-        let result =
-            CheckResult { verdict, violations: violated.iter().map(violation).collect(), ..CheckResult::default() };
-        Results {
-            exit_code: exit.into(),
-            verdict,
-            checkers: [("raft-safety".to_owned(), result)].into(),
-            ..Results::default()
+    /// One bug can violate many properties, and not always the same ones, so one in common is enough. The exit code of an
+    /// interrupted run says nothing about the system, so only its verdict is compared.
+    fn is_shown_by(&self, outcome: &Outcome, results: &Results) -> bool {
+        let evidence = Evidence::read(&RunDir::new(outcome.folder.clone().unwrap_or_default()), results);
+        match Exit::of(self.results) {
+            Exit::Interrupted => results.verdict == self.results.verdict,
+            Exit::Violation | Exit::Gate => {
+                evidence.standing().iter().any(|shown| self.bugs.iter().any(|bug| bug.is_same_bug(shown)))
+            }
+            exit => exit == Exit::of(results),
         }
     }
 
-    #[test]
-    fn a_verdict_is_back_if_one_of_its_violations_is() {
-        let violation = |violated: &[&str]| finding(Exit::Violation, Verdict::Invalid, violated);
-        let valid = finding(Exit::Valid, Verdict::Valid, &[]);
-        let recorded = violation(&["Durability", "Log Matching"]);
-        assert!(is_again(&violation(&["Log Matching", "Election Safety"]), &recorded));
-        assert!(!is_again(&violation(&["Election Safety"]), &recorded) && !is_again(&valid, &recorded));
-        assert!(is_again(&valid, &valid) && !is_again(&recorded, &valid));
-        let gate = finding(Exit::Gate, Verdict::Valid, &[]);
-        assert!(!is_again(&gate, &valid) && !is_again(&valid, &gate));
-        assert!(is_again(&valid, &finding(Exit::Interrupted, Verdict::Valid, &[])));
+    /// Returns a short text, such as `invalid (raft-safety: Durability)` or `valid`.
+    fn phrase(&self) -> String {
+        let named = self.bugs.iter().filter(|it| it.checker != RECOVERY).map(|it| it.symptom().to_string());
+        let (verdict, violated) = (self.results.verdict, Vec::from_iter(BTreeSet::from_iter(named)).join(", "));
+        match Exit::of(self.results) {
+            Exit::Gate if !violated.is_empty() => format!("a missed limit ({violated})"),
+            _ if !violated.is_empty() => format!("{verdict} ({violated})"),
+            Exit::Valid | Exit::Violation | Exit::Interrupted => verdict.to_string(),
+            exit => format!("{verdict} with exit code {} ({})", exit.code(), exit.meaning()),
+        }
     }
 }

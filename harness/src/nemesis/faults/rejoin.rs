@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The longest time that the members get to learn of a new node before it starts.
 const HEAD_START_MAX: Duration = Duration::from_secs(4);
 
-const ENDS: &str = "ends of joining nodes";
+pub(super) const ENDS: &str = "ends of joining nodes";
 const GIVEN_UP: &str = "changes given up";
 
 pub(super) fn gaps(faults: &[Fault], _nodes: &[String]) -> Vec<String> {
@@ -31,9 +31,7 @@ pub(super) fn gaps(faults: &[Fault], _nodes: &[String]) -> Vec<String> {
 
 pub(super) fn warning(faults: &[Fault]) -> Option<String> {
     let given_up = faults.iter().filter(|fault| fault.evidence.numbers.contains_key(GIVEN_UP));
-    let mut parts = Vec::from_iter(given_up.map(|it| format!("{} stayed in force: {}", it.summary, it.evidence.note)));
-    let ends: u64 = faults.iter().filter_map(|fault| fault.evidence.numbers.get(ENDS)).sum();
-    parts.extend((ends > 0).then(|| format!("a node ended by itself while it joined, which is allowed ({ends}×)")));
+    let parts = Vec::from_iter(given_up.map(|it| format!("{} stayed in force: {}", it.summary, it.evidence.note)));
     (!parts.is_empty()).then(|| parts.join("; "))
 }
 

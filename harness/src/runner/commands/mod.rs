@@ -2,10 +2,13 @@
 //! after the exit code 0, `info` if a fault or the harness explains another end, and `fail` otherwise.
 
 mod evidence;
+mod exits;
 mod process;
 mod quiet;
 
 pub(super) use evidence::{discount_idle_faults, situations};
+pub use exits::{check_commands, remarks_on_commands};
+pub(super) use exits::{failures, gaps};
 
 use super::{Clients, clients::told};
 use crate::{
@@ -23,18 +26,27 @@ use crate::{
         CommandKind::{self, Eventually, Finally, First, Singleton},
         Commands,
     },
+    verdict::Gap,
     world::ProcessState,
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use process::Started;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
-use std::{collections::BTreeSet, fs, io, path::PathBuf, sync::Mutex, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::PathBuf,
+    sync::Mutex,
+    time::Duration,
+};
 use tokio::{
     sync::watch,
     time::{sleep, sleep_until},
 };
 
+/// The beginning of the error in the history of a command that hung after the faults.
+const NOT_ENDED: &str = "it did not end";
 /// How often to look for a node that runs, and for a request.
 const POLL: Duration = Duration::from_millis(20);
 /// A filter of a command's output may still have assertions to write.
@@ -55,7 +67,9 @@ pub(super) struct CommandRunner<'a> {
 struct State {
     starts: u64,
     /// The result of the command `first_`, until there is a history.
-    first: Option<(String, Completion)>,
+    first: Option<(String, u32, Completion)>,
+    /// The process of each command that has failed, by the position of its completion in the history.
+    failed: BTreeMap<u64, u32>,
     has_driven: bool,
     /// Whether a command did not end by itself.
     has_unfinished: bool,
@@ -84,42 +98,55 @@ impl<'a> CommandRunner<'a> {
         let Some(started) = self.start(name, &self.nodes[0])? else {
             return Ok(Some(format!("{name} did not run, because {} is down", self.nodes[0])));
         };
+        let pid = started.pid();
         let completion = started.end(self.timeout()).await?;
         let obstacle = completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
-        lock(&self.state).first = Some((name.to_owned(), completion));
+        lock(&self.state).first = Some((name.to_owned(), pid, completion));
         self.cluster.settle_disks();
         Ok(obstacle)
     }
 
     /// Enters the command `first_` at the beginning of the history.
     pub fn record_first(&self, clients: &Clients) -> io::Result<()> {
-        let Some((name, completion)) = lock(&self.state).first.take() else { return Ok(()) };
+        let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
         clients.invoke(0, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, 0, (&name, &self.nodes[0]), completion).map(drop)
+        self.complete(clients, 0, (&name, &self.nodes[0], pid), completion).map(drop)
     }
 
     async fn timeout(&self) -> String {
         sleep(self.rules.timeout).await;
-        format!("it did not end within {} without faults (`timeout` in [commands])", Span(self.rules.timeout))
+        format!("{NOT_ENDED} within {} without faults (`timeout` in [commands])", Span(self.rules.timeout))
     }
 
     fn complete(
         &self,
         clients: &Clients,
         process: ProcessId,
-        (name, node): (&str, &str),
+        (name, node, pid): (&str, &str, u32),
         completion: Completion,
     ) -> io::Result<Event> {
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
         state.has_unfinished |= completion.outcome == Outcome::Info;
-        clients.history.complete(
-            Process::Client(process),
-            name,
-            completion,
-            self.rules.on.as_ref().map(|_| node.to_owned()),
-        )
+        let node = self.rules.on.as_ref().map(|_| node.to_owned());
+        let event = clients.history.complete(Process::Client(process), name, completion, node)?;
+        if event.kind == EventType::Fail {
+            state.failed.insert(event.index, pid);
+        }
+        Ok(event)
+    }
+
+    /// Returns the process of each command that has failed, by the position of its completion in the history.
+    pub fn failed(&self) -> BTreeMap<u64, u32> {
+        lock(&self.state).failed.clone()
+    }
+
+    /// Returns a gap for each command whose failure was excused by a call that only the served disk refuses.
+    pub fn excused(&self) -> Vec<Gap> {
+        let topic =
+            |name| format!("a failure of {name} was not counted, because it followed a call that the disk refused");
+        lock(&self.state).refused.iter().map(|name| Gap::skipped(topic(name), "")).collect()
     }
 
     async fn perform(
@@ -129,9 +156,9 @@ impl<'a> CommandRunner<'a> {
         started: Started<'_>,
         cut: BoxFuture<'_, String>,
     ) -> io::Result<Event> {
-        let (name, node) = (started.name.clone(), started.node);
+        let (name, node, pid) = (started.name.clone(), started.node, started.pid());
         clients.invoke(process, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, process, (&name, node), started.end(cut).await?)
+        self.complete(clients, process, (&name, node, pid), started.end(cut).await?)
     }
 
     /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
@@ -208,7 +235,7 @@ impl<'a> CommandRunner<'a> {
         };
         tokio::select! {
             reason = self.timeout() => reason,
-            () = sooner => format!("it did not end within {} without faults (--recovery)", Span(recovery)),
+            () = sooner => format!("{NOT_ENDED} within {} without faults (--recovery)", Span(recovery)),
         }
     }
 
@@ -248,11 +275,14 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Waits a moment for the processes that commands have left behind. Returns a remark if some still run.
-    pub async fn await_children(&self) -> Option<String> {
+    pub async fn await_children(&self) -> Option<Gap> {
         let start = self.cluster.now();
         while lock(&self.state).left_behind.iter().any(process::Group::exists) {
             if self.cluster.now() - start > CHILDREN_WAIT {
-                return Some("a command left a process running, whose later assertions were not read".to_owned());
+                return Some(Gap::skipped(
+                    "a command left a process running, whose later assertions were not read",
+                    "",
+                ));
             }
             self.cluster.sleep(POLL).await;
         }

@@ -3,7 +3,8 @@
 use super::{CommandRunner, POLL, quiet};
 use crate::{
     assertions::{Followed, Source},
-    disk::refusal,
+    crash,
+    disk::{Refusal, refusal},
     history::Outcome,
     launch::Launch,
     lock,
@@ -32,14 +33,13 @@ use tokio::time::sleep;
 
 /// The folder that all commands of a run share, and that no fault touches.
 pub(super) const NOTES: &str = "notes";
+const LOG: &str = "output.txt";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power.
 const GATE: &str = r#"read -r _ && cd "$1" && exec "$0" </dev/null"#;
 /// How much of the end of its output the log keeps of each command, and the size after which it keeps only failures.
 const OUTPUT_BYTES: u64 = 64 << 10;
 const LOG_BYTES_MAX: u64 = 16 << 20;
-const LINES_QUOTED: usize = 20;
-const CHARACTERS_QUOTED: usize = 500;
 
 /// The processes of a command. Dropping it kills them.
 pub(super) struct Group(u32);
@@ -159,6 +159,10 @@ impl CommandRunner<'_> {
 }
 
 impl Started<'_> {
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Waits for the end. If `cut` returns a reason before that, the command is killed.
     pub async fn end(mut self, cut: impl Future<Output = String>) -> io::Result<Completion> {
         let drivers =
@@ -175,10 +179,15 @@ impl Started<'_> {
         drivers.inspect(|drivers| {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
-        let text = self.take_output()?;
+        let (text, lines) = self.take_output(status)?;
         let refusal = self.runner.cluster.assertions().and_then(|all| all.note_refusal(&self.name, &text));
+        // The calls that the disk has refused to a command excuse no other program.
+        let disk = self.runner.cluster.disk(self.node);
+        let refused = disk.and_then(|disk| disk.take_refusal(self.pid()));
         let excuse = match cut.filter(|_| is_killed(status)) {
-            None if !status.success() => self.excuse(status).or_else(|| self.mistake(status, &text)).or(refusal),
+            None if !status.success() => {
+                self.excuse(status, refused).or_else(|| self.mistake(status, &text)).or(refusal)
+            }
             cut => cut,
         };
         let (outcome, error) = match excuse {
@@ -186,7 +195,7 @@ impl Started<'_> {
             None if status.success() => (Outcome::Ok, None),
             None => (Outcome::Fail, Some(status.to_string())),
         };
-        let lines = self.keep_output(&text, outcome, error.as_deref().unwrap_or("ok"))?;
+        self.keep_output(&text, outcome, error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),
@@ -204,7 +213,7 @@ impl Started<'_> {
     }
 
     /// Returns why a command that did not succeed has not failed by itself.
-    fn excuse(&self, status: ExitStatus) -> Option<String> {
+    fn excuse(&self, status: ExitStatus, refused: Option<Refusal>) -> Option<String> {
         let Started { runner, node, before, .. } = self;
         if is_killed(status)
             && (threads::was_killed(self.child.id(), self.begun) || runner.harm(node).main != before.main)
@@ -212,8 +221,6 @@ impl Started<'_> {
             return Some(format!("it was killed with {node}"));
         }
         let (now, disk) = (runner.harm(node), runner.cluster.disk(node).filter(|_| runner.rules.on.is_some()));
-        let refused = &mut lock(&runner.state).refused;
-        let mut refusals = disk.into_iter().flat_map(|disk| disk.refusals());
         if now.terminations > before.terminations {
             Some(format!("it was asked to end with {node} ({status})"))
         } else if let Some(failure) = disk.and_then(|disk| disk.own_failure(node)) {
@@ -222,9 +229,8 @@ impl Started<'_> {
             Some(format!("it ended after an error of its disk ({status})"))
         } else if now.is_damaged || before.is_damaged {
             Some(format!("it ended with a damaged file ({status})"))
-        } else if let Some((call, _)) = refusals.find(|(_, first)| *first >= self.begun || refused.contains(&self.name))
-        {
-            refused.insert(self.name.clone());
+        } else if let Some(Refusal { call, .. }) = refused {
+            lock(&runner.state).refused.insert(self.name.clone());
             Some(format!("it ended ({status}) after {}", refusal(call)))
         } else {
             None
@@ -237,31 +243,31 @@ impl Started<'_> {
         Some(mistake.to_string())
     }
 
-    /// Returns the end of the output, and removes its file.
-    fn take_output(&self) -> io::Result<String> {
+    /// Returns the end of the output, and the lines that explain a failure. Removes the file.
+    fn take_output(&self, status: ExitStatus) -> io::Result<(String, Vec<String>)> {
         self.log.flush();
         if let Some(failure) = self.log_error.failure(Part::Output, None) {
             return Err(io::Error::other(failure.to_string()));
         }
+        let last = (!status.success()).then(|| crash::last_words(&self.output, 0, &self.output.with_file_name(LOG)));
+        let lines =
+            last.iter().flat_map(|last| last.lines()).filter(|line| !line.trim().is_empty()).map(plain).collect();
         let (mut file, mut bytes) = (File::open(&self.output)?, Vec::new());
         file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(OUTPUT_BYTES)))?;
         file.take(OUTPUT_BYTES).read_to_end(&mut bytes)?;
         fs::remove_file(&self.output)?;
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
+        Ok((String::from_utf8_lossy(&bytes).into_owned(), lines))
     }
 
-    /// Adds the end of the output to the log, and returns its last lines.
-    fn keep_output(&self, text: &str, outcome: Outcome, end: &str) -> io::Result<Vec<String>> {
-        let mut log = File::options().create(true).append(true).open(self.output.with_file_name("output.txt"))?;
+    /// Adds the end of the output to the log.
+    fn keep_output(&self, text: &str, outcome: Outcome, end: &str) -> io::Result<()> {
+        let mut log = File::options().create(true).append(true).open(self.output.with_file_name(LOG))?;
         if log.metadata()?.len() < LOG_BYTES_MAX * if outcome == Outcome::Fail { 2 } else { 1 } {
             log.write_all(
                 (format!("== {} ({}): {end}\n{text}", self.name, self.node).trim_end().to_owned() + "\n").as_bytes(),
             )?;
         }
-        let lines = text.lines().rev().filter(|line| !line.trim().is_empty()).take(LINES_QUOTED);
-        let mut lines = Vec::from_iter(lines.map(|line| plain(line).chars().take(CHARACTERS_QUOTED).collect()));
-        lines.reverse();
-        Ok(lines)
+        Ok(())
     }
 }
 

@@ -9,11 +9,11 @@ use crate::{
         Clients, Counts, Phase, assertions,
         clients::told,
         early::Early,
-        exit::PROCESSES,
         raft_messages, sightings,
         watch::{FaultLog, watch},
     },
     test::{Pacing, Test},
+    verdict::PROCESSES,
 };
 use std::{
     convert::Infallible,

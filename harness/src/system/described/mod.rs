@@ -16,7 +16,7 @@ mod verdict;
 
 pub use description::Description;
 pub use mistake::Mistake;
-pub(crate) use verdict::{MORE_MESSAGES, UNEXPLAINED_INVALID};
+pub(crate) use verdict::MESSAGES;
 
 use super::{
     Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile, System,

@@ -9,10 +9,8 @@ use std::{collections::BTreeSet, io, process::Output};
 
 /// The property that the command checks.
 const PROPERTY: &str = "Own Check";
-/// The summary of a violation for which the command gives no reason.
-pub(crate) const UNEXPLAINED_INVALID: &str = "the command `check` says invalid";
-/// The words in the summary of the violation that counts the messages beyond the limit.
-pub(crate) const MORE_MESSAGES: &str = "more messages of the command `check` differ";
+/// The name of the count of the violations whose summary is a message of the command. They come first.
+pub(crate) const MESSAGES: &str = "messages";
 /// The number of violations that also quote the command's last lines.
 const QUOTING_MAX: usize = 100;
 /// The number of different messages that are reported, and the characters of each.
@@ -135,11 +133,12 @@ fn invalid<'a>(messages: impl Iterator<Item = &'a str>, explanation: &[String]) 
     let mut known = BTreeSet::new();
     let different = messages.filter(|message| !message.is_empty() && known.insert(masked(message)));
     let mut summaries: Vec<String> = different.map(str::to_owned).collect();
+    let counts = [(MESSAGES, summaries.len().min(MESSAGES_MAX) as u64)];
     if summaries.is_empty() {
-        summaries.push(UNEXPLAINED_INVALID.to_owned());
+        summaries.push("the command `check` says invalid".to_owned());
     } else if summaries.len() > MESSAGES_MAX {
         let more = summaries.drain(MESSAGES_MAX..).count();
-        summaries.push(format!("{more} {MORE_MESSAGES} from the {MESSAGES_MAX} that are reported; let it print fewer"));
+        summaries.push(format!("{more} more messages of the command `check` differ from the {MESSAGES_MAX} that are reported; let it print fewer"));
     }
     let violation = |(position, summary)| {
         let explanation = if position < QUOTING_MAX { explanation.to_vec() } else { Vec::new() };
@@ -148,7 +147,7 @@ fn invalid<'a>(messages: impl Iterator<Item = &'a str>, explanation: &[String]) 
     };
     let violations: Vec<Violation> = summaries.into_iter().enumerate().map(violation).collect();
     // Each violation may be another bug, so all are kept.
-    CheckResult { violations: violations.clone(), ..CheckResult::of(violations, [], String::new) }
+    CheckResult { violations: violations.clone(), ..CheckResult::of(violations, counts, String::new) }
 }
 
 #[cfg(test)]
@@ -204,7 +203,7 @@ mod tests {
             .collect();
         let found = printed(&many).violations;
         assert!(found[MESSAGES_MAX].summary.starts_with("2 more messages"));
-        let is_overflow = |at: usize| crate::search::Identity::of("own-check", &found[at]).is_overflow();
+        let is_overflow = |at: usize| crate::verdict::Identity::of("own-check", &found[at]).is_overflow();
         assert!(is_overflow(MESSAGES_MAX) && !is_overflow(MESSAGES_MAX - 1));
     }
 

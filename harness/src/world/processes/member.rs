@@ -151,11 +151,12 @@ impl Member {
         }
     }
 
-    pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+    /// Returns each with the ID of its process.
+    pub fn unexpected_exits(&self) -> Vec<(u32, UnexpectedExit)> {
         let others = self.others();
-        let mut exits: Vec<UnexpectedExit> = others.iter().flat_map(|other| other.unexpected_exits()).collect();
+        let mut exits: Vec<_> = others.iter().flat_map(|other| other.unexpected_exits()).collect();
         exits.extend(self.main.unexpected_exits());
-        exits.sort_by_key(|exit| exit.noticed);
+        exits.sort_by_key(|(_, exit)| exit.noticed);
         exits
     }
 

@@ -5,7 +5,6 @@
 //! judge and stop the nodes. The nodes die with the harness, however it ends (`launcher.rs`).
 
 mod forked;
-mod last_words;
 mod launcher;
 mod member;
 mod node_process;
@@ -403,7 +402,11 @@ impl World for ProcessWorld {
     }
 
     fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.members.iter().flat_map(Member::unexpected_exits).collect()
+        self.members.iter().flat_map(Member::unexpected_exits).map(|(_, exit)| exit).collect()
+    }
+
+    fn ended_processes(&self) -> BTreeMap<Instant, u32> {
+        self.members.iter().flat_map(Member::unexpected_exits).map(|(pid, exit)| (exit.noticed, pid)).collect()
     }
 
     fn ended(&self, node: &str) -> WorldError {
@@ -430,7 +433,8 @@ impl World for ProcessWorld {
 
     fn last_output(&self, node: &str) -> String {
         // A node that does not start may have needed one of these calls.
-        let refused = self.disk(node).map(NodeDisk::refusals).unwrap_or_default().into_keys();
+        let refused = self.disk(node).into_iter().flat_map(NodeDisk::refusals).map(|refusal| refusal.call);
+        let refused = BTreeSet::from_iter(refused).into_iter();
         refused.fold(self.member(node).main.last_output(), |output, call| format!("{output}\n({})", refusal(call)))
     }
 }

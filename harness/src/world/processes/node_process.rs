@@ -1,12 +1,9 @@
 //! One process of a node, through all of its starts and ends. A signal is sent only while the process is known not to
 //! have been reaped. Otherwise it could reach another process that was given the same ID.
 
-use super::{
-    Connect, POLL,
-    last_words::{last_words, more_telling},
-    launcher::Launcher,
-};
+use super::{Connect, POLL, launcher::Launcher};
 use crate::{
+    crash::{last_words, more_telling},
     launch::{FailedStarts, Launch},
     output::Output,
     own_failure::{FirstError, OwnFailure, Part},
@@ -63,7 +60,7 @@ struct Process {
     /// The offsets in the two files at which the output of the process begins.
     stdout_from: u64,
     stderr_from: u64,
-    unexpected: Vec<UnexpectedExit>,
+    unexpected: Vec<(u32, UnexpectedExit)>,
 }
 
 impl Process {
@@ -195,7 +192,7 @@ impl NodeProcess {
         self.look().child.as_ref().map(Child::id)
     }
 
-    pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+    pub fn unexpected_exits(&self) -> Vec<(u32, UnexpectedExit)> {
         self.look().unexpected.clone()
     }
 
@@ -287,7 +284,8 @@ impl NodeProcess {
 
     fn last_output_of(&self, process: &Process) -> String {
         process.flush();
-        more_telling(last_words(&self.stderr, process.stderr_from), last_words(&self.stdout, process.stdout_from))
+        let of = |file, from| last_words(file, from, file);
+        more_telling(of(&self.stderr, process.stderr_from), of(&self.stdout, process.stdout_from))
     }
 
     /// Locks the process, and updates its state. Only this method detects and records that the process has ended.
@@ -301,20 +299,20 @@ impl NodeProcess {
                 process.ended.push((pid, status));
                 process.flush();
                 if !process.asked.explains(status) {
-                    self.note_unexpected(&mut process, status);
+                    self.note_unexpected(&mut process, pid, status);
                 }
             }
         }
         process
     }
 
-    fn note_unexpected(&self, process: &mut Process, status: ExitStatus) {
+    fn note_unexpected(&self, process: &mut Process, pid: u32, status: ExitStatus) {
         let noticed = Instant::now();
         let last_output = self.last_output_of(process);
         let mistake =
             process.launch.as_ref().and_then(|launch| self.failed_starts.note_end(launch, status, &last_output));
         if mistake.is_none() {
-            process.unexpected.push(UnexpectedExit { node: self.node.clone(), status, last_output, noticed });
+            process.unexpected.push((pid, UnexpectedExit { node: self.node.clone(), status, last_output, noticed }));
         }
     }
 

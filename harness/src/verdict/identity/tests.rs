@@ -1,6 +1,8 @@
 use super::*;
 use crate::checker::Witness;
 
+const UNEXPLAINED_INVALID: &str = "the command `check` says invalid";
+
 fn of(checker: &str, property: &str, summary: &str, output: &str) -> Identity {
     let explanation = ["a sentence"].into_iter().chain(output.lines()).map(str::to_owned).collect();
     let (property, summary) = (property.to_owned(), summary.to_owned());
@@ -58,4 +60,25 @@ fn wrong_answers_are_known_by_their_class_whatever_the_checker() {
         assert!(!lost.covers(&answer("any", other)), "{other}");
     }
     assert_ne!(answer("own", "One Rule"), answer("own", "Another Rule"));
+}
+
+#[test]
+fn commands_with_one_telling_message_have_met_one_bug() {
+    let failed =
+        |name, output: &str| Identity::of_command(name, "1", &Vec::from_iter(output.lines().map(String::from)));
+    let is_same = |one, other| failed("serial_driver_a", one).covers(&failed("eventually_b", other));
+    assert!(is_same("page 7 is damaged", "page 81 is damaged"));
+    assert!(!is_same("page 7 is damaged", "page 7 is missing"));
+    for vague in ["", "FAILED", "the check failed with exit code 3"] {
+        assert!(!is_same(vague, vague), "{vague}");
+    }
+    let bare = |function| failed("a", &TRACEBACK.replace("KeyError: 7", "AssertionError").replace("apply", function));
+    assert!(bare("load").covers(&bare("load")) && !bare("load").covers(&bare("save")));
+    assert!(Identity::Command { command: "a".into(), message: "AssertionError".into() }.covers(&bare("load")));
+}
+
+#[test]
+fn a_stored_line_with_a_word_that_is_masked_now_still_matches() {
+    let stored = Identity::ForbiddenLine { line: "cannot open #/raftdb.kvx".to_owned() };
+    assert!(stored.covers(&Identity::of_lines(&["cannot open /var/x/raftdb.kvx".to_owned()])));
 }

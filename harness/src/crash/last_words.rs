@@ -1,56 +1,58 @@
-//! The last output of a node, as far as it explains why the node ended.
+//! The last output of a program, as far as it explains why the program ended.
 
-use crate::{crash::Report, mask::plain};
+use super::Report;
+use crate::mask::plain;
 use std::{
     fs::File,
     io::{Read, Seek, SeekFrom},
     path::Path,
 };
 
-/// How much of the end of the file is searched. A backtrace alone can have a hundred thousand bytes.
-const BYTES_READ: u64 = 1 << 20;
+/// How much of the end of the file is searched, and how much if that begins within a stack. Go prints the stacks of all goroutines.
+const BYTES_READ: [u64; 2] = [1 << 20, 16 << 20];
 const LINES_SHOWN: usize = 20;
 /// The limit if the output starts with a panic.
 const PANIC_LINES_SHOWN: usize = 50;
-/// The frames of each Java exception that are shown. All of them would leave no room for its message.
-const JAVA_FRAMES_SHOWN: usize = 3;
+/// The frames of each stack that are shown. All of them would leave no room for its message.
+const FRAMES_SHOWN: usize = 3;
 const CHARACTERS_SHOWN: usize = 2000;
 
 /// Returns the relevant last lines of a file, but none from before the offset `from`. Read errors are ignored, because
-/// this function is used to explain another error.
-pub(super) fn last_words(path: &Path, from: u64) -> String {
-    let mut bytes = Vec::new();
-    if let Ok(mut file) = File::open(path) {
-        let length = file.metadata().map_or(0, |metadata| metadata.len());
-        let from = from.max(length.saturating_sub(BYTES_READ));
-        let _ = file.seek(SeekFrom::Start(from)).and_then(|_| file.take(BYTES_READ).read_to_end(&mut bytes));
-    }
-    telling(&String::from_utf8_lossy(&bytes), path)
+/// this function is used to explain another error. `kept` is the file in which the user finds the whole output.
+pub(crate) fn last_words(path: &Path, from: u64, kept: &Path) -> String {
+    let read = |most: u64| {
+        let mut bytes = Vec::new();
+        if let Ok(mut file) = File::open(path) {
+            let from = from.max(file.metadata().map_or(0, |metadata| metadata.len()).saturating_sub(most));
+            let _ = file.seek(SeekFrom::Start(from)).and_then(|_| file.take(most).read_to_end(&mut bytes));
+        }
+        String::from_utf8_lossy(&bytes).into_owned()
+    };
+    let text = read(BYTES_READ[0]);
+    let is_cut = text.len() as u64 >= BYTES_READ[0];
+    let is_in_stack = is_cut && text.lines().skip(1).take(LINES_SHOWN).any(is_frame);
+    telling(&if is_in_stack { read(BYTES_READ[1]) } else { text }, kept)
 }
 
 /// Returns the last words on standard error, unless there are none, or only those on standard output report a crash.
-pub(super) fn more_telling(errors: String, output: String) -> String {
+pub(crate) fn more_telling(errors: String, output: String) -> String {
     let has_report = |words: &str| Report::fatal(&words.lines().map(plain).collect::<Vec<_>>()).is_some();
     if errors.trim().is_empty() || has_report(&output) && !has_report(&errors) { output } else { errors }
 }
 
-/// Returns the last lines without Rust's backtraces and with the tops of Java's. If the report of a crash is further back,
+/// Returns the last lines without Rust's backtraces and with the tops of other stacks. If the report of a crash is further back,
 /// returns the lines from there on. The lines that tell this crash from others are always among them.
 fn telling(text: &str, path: &Path) -> String {
     let all: Vec<&str> = text.lines().collect();
     let report = Report::fatal(&all.iter().map(|line| plain(&shortened(line))).collect::<Vec<_>>());
     let mut chosen = report.map(|report| report.lines).unwrap_or_default();
-    let (mut has_backtrace, mut java_frames) = (false, 0);
+    let (mut has_backtrace, mut frames) = (false, 0);
     let is_telling = |at: &usize| {
         let line = all[*at];
-        if line.starts_with("\tat ") || line.starts_with("\t... ") {
-            java_frames += 1;
-            return java_frames <= JAVA_FRAMES_SHOWN;
-        }
-        java_frames = 0;
-        let begins = line == "stack backtrace:";
+        let begins = line.eq_ignore_ascii_case("stack backtrace:");
         has_backtrace |= begins;
-        !(begins || has_backtrace && is_frame(line) || is_hint(line))
+        frames = if is_frame(line) { frames + 1 } else { 0 };
+        !begins && !is_hint(line) && frames <= if has_backtrace { 0 } else { FRAMES_SHOWN }
     };
     let lines: Vec<usize> = (0..all.len()).filter(is_telling).collect();
     let tail = lines.len().saturating_sub(LINES_SHOWN);
@@ -58,7 +60,7 @@ fn telling(text: &str, path: &Path) -> String {
     chosen.extend(lines[from..].iter().take(PANIC_LINES_SHOWN));
     let mut shown: Vec<String> = chosen.into_iter().map(|at| shortened(all[at])).collect();
     if has_backtrace {
-        shown.push(format!("(the backtrace is in {})", path.display()));
+        shown.insert(0, format!("(the backtrace is in {})", path.display()));
     }
     shown.join("\n")
 }
@@ -70,12 +72,22 @@ fn shortened(line: &str) -> String {
     }
 }
 
-/// Returns whether this line is part of a backtrace: an indented frame such as `12: tokio::runtime::park`, or below it
-/// an indented location such as `at /src/park.rs:7:5`.
+/// Returns whether this line is a part of a stack, such as `  12: tokio::runtime::park`, `  at /src/park.rs:7:5`,
+/// `#3 0x4005d6 in main` or `    @ 0x4005d6 main`.
 fn is_frame(line: &str) -> bool {
     let text = line.trim_start();
-    let number = text.split_once(": ").is_some_and(|(number, _)| number.parse::<u32>().is_ok());
-    text.len() < line.len() && (number || text.starts_with("at "))
+    let is_numbered = |text: &str, end| text.split_once(end).is_some_and(|(number, _)| number.parse::<u32>().is_ok());
+    let is_indented = text.len() < line.len();
+    is_indented
+        && (is_numbered(text, ": ") || ["at ", "... ", "@ ", "from ", "/"].iter().any(|it| text.starts_with(it)))
+        || text.strip_prefix('#').is_some_and(|rest| is_numbered(rest, " "))
+}
+
+/// Returns whether a line is a frame, or only announces a stack.
+pub(super) fn is_of_stack(line: &str) -> bool {
+    let words = line.trim_matches(|letter: char| !letter.is_alphabetic()).to_lowercase();
+    is_frame(line)
+        || line.contains(':') && ["stack trace", "stacktrace", "backtrace"].iter().any(|it| words.ends_with(it))
 }
 
 /// Returns whether this is the hint that Rust prints after every panic.
@@ -109,14 +121,14 @@ mod tests {
         let path = folder.path().join("stderr");
         let words = |text: String| {
             std::fs::write(&path, text).expect("written");
-            last_words(&path, 0)
+            last_words(&path, 0, &path)
         };
-        let place = format!("\n(the backtrace is in {})", path.display());
+        let place = format!("(the backtrace is in {})\n", path.display());
         let said = words(format!("{}{panic}stack backtrace:\n{frames}{hint}", lines(0..9)));
-        assert_eq!(said, format!("{}{}{place}", lines(0..9), panic.trim_end()));
+        assert_eq!(said, format!("{place}{}{}", lines(0..9), panic.trim_end()));
         // Other threads may continue for a while after the panic.
         let said = words(format!("{}{panic}stack backtrace:\n{frames}{hint}{}", lines(0..9), lines(9..99)));
-        assert!(said.starts_with(panic) && said.ends_with(&format!("line 56{place}")), "{said}");
+        assert!(said.starts_with(&format!("{place}{panic}")) && said.ends_with("line 56"), "{said}");
     }
 
     #[test]
@@ -136,7 +148,7 @@ mod tests {
                 "java.lang.RuntimeException: no start\n{frames}Caused by: java.io.EOFException\n{frames}{more}Exiting"
             )
         };
-        assert_eq!(telling(&exception(30, "\t... 4 more\n"), Path::new("stderr")), exception(JAVA_FRAMES_SHOWN, ""));
+        assert_eq!(telling(&exception(30, "\t... 4 more\n"), Path::new("stderr")), exception(FRAMES_SHOWN, ""));
     }
 
     #[test]
@@ -157,6 +169,6 @@ mod tests {
         let text = lines(0..50) + "   3: a list\n   at the end";
         let said = telling(&text, Path::new("stderr"));
         assert!(said.starts_with("line 32\n") && said.ends_with("line 49\n   3: a list\n   at the end"), "{said}");
-        assert_eq!(last_words(Path::new("/does/not/exist"), 0), "");
+        assert_eq!(last_words(Path::new("/does/not/exist"), 0, Path::new("")), "");
     }
 }

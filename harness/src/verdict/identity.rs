@@ -2,17 +2,21 @@
 
 mod answer;
 
+use super::{LOGS, OWN_CHECK};
 use crate::{
     checker::{Violation, assertions, judge::is_gate, objects::WrongAnswer, raft_messages, raft_safety},
     crash::{self, Report},
-    mask::{masked, plain},
+    mask::masked,
     pattern::matches,
-    shrink::RECOVERY,
-    system::described::{MORE_MESSAGES, UNEXPLAINED_INVALID},
-    test::Commands,
+    symptom::RECOVERY,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
+
+/// The word between a bare message and its first frame.
+const PLACE: &str = " in ";
+/// Words with which any failure may be announced.
+const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
 
 /// The data that all violations of one bug share. Files store it, so it has no sentence of Whitewater: its texts come from
 /// the system, with `#` for what changes from run to run.
@@ -60,40 +64,39 @@ pub enum Identity {
 }
 
 impl Identity {
-    /// Returns the identity of a violation that the checker with this name has found.
-    pub fn of(checker: &str, violation: &Violation) -> Identity {
-        // The first line of these explanations is Whitewater's, and the others quote the node.
-        let quoted: Vec<String> = violation.explanation.iter().skip(1).map(|line| plain(line)).collect();
+    /// Returns the identity of a violation that quotes no program.
+    pub(crate) fn of_property(checker: &str, violation: &Violation) -> Identity {
         let property = || Identity::Property { checker: checker.to_owned(), property: violation.property.clone() };
         match checker {
-            "processes" => Identity::of_end(&violation.summary, &quoted),
-            Commands::NAME => {
-                let message = match Identity::of_end(&violation.summary, &quoted) {
-                    Identity::Crash { message, status, .. } if message.is_empty() => {
-                        quoted.last().map_or(status, |it| masked(it))
-                    }
-                    Identity::Crash { message, .. } => message,
-                    _ => String::new(),
-                };
-                Identity::Command { command: violation.property.trim_start_matches("Success of ").to_owned(), message }
-            }
-            "logs" if quoted.is_empty() => property(),
-            "logs" => Report::at(&quoted, 0)
-                .map_or_else(|| Identity::ForbiddenLine { line: masked(&quoted[0]) }, Identity::of_report),
-            "own-check" if violation.summary == UNEXPLAINED_INVALID => {
-                // The lines before the verdict are its only message.
-                let lines: BTreeSet<String> = violation.explanation.iter().map(|line| masked(line)).collect();
-                Identity::OwnCheck { message: Vec::from_iter(lines).join("; ") }
-            }
-            "own-check" if violation.summary.contains(MORE_MESSAGES) => property(),
-            "own-check" => Identity::OwnCheck { message: masked(&violation.summary) },
-            assertions::NAME | raft_messages::NAME => property(),
+            LOGS | OWN_CHECK | assertions::NAME | raft_messages::NAME => property(),
             raft_safety::NAME => Identity::BrokenRaft,
             "elections" => Identity::Elections,
             _ if checker == RECOVERY || violation.property == "Availability" => Identity::Outage,
             _ if is_gate(checker) => property(),
             _ => answer::class(checker, violation).map_or_else(property, |class| Identity::WrongAnswer { class }),
         }
+    }
+
+    /// Returns the identity of the first of these lines of a log, or of the report that begins there.
+    pub(crate) fn of_lines(lines: &[String]) -> Identity {
+        Report::at(lines, 0).map_or_else(|| Identity::ForbiddenLine { line: masked(&lines[0]) }, Identity::of_report)
+    }
+
+    pub(crate) fn of_own_check(messages: &[String]) -> Identity {
+        let messages = BTreeSet::from_iter(messages.iter().map(|line| masked(line)));
+        Identity::OwnCheck { message: Vec::from_iter(messages).join("; ") }
+    }
+
+    pub(crate) fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
+        let message = match Identity::of_end(status, output) {
+            // A bare `AssertionError` is the same for all assertions.
+            Identity::Crash { message, frames, .. } if !frames.is_empty() && !is_telling(&message) => {
+                format!("{message}{PLACE}{}", frames[0])
+            }
+            Identity::Crash { message, .. } if !message.is_empty() => message,
+            _ => crash::spoken(output).next_back().map_or(status.to_owned(), |line| masked(line)),
+        };
+        Identity::Command { command: name.to_owned(), message }
     }
 
     fn of_report(report: Report) -> Identity {
@@ -103,29 +106,33 @@ impl Identity {
         Identity::Crash { message, frames: report.frames, status: String::new() }
     }
 
-    fn of_end(summary: &str, output: &[String]) -> Identity {
-        let status = crash::status_in(summary);
-        if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(&status)) {
+    /// `status` is the name of the signal, or the exit code.
+    pub(crate) fn of_end(status: &str, output: &[String]) -> Identity {
+        if let Some(report) = Report::fatal(output).filter(|report| report.may_end_with(status)) {
             return Identity::of_report(report);
         }
-        let message = crash::last_error(output, &status).map(masked).unwrap_or_default();
-        Identity::Crash { message, frames: Vec::new(), status }
+        let message = crash::last_error(output, status).map(masked).unwrap_or_default();
+        Identity::Crash { message, frames: Vec::new(), status: status.to_owned() }
     }
 
     /// Returns whether `other` may come from the same bug as this identity, in whose texts `*` stands for any text. A
-    /// crash also covers one with more frames. A lost or a stale answer covers one that may be either.
+    /// crash also covers one with more frames. A lost or a stale answer covers one that may be either. Two commands
+    /// with the same telling message have met the same bug.
     pub fn covers(&self, other: &Identity) -> bool {
         use Identity::{Crash, ForbiddenLine, OwnCheck, Property};
         match (self, other) {
             (Crash { message, frames, status }, Crash { message: said, frames: found, status: ended }) => {
                 let has_frames =
                     (0..).zip(frames).all(|(at, it)| matches(it, found.get(at).map_or("", String::as_str)));
-                matches(message, said) && has_frames && (status.is_empty() || matches(status, ended))
+                says(message, said) && has_frames && (status.is_empty() || matches(status, ended))
             }
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
-            | (OwnCheck { message: pattern }, OwnCheck { message: text }) => matches(pattern, text),
+            | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
-                matches(command, failed) && matches(message, said)
+                // Accept files of earlier versions have bare messages without their place.
+                let is_bare = said.split_once(PLACE).is_some_and(|(bare, _)| bare == message && !is_telling(bare));
+                let is_same_command = matches(command, failed);
+                says(message, said) && (is_same_command || is_telling(message)) || is_bare && is_same_command
             }
             (Property { checker, property }, Property { checker: finder, property: violated }) => {
                 matches(checker, finder) && matches(property, violated)
@@ -138,9 +145,19 @@ impl Identity {
         }
     }
 
+    /// Returns whether `other` is this bug, and says no less about it.
+    pub(crate) fn is_shown_by(&self, other: &Identity) -> bool {
+        self.covers(other) && other.covers(self)
+    }
+
     /// Returns whether it only counts the lines or the messages beyond a limit. Any bug may be among them.
     pub fn is_overflow(&self) -> bool {
-        matches!(self, Identity::Property { checker, .. } if checker == "logs" || checker == "own-check")
+        matches!(self, Identity::Property { checker, .. } if checker == LOGS || checker == OWN_CHECK)
+    }
+
+    /// Returns whether it is the failure of a command that any other command may show, too.
+    pub(crate) fn is_of_any_command(&self) -> bool {
+        matches!(self, Identity::Command { message, .. } if is_telling(message))
     }
 
     /// Returns whether the system has named the cause itself, so that the faults before it do not matter.
@@ -150,6 +167,21 @@ impl Identity {
             other => matches!(other, Identity::ForbiddenLine { .. }),
         }
     }
+}
+
+/// Returns whether a message says more than `failed` or an exit code does.
+fn is_telling(message: &str) -> bool {
+    let words = message.split(' ').filter(|word| word.contains(char::is_alphabetic));
+    let is_usual = |word: &str| {
+        let word = word.trim_matches(|letter: char| !letter.is_alphabetic());
+        USUAL_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word))
+    };
+    words.filter(|word| !is_usual(word)).count() > 1
+}
+
+/// Returns whether a stored text stands for this one. An earlier version may have masked fewer of its words.
+fn says(stored: &str, text: &str) -> bool {
+    matches(stored, text) || !stored.contains('*') && masked(&stored.replace('#', "0")) == text
 }
 
 /// Formats it for people, as `crash (KeyError: 'term' in apply)` or `wrong answers (stale)`.

@@ -1,0 +1,32 @@
+//! Reads the assertions of a run whose collector is gone.
+
+use super::{Assertions, SUFFIX, Source, entries};
+use crate::store::RunDir;
+use std::{
+    fs::File,
+    io::{BufRead, BufReader},
+    path::Path,
+};
+
+/// Returns the assertions in the files of a run with these nodes. They all have the time 0.
+pub(crate) fn left_in(run: &RunDir, nodes: &[String]) -> Assertions {
+    let mut assertions = Assertions::default();
+    let mut places = Vec::from_iter(entries(&run.assertions()));
+    places.sort();
+    for place in places {
+        // Each file or folder is named after its node, as in `n1-3.sdk.jsonl`.
+        let name = place.file_name().unwrap_or_default().to_string_lossy();
+        let node = nodes.iter().find(|node| name.split(['-', '.']).next() == Some(node)).cloned();
+        let source = Source { name: node.clone().unwrap_or_else(|| "a command".to_owned()), node };
+        read(&if place.is_dir() { place.join(SUFFIX) } else { place }, &source, &mut assertions);
+    }
+    assertions
+}
+
+/// The verdict of such a run already says that evidence is missing, so errors need no remark.
+fn read(path: &Path, source: &Source, assertions: &mut Assertions) {
+    let Ok(file) = File::open(path) else { return };
+    for line in BufReader::new(file).split(b'\n').map_while(Result::ok) {
+        assertions.add(&line, source, 0);
+    }
+}

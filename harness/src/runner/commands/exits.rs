@@ -1,0 +1,127 @@
+//! The checker of commands: none may fail by itself, and those that check have to run.
+
+use super::NOT_ENDED;
+use crate::{
+    checker::{CheckResult, Record, Remark, Violation, Witness},
+    crash,
+    history::{Fault, Operation, Outcome},
+    test::{
+        CommandKind::{self, Eventually, Finally},
+        Commands,
+    },
+    verdict::{Gap, GapKind, Identity, Judged, Origin, Weight},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of different failures that are reported for one command.
+const FAILURES_MAX: usize = 100;
+
+/// Returns the result of the checker `commands`.
+#[doc(hidden)]
+pub fn check_commands(record: &Record) -> CheckResult {
+    failures(record, &BTreeMap::new()).result
+}
+
+/// Returns the remarks of the checker `commands`.
+#[doc(hidden)]
+pub fn remarks_on_commands(commands: &Commands, record: &Record) -> Vec<Remark> {
+    let remark =
+        |gap: Gap| Remark { is_decisive: gap.weight > Weight::Remark, sentence: gap.sentence, example: String::new() };
+    gaps(commands, record).into_iter().map(remark).collect()
+}
+
+/// `processes` has the process of each failure, by the position of its completion.
+pub fn failures(record: &Record, processes: &BTreeMap<u64, u32>) -> Judged {
+    let mut failed = Vec::from_iter(with_outcome(record, Outcome::Fail));
+    failed.sort_by_key(|operation| operation.end_time);
+    let mut known = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut found = Vec::new();
+    for operation in failed {
+        let (violation, origin) = accuse(operation, &record.faults, processes);
+        let identities = known.entry(&operation.f).or_default();
+        if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
+            found.push((violation, origin));
+        }
+    }
+    let count = |outcome| with_outcome(record, outcome).count() as u64;
+    let (ok, cut) = (count(Outcome::Ok), count(Outcome::Info));
+    let valid = || format!("{ok} succeeded, and none failed by itself; faults or the end of the test stopped {cut}");
+    let judged = Judged::of(found, [("ok", ok), ("failed", count(Outcome::Fail)), ("stopped", cut)], valid);
+    Judged { result: judged.result.not_judged_unless(ok > 0, "no command succeeded"), ..judged }
+}
+
+fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Operation> {
+    record.operations.iter().filter(move |operation| operation.outcome == outcome)
+}
+
+fn accuse(operation: &Operation, faults: &[Fault], processes: &BTreeMap<u64, u32>) -> (Violation, Origin) {
+    let (name, end) = (&operation.f, operation.last_time());
+    let output = operation.output.as_array().into_iter().flatten();
+    let output = Vec::from_iter(output.filter_map(|line| line.as_str().map(str::to_owned)));
+    let error = operation.error.as_deref().unwrap_or_default();
+    let status = crash::status_in(error);
+    let process = operation.ret.and_then(|completion| processes.get(&completion).copied());
+    let origin = Origin::new(Identity::of_command(name, &status, &output), operation.node.as_deref());
+    let origin = origin.ended(process, &status, &output);
+
+    let place = operation.node.as_ref().map(|node| format!("{node}: ")).unwrap_or_default();
+    let printed = if output.is_empty() { "It printed nothing." } else { "Its last output:" };
+    let first = format!("{} {printed}", Fault::around(faults, operation.call_time..=end));
+    let violation = Violation {
+        property: format!("Success of {name}"),
+        summary: format!("{place}{name} failed by itself: {error}"),
+        explanation: [first].into_iter().chain(output).collect(),
+        time: Some(end),
+        witness: Witness::None,
+    };
+    (violation, origin)
+}
+
+/// Returns what the commands have not tested.
+pub fn gaps(commands: &Commands, record: &Record) -> Vec<Gap> {
+    let has = |name: &str, outcome| with_outcome(record, outcome).any(|it| *it.f == *name);
+    // A check that fails has done its work. A driver that fails may have written nothing.
+    let has_worked = |name: &&str| {
+        has(name, Outcome::Ok) || has(name, Outcome::Fail) && !CommandKind::is(name, CommandKind::DRIVERS)
+    };
+    let mut gaps = Vec::new();
+    for (kinds, sentence) in [
+        (CommandKind::DRIVERS, "no driver succeeded"),
+        (CommandKind::CHECKS, "none of the commands that check has succeeded"),
+    ] {
+        let names = commands.of(kinds);
+        if !names.is_empty() && !names.iter().any(has_worked) {
+            gaps.push(Gap::remark(GapKind::Operations, sentence, true));
+        }
+    }
+    let mut untried = Vec::new();
+    for name in commands.names.iter().map(String::as_str) {
+        let starts = Vec::from_iter(record.operations.iter().filter(|it| *it.f == *name));
+        if !starts.is_empty() {
+            gaps.extend(unfinished(name, &starts));
+        } else if CommandKind::is(name, &[Finally]) && with_outcome(record, Outcome::Info).next().is_some() {
+            gaps.push(Gap::skipped(format!("{name} did not run, because not every command ended by itself"), ""));
+        } else {
+            untried.push(name);
+        }
+    }
+    if !untried.is_empty() {
+        gaps.push(Gap::remark(GapKind::Operations, format!("{} did not run", untried.join(", ")), false));
+    }
+    gaps
+}
+
+/// Returns a gap if a command hung after the faults, was always stopped, or was stopped in the last check.
+fn unfinished(name: &str, starts: &[&Operation]) -> Option<Gap> {
+    let has = |outcome| starts.iter().any(|it| it.outcome == outcome);
+    let is_ending = CommandKind::is(name, &[Finally, Eventually]);
+    let hung = starts.iter().filter_map(|it| it.error.as_deref()).find(|error| error.starts_with(NOT_ENDED));
+    let error = hung.or(starts.last()?.error.as_deref().filter(|_| !has(Outcome::Fail)))?;
+    let sentence = match has(Outcome::Ok) {
+        false => format!("{name} never succeeded: {error}"),
+        true if hung.is_some() || is_ending => format!("{name} was stopped: {error}"),
+        true => return None,
+    };
+    let kind = if hung.is_some() { GapKind::Skipped { topic: sentence.clone() } } else { GapKind::Operations };
+    Some(Gap::remark(kind, sentence, is_ending))
+}

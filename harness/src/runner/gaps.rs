@@ -1,0 +1,136 @@
+//! The gaps that show only when a run is over: operations and faults that have tested too little.
+
+use super::{
+    commands,
+    facts::Facts,
+    fail_over, long_values,
+    shown::{Service, untested, untested_operations},
+    traffic,
+    warnings::late_service,
+};
+use crate::{
+    checker::{
+        CheckResult, Record, Remark, Situation, Verdict, assertions,
+        judge::{is_gate, is_judged},
+        raft_messages,
+    },
+    history::Outcome,
+    nemesis,
+    verdict::{Gap, GapKind, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD, Weight},
+};
+use std::collections::BTreeMap;
+
+/// The reason for exit code 4 if operations succeeded, but no checker could judge them.
+pub const NOTHING_TO_JUDGE: &str = "no checker had anything to judge";
+
+fn is_served(record: &Record) -> bool {
+    record.operations.iter().any(|operation| operation.outcome == Outcome::Ok)
+}
+
+/// `unseen` is the remark on writes that no read has seen.
+pub(super) fn of_operations(
+    facts: &Facts,
+    record: &Record,
+    checkers: &BTreeMap<String, CheckResult>,
+    unseen: Option<Remark>,
+) -> Vec<Gap> {
+    let test = &facts.sources.test;
+    let mut gaps = Vec::from_iter(nothing_judged(is_served(record), checkers));
+    if !is_served(record) {
+        return gaps;
+    }
+    let remark = |sentence| Gap::remark(GapKind::Operations, sentence, false);
+    for (sentence, is_decisive) in untested_operations(record, test) {
+        gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
+    }
+    gaps.extend(late_service(checkers, facts.progress.aftermath.as_ref(), record).map(remark));
+    let unreached =
+        Vec::from_iter(facts.assertions.situations().filter(|it| it.count == 0 && !test.requires_assertions));
+    gaps.extend(assertions::gap(unreached.iter().map(|it| it.name.as_str())).map(remark));
+    if let Some(sentence) = facts.assertions.silence() {
+        let topic = "a program kept a file for assertions open and wrote nothing".to_owned();
+        gaps.push(Gap::remark(GapKind::Skipped { topic }, sentence, false));
+    }
+    gaps.extend(test.value_bytes.and_then(|most| long_values::shortfall(&record.operations, most)).map(remark));
+
+    // The remarks of checkers assume a correct history. But a search may accept the failure of one command, and then it still
+    // matters what the others have tested.
+    let is_content = |name| is_gate(name) || checkers.get(name).is_some_and(|result| result.verdict == Verdict::Valid);
+    if let Some(commands) = test.commands.as_ref().filter(|_| is_content(RECORD)) {
+        gaps.extend(commands::gaps(commands, record));
+    } else if is_content(RECORD) && facts.checkers.iter().all(|checker| is_content(checker.name())) {
+        let remarks = unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
+        for Remark { sentence, example, is_decisive } in remarks {
+            gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
+            gaps.extend((!example.is_empty()).then(|| Gap::new(GapKind::Operations, Weight::Warning, example)));
+        }
+    }
+    gaps
+}
+
+/// Returns a gap if no checker has judged what clients saw.
+pub(super) fn nothing_judged(is_served: bool, checkers: &BTreeMap<String, CheckResult>) -> Option<Gap> {
+    // The harness's checks of itself, and the fact that no node crashed, say nothing about the behaviour of the nodes.
+    let besides = [
+        RECORD,
+        PROCESSES,
+        NETWORK,
+        LOGS,
+        OWN_CHECK,
+        traffic::PROTOCOL,
+        assertions::NAME,
+        assertions::GATE,
+        raft_messages::NAME,
+    ];
+    let others = checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
+    let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));
+    let judges = if others.is_empty() { gates } else { others };
+    let sentence = match is_served {
+        false => "no operation succeeded: nothing was tested",
+        true if judges.iter().all(|(_, result)| !is_judged(result)) => NOTHING_TO_JUDGE,
+        true => return None,
+    };
+    Some(Gap::remark(GapKind::Operations, sentence, true))
+}
+
+/// `is_undisturbed` says that nothing has ended the run early, so that it should have had its fail-over.
+pub(super) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], is_undisturbed: bool) -> Vec<Gap> {
+    let test = &facts.sources.test;
+    if !is_served(record) {
+        return Vec::new();
+    }
+    let has_fail_overs = facts.profile.has_links && test.demands_service();
+    let needed = match facts.are_named {
+        // Without a fail-over, no other node can serve in place of one that is down.
+        _ if !has_fail_overs || test.commands.is_some() || facts.are_scheduled => Service::Ever,
+        true => Service::DuringEach,
+        false => Service::DuringAny,
+    };
+    let untested = untested(&test.nemesis, needed, record);
+    let remark = |sentence| Gap::remark(GapKind::Faults, sentence, false);
+    let mut gaps = match test.demands_service() {
+        true => of_nemeses(&untested, test.nemesis.len(), facts.are_named),
+        // Many such nodes need no messages to each other, or only a few of their links.
+        false => untested.into_iter().map(remark).collect(),
+    };
+    gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
+    for (topic, count) in nemesis::excuses(&record.faults) {
+        gaps.push(Gap { weight: Weight::Warning, ..Gap::skipped(topic, &format!(" ({count}×)")) });
+    }
+    if has_fail_overs && is_undisturbed {
+        let missing = fail_over::missing(test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
+        gaps.extend(missing.map(|missing| Gap::remark(GapKind::Faults, missing.sentence, missing.is_decisive)));
+    }
+    gaps
+}
+
+/// Each nemesis that the user has named has to be tested. Of `all` or of a swarm, half are enough.
+pub(super) fn of_nemeses(untested: &[String], all: usize, are_named: bool) -> Vec<Gap> {
+    let weight = if are_named { Weight::ProvesNothing } else { Weight::Warning };
+    let mut gaps = Vec::from_iter(untested.iter().map(|sentence| Gap::new(GapKind::Faults, weight, sentence)));
+    if !are_named && untested.len() * 2 > all {
+        let sentence = format!("only {} of {all} nemeses were tested", all.saturating_sub(untested.len()));
+        gaps.push(Gap::remark(GapKind::Faults, sentence, true));
+    }
+    gaps
+}

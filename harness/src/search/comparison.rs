@@ -1,0 +1,179 @@
+//! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
+//! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
+
+use super::{Search, judge::evidence_of, trials::Task};
+use crate::{
+    exit::{Exit, Failure},
+    series::{Outcome, Proposal, Series},
+    store::{RunDir, replace_json},
+    test::{NetworkKind, Test},
+    verdict::{Accusation, Evidence, Harm, Identity, Trouble, TroubleKind},
+};
+use std::fs;
+
+/// The numbers of runs that stand for all simulations, and for all real runs.
+const SIMULATIONS: u64 = 3;
+const REAL_RUNS: u64 = 2;
+/// A system that prints ever new lines must not spend the search on comparisons.
+const COMPARISONS_MAX: u32 = 20;
+/// The length of the workload in the first comparison.
+const FIRST_MS: u64 = 1000;
+
+pub(super) struct Comparison {
+    series: Series,
+    /// The network of real runs.
+    network: NetworkKind,
+    /// The bugs that were compared, each with the trouble that excuses it if it is a limit of the simulator.
+    known: Vec<(Identity, Option<Trouble>)>,
+    count: u32,
+    /// The number of runs so far.
+    runs: u64,
+}
+
+impl Comparison {
+    pub fn new(series: Series, network: NetworkKind) -> Comparison {
+        Comparison { series, network, known: Vec::new(), count: 0, runs: 0 }
+    }
+
+    fn has_compared(&self, accusation: &Accusation) -> bool {
+        self.known.iter().any(|(identity, _)| identity.is_shown_by(&accusation.origin.identity))
+    }
+
+    /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
+    fn run(&mut self, test: &Test, simulations: std::ops::Range<u64>, real_runs: u64) -> Vec<Run> {
+        let calm = Test { nemesis: Vec::new(), ..test.clone() };
+        let simulated = simulations.map(|number| Test {
+            later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
+            ..calm.clone()
+        });
+        let real = (0..real_runs).map(|_| Test {
+            deterministic: false,
+            later_seed: None,
+            network: self.network,
+            ..calm.clone()
+        });
+        let mut runs = Vec::new();
+        for mut test in simulated.chain(real) {
+            self.runs += 1;
+            test.out.set_file_name(format!("comparison-{}", self.runs));
+            let proposal = Proposal::new("trial", (test, Vec::new()));
+            let Ok(_) = self.series.run_all(vec![proposal.clone()], &mut |outcome| {
+                let evidence = evidence_of(outcome, outcome.folder.as_ref().unwrap_or(&proposal.test.out));
+                runs.push(Run { proposal: proposal.clone(), outcome: outcome.clone(), evidence });
+                Ok::<_, std::convert::Infallible>(())
+            });
+        }
+        runs
+    }
+}
+
+struct Run {
+    proposal: Proposal,
+    outcome: Outcome,
+    evidence: Evidence,
+}
+
+impl Run {
+    fn shows(&self, bug: &Accusation) -> bool {
+        self.evidence.standing().iter().any(|it| it.is_same_bug(bug))
+    }
+
+    /// Returns whether the run had the chance to show a bug, and did not.
+    fn refutes(&self, bug: &Accusation) -> bool {
+        let Some(results) = self.outcome.results.as_ref() else { return false };
+        let has_run = match &bug.origin.identity {
+            Identity::Command { command, .. } => {
+                results.stats.operations.get(command).is_some_and(|it| it.contains_key("ok"))
+            }
+            _ => self.outcome.operations > 0,
+        };
+        has_run && self.outcome.exit < Exit::Trouble && !self.shows(bug)
+    }
+}
+
+impl Search<'_> {
+    /// Runs a short form of this deterministic test in both ways. Returns why the search cannot trust simulations.
+    pub(super) fn compare_first(&mut self, test: &Test) -> Result<Option<String>, Failure> {
+        let Some(comparison) = &mut self.comparison else { return Ok(None) };
+        let time_limit_ms = FIRST_MS.max(test.election_timeout_ms_min + 1);
+        let runs = comparison.run(&Test { time_limit_ms, ..test.clone() }, 0..1, 1);
+        let mut reason = None;
+        if let [simulated, real] = &runs[..] {
+            let is_undecided = [Exit::Nothing, Exit::Unknown, Exit::Trouble].contains(&simulated.outcome.exit);
+            if is_undecided && real.outcome.exit == Exit::Valid {
+                reason = Some(format!(
+                    "a real run was valid, but its simulation ended like this: {}",
+                    simulated.outcome.reason
+                ));
+            } else if real.outcome.results.is_none() && !self.is_ended() {
+                self.say(&format!("simulations were not compared with a real run: {}", real.outcome.reason));
+            }
+        }
+        self.keep_violations(runs)?;
+        Ok(self.state.real_because.take().or(reason))
+    }
+
+    /// Returns the outcome of a deterministic trial without what only simulations show, and its evidence.
+    pub(super) fn compared(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(Outcome, Evidence), Failure> {
+        let run = RunDir::new(outcome.folder.as_ref().unwrap_or(&proposal.test.out));
+        let (mut outcome, mut evidence) = (outcome.clone(), evidence_of(outcome, run.path()));
+        // Operations and messages prove a violation in whatever world they are recorded.
+        let suspects = evidence.standing().into_iter().filter(|it| it.is_of_program() || it.is_limit());
+        self.compare(&proposal.test, suspects.cloned().collect())?;
+        let known = self.comparison.iter().flat_map(|comparison| &comparison.known);
+        let limits = known.filter_map(|(_, trouble)| trouble.clone());
+        let limits = Vec::from_iter(limits.filter(|it| evidence.standing().iter().any(|bug| it.harm.may_cause(bug))));
+        if let Some(results) = outcome.results.as_mut().filter(|_| !limits.is_empty()) {
+            evidence.troubles.extend(limits);
+            evidence.conclude(results);
+            replace_json(&run.evidence(), &evidence).map_err(Failure::trouble)?;
+            replace_json(&run.results(), &results).map_err(Failure::trouble)?;
+            outcome.exit = Exit::of(results);
+            outcome.reason.clone_from(&results.reason);
+        }
+        Ok((outcome, evidence))
+    }
+
+    /// Finds out which of the new bugs of a deterministic test are limits of the simulator.
+    fn compare(&mut self, test: &Test, mut suspects: Vec<Accusation>) -> Result<(), Failure> {
+        let is_ended = self.is_ended();
+        let Some(comparison) = self.comparison.as_mut().filter(|_| !is_ended) else { return Ok(()) };
+        suspects.retain(|it| !comparison.has_compared(it));
+        if suspects.is_empty() || comparison.count == COMPARISONS_MAX {
+            return Ok(());
+        }
+        comparison.count += 1;
+        let is_in_all = |runs: &[Run], bug: &Accusation| !runs.is_empty() && runs.iter().all(|run| run.shows(bug));
+        // Most bugs need their faults, so one simulation usually decides.
+        let mut simulated = comparison.run(test, 0..1, 0);
+        if suspects.iter().any(|bug| is_in_all(&simulated, bug)) {
+            simulated.extend(comparison.run(test, 1..SIMULATIONS, 0));
+        }
+        let is_needed = suspects.iter().any(|bug| is_in_all(&simulated, bug));
+        let real = comparison.run(test, 0..0, if is_needed { REAL_RUNS } else { 0 });
+        for bug in suspects {
+            let is_refuted = real.iter().any(|run| run.refutes(&bug)) && !real.iter().any(|run| run.shows(&bug));
+            let identity = bug.origin.identity.clone();
+            let sentence = format!(
+                "the simulator has a limit: all simulations without faults showed `{identity}`, and no real run did"
+            );
+            let trouble = Trouble::new(TroubleKind::Simulator, Harm::Bug { identity: identity.clone() }, sentence);
+            comparison.known.push((identity, (is_refuted && is_in_all(&simulated, &bug)).then_some(trouble)));
+        }
+        self.keep_violations(simulated.into_iter().chain(real))
+    }
+
+    /// Counts the runs with a violation as trials, and deletes the others.
+    fn keep_violations(&mut self, runs: impl IntoIterator<Item = Run>) -> Result<(), Failure> {
+        for Run { proposal, outcome, .. } in runs {
+            let outcome = self.excused(&proposal, &outcome)?;
+            if outcome.exit == Exit::Violation {
+                self.state.trials += 1;
+                self.state.deterministic_trials += u64::from(proposal.test.deterministic);
+                self.end_trial(Task::Measure { is_bearable: false }, &proposal, &outcome)?;
+            }
+            let _absent = fs::remove_dir_all(&proposal.test.out);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,112 @@
+//! The evidence of a run as data, and the one function that turns it into a verdict.
+//!
+//! | value | says | made by |
+//! | --- | --- | --- |
+//! | [`Accusation`] | that the system has violated a property, or missed a limit | the checker that found it |
+//! | [`Gap`] | what the run has not shown | the step that skipped it, or could not decide |
+//! | [`Trouble`] | that Whitewater, the machine or the user's set-up has failed, and what that may have caused | the part that failed |
+//!
+//! Each value has a sentence for people. No code reads a meaning from that sentence, except in `earlier`, for runs that
+//! were stored without their evidence.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+mod accusation;
+mod earlier;
+mod gap;
+mod identity;
+mod judge;
+#[allow(clippy::disallowed_methods)]
+mod stored;
+mod trouble;
+
+pub(crate) use accusation::Judged;
+pub use accusation::{Accusation, Origin};
+pub(crate) use earlier::kind_in_words;
+pub use gap::{Gap, GapKind, Weight};
+pub use identity::Identity;
+pub use judge::{Judgement, judge};
+pub(crate) use stored::save_subject;
+pub use trouble::{Harm, Trouble, TroubleKind};
+
+use crate::checker::{
+    Verdict, Violation,
+    judge::{is_judged, is_trouble},
+};
+use serde::{Deserialize, Serialize};
+
+/// The names of the results that the runner adds to those of the workload's checkers.
+pub(crate) const RECORD: &str = "record";
+pub(crate) const PROCESSES: &str = "processes";
+pub(crate) const NETWORK: &str = "network";
+pub(crate) const LOGS: &str = "logs";
+pub(crate) const OWN_CHECK: &str = "own-check";
+
+/// All that decides the verdict of a run, as `evidence.json` has it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Evidence {
+    /// With those that a trouble may have caused.
+    pub accusations: Vec<Accusation>,
+    pub gaps: Vec<Gap>,
+    pub troubles: Vec<Trouble>,
+    pub is_interrupted: bool,
+    /// The checkers that had nothing to judge.
+    pub idle_checkers: Vec<String>,
+    /// The reports of crashes in the output of nodes that are no violations.
+    pub printed: Vec<Printed>,
+    /// The promise by which the run was judged, if it is not the strongest one.
+    pub promise: Option<String>,
+    /// Whether the faults exceeded what the system promises to tolerate.
+    pub is_beyond_contract: bool,
+    /// The file system by whose rules data was lost.
+    pub file_system: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Printed {
+    pub identity: Identity,
+    pub sentence: String,
+}
+
+impl Evidence {
+    /// Adds the result of a checker.
+    pub(crate) fn add(&mut self, checker: &str, judged: &Judged) {
+        let result = &judged.result;
+        let summary = result.violations.first().map_or(&result.summary, |violation| &violation.summary);
+        let sentence = format!("{checker}: {summary}");
+        match result.verdict {
+            // The record is Whitewater's own work.
+            Verdict::Invalid if checker == RECORD => self.troubles.push(Trouble::of_checker(sentence)),
+            Verdict::Invalid => self.accusations.extend(judged.accusations(checker)),
+            _ if is_trouble(result) => self.troubles.push(Trouble::of_checker(sentence)),
+            Verdict::Unknown => self.gaps.push(Gap::undecided(checker, sentence)),
+            Verdict::Valid if is_judged(result) => {}
+            Verdict::Valid => self.idle_checkers.push(checker.to_owned()),
+        }
+    }
+
+    /// Returns the trouble that may have caused an accusation.
+    pub fn excuse(&self, accusation: &Accusation) -> Option<&Trouble> {
+        self.troubles.iter().find(|trouble| trouble.harm.may_cause(accusation))
+    }
+
+    /// Returns the accusations that no trouble excuses: violations before missed limits, and the earliest first, because
+    /// later ones may be its consequences.
+    pub fn standing(&self) -> Vec<&Accusation> {
+        let mut standing = Vec::from_iter(self.accusations.iter().filter(|it| self.excuse(it).is_none()));
+        standing.sort_by_key(|it| (it.is_limit(), it.time.is_none(), it.time));
+        standing
+    }
+
+    /// Returns the accusation for a violation that this checker lists.
+    pub fn find(&self, checker: &str, violation: &Violation) -> Option<&Accusation> {
+        let is_it =
+            |it: &&Accusation| it.checker == checker && it.summary == violation.summary && it.time == violation.time;
+        self.accusations.iter().find(is_it)
+    }
+}
+
+#[cfg(test)]
+mod tests;

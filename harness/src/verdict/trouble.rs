@@ -1,0 +1,95 @@
+//! A failure that is not the system's, and the accusations that it may have caused.
+
+use super::{Accusation, Identity};
+use crate::checker::assertions;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Trouble {
+    pub kind: TroubleKind,
+    pub harm: Harm,
+    pub sentence: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum TroubleKind {
+    /// A checker has broken down, or the history is broken.
+    Checker,
+    /// The simulator lacks something that a program needs.
+    Simulator,
+    /// Another part of Whitewater has failed, or the machine.
+    Harness,
+    /// The user's files have a mistake that showed only during the run.
+    SetUp,
+}
+
+/// The accusations that a trouble may have caused. Times are in ns since the start of the workload.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "to", rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Harm {
+    Nothing,
+    /// The end of this process.
+    Process {
+        id: u32,
+    },
+    /// Those for which a program has named this file as the cause.
+    Naming {
+        path: String,
+    },
+    /// Those of this bug.
+    Bug {
+        identity: Identity,
+    },
+    /// The failures of programs from this time on, on one node or anywhere. A correct program may end if the machine refuses
+    /// it something, but it gives no wrong answer, and keeps its assertions.
+    Programs {
+        node: Option<String>,
+        since: u64,
+    },
+    /// All from this time on, because data is damaged.
+    Everything {
+        since: u64,
+    },
+}
+
+impl Trouble {
+    pub(crate) fn new(kind: TroubleKind, harm: Harm, sentence: impl Into<String>) -> Trouble {
+        Trouble { kind, harm, sentence: sentence.into() }
+    }
+
+    pub(crate) fn of_harness(harm: Harm, sentence: impl Into<String>) -> Trouble {
+        Trouble::new(TroubleKind::Harness, harm, sentence)
+    }
+
+    pub(super) fn of_checker(sentence: String) -> Trouble {
+        Trouble::new(TroubleKind::Checker, Harm::Nothing, sentence)
+    }
+}
+
+impl Harm {
+    pub(crate) fn may_cause(&self, accusation: &Accusation) -> bool {
+        let origin = &accusation.origin;
+        let may_be_from = |since: &u64| accusation.time.is_none_or(|time| time >= *since);
+        match self {
+            Harm::Nothing => false,
+            Harm::Process { id } => origin.process == Some(*id),
+            Harm::Naming { path } => names(&origin.said, path),
+            Harm::Bug { identity } => identity.is_shown_by(&origin.identity),
+            Harm::Programs { node, since } => {
+                let is_failure = accusation.is_of_program() && accusation.checker != assertions::NAME;
+                is_failure && may_be_from(since) && (node.is_none() || *node == origin.node)
+            }
+            Harm::Everything { since } => may_be_from(since),
+        }
+    }
+}
+
+/// Returns whether a text has this path, and not only a longer one that begins with it.
+fn names(text: &str, path: &str) -> bool {
+    let goes_on = |letter: char| letter.is_alphanumeric() || "/_-".contains(letter);
+    text.match_indices(path).any(|(at, _)| !text[at + path.len()..].starts_with(goes_on))
+}
