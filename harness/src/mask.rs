@@ -154,7 +154,7 @@ fn is_random_in_file_name(words: &[Word<'_>], at: usize) -> bool {
     let dots = words[name.start..name.end - 1].iter().filter(|it| it.gap == ".").count();
     // `without_folders` has replaced the folders by 0.
     let is_certain = before.is_some_and(|it| it.text == "0" && it.gap.starts_with('/'))
-        || dots > 0 && (has(EXTENSIONS, last.text) || has(EXTENSIONS, words[name.start].text));
+        || dots > 0 && (has(EXTENSIONS, last.text) || has("wal tmp temp seg", words[name.start].text));
     let is_likely = dots == 1 || before.is_some_and(|it| it.gap.ends_with('/') || has(FILES, it.text));
     let has_inner_capital = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);
     is_certain || is_likely && word.len() >= 5 && (rare_pairs(word) > 0 || has_inner_capital)

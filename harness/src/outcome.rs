@@ -10,6 +10,9 @@ use crate::history::{EventType, Outcome};
 use serde_json::Value;
 use std::io;
 
+/// The beginning of the error in the history if an answer does not fit its request.
+pub const UNEXPECTED: &str = "unexpected reply";
+
 /// The error of a compare-and-set that has read another value, which may be stale. Unlike [`MISMATCH`], it claims nothing.
 pub(crate) const UNCONFIRMED_MISMATCH: &str = "unconfirmed mismatch";
 
@@ -107,7 +110,7 @@ impl Completion {
     /// Creates the completion for a reply that does not fit the request. It is unknown whether the request was
     /// executed.
     pub fn unexpected(value: Value, reply: &impl std::fmt::Debug) -> Completion {
-        let error = Some(format!("unexpected reply: {reply:?}"));
+        let error = Some(format!("{UNEXPECTED}: {reply:?}"));
         Completion { outcome: Outcome::Info, value, error, found: None }
     }
 

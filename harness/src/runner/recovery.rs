@@ -4,6 +4,7 @@ use crate::{
     client::{Answer, Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
     future::join_all,
     history::{Invocation, Outcome},
+    outcome::CallError,
     system::System,
 };
 use serde_json::{Value, json};
@@ -26,6 +27,7 @@ pub(super) struct NotServed {
     pub sentence: String,
     /// `Ok` if the cluster answers, but does not keep a write. `None` if no attempt has ended.
     pub outcome: Option<Outcome>,
+    pub has_timed_out: bool,
 }
 
 /// Returns the timeout of an operation that has to succeed within `limit` after the workload. A workload's clients may be
@@ -79,9 +81,9 @@ pub(super) async fn await_service(
                 let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
                 match serves(&mut *client, &operations(data, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
-                    Err((error, outcome)) => {
-                        last = NotServed { sentence: error, outcome: Some(outcome) };
-                        if outcome == Outcome::Info || client.moves_on() {
+                    Err(error) => {
+                        last = error;
+                        if last.outcome == Some(Outcome::Info) || client.moves_on() {
                             client = new_client();
                         }
                     }
@@ -103,19 +105,20 @@ pub(super) async fn await_service(
     }
 }
 
-async fn serves(
-    client: &mut dyn Client,
-    operations: &[Invocation],
-    timeout: Duration,
-) -> Result<(), (String, Outcome)> {
+async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Duration) -> Result<(), NotServed> {
     for operation in operations {
         let Answer { node, completion, .. } = client.call(operation, timeout).await;
-        if completion.outcome != Outcome::Ok {
-            return Err((format!("{node}: {}", completion.error.unwrap_or_default()), completion.outcome));
-        }
-        if operation.f == "read" && completion.value == operation.value {
-            return Err((format!("{node}: a read does not return what was written"), completion.outcome));
-        }
+        let error = match completion.outcome {
+            Outcome::Ok if operation.f != "read" || completion.value != operation.value => continue,
+            Outcome::Ok => "a read does not return what was written".to_owned(),
+            _ => completion.error.unwrap_or_default(),
+        };
+        let has_timed_out = error.starts_with(&CallError::Timeout.to_string());
+        return Err(NotServed {
+            sentence: format!("{node}: {error}"),
+            outcome: Some(completion.outcome),
+            has_timed_out,
+        });
     }
     Ok(())
 }

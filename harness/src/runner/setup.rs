@@ -1,6 +1,6 @@
 //! The wait for a cluster whose nodes have started. Faults and clients must not begin before it can serve.
 
-use super::recovery::wait_for_service;
+use super::recovery::{NotServed, await_service};
 use crate::{
     client::{DataType, Endpoint},
     cluster::Cluster,
@@ -31,9 +31,9 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         let timeout = Duration::from_millis(cluster.test().operation_timeout_ms);
         let nodes: Arc<[Endpoint]> = cluster.client_endpoints().into();
         let homes = nodes.iter().filter(|node| cluster.nodes().contains(&node.name)).count();
-        let served = wait_for_service(system, data, &nodes, homes, timeout, limit).await;
-        let sentence = |error: String| {
-            let option = if error.contains(": timeout") { "--operation-timeout" } else { "--recovery" };
+        let served = await_service(system, data, &nodes, homes, timeout, limit).await;
+        let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
+            let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
             let doctor =
                 if cluster.profile().has_user_probes { ", and `doctor --system` tries each operation" } else { "" };
             format!(

@@ -458,7 +458,10 @@ impl TestRun<'_> {
             let unsaved = format!("the verdict was not saved: {error}");
             self.watchers.warn(unsaved.clone());
             evidence.troubles.push(Trouble::of_harness(Harm::Nothing, unsaved));
+            let verdict = results.verdict;
             evidence.conclude(&mut results);
+            // All was judged before this failure.
+            results.verdict = verdict;
         }
         Ok(Some(results))
     }
@@ -681,7 +684,7 @@ impl TestRun<'_> {
             // After an interruption, the wait continues for at most this time. A second one ends the whole program
             // immediately.
             () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => {
-                Err(NotServed { sentence: "interrupted while recovering".to_owned(), outcome: None })
+                Err(NotServed { sentence: "interrupted while recovering".to_owned(), ..NotServed::default() })
             }
         }
     }

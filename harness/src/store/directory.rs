@@ -71,8 +71,7 @@ impl RunDir {
     /// # Errors
     /// If a file cannot be deleted.
     pub fn keep_results(&self) -> io::Result<()> {
-        let kept =
-            [self.test(), self.system_file(), self.schedule(), self.simulation(), self.results(), self.evidence()];
+        let kept = [self.test(), self.system_file(), self.schedule(), self.simulation(), self.results()];
         empty_folder(self.path(), &kept)
     }
 }

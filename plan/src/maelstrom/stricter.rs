@@ -78,7 +78,10 @@ impl Run<'_> {
                 .then_some("it ignores a `cas` with the error 20 or 22, and a read that finds no value"),
             ("limits", "Availability") => (self.operations)()
                 .iter()
-                .any(|it| it.f == "txn" && it.error.as_deref().is_some_and(|error| error.contains("unexpected reply")))
+                .any(|it| {
+                    it.f == "txn"
+                        && it.error.as_deref().is_some_and(|error| error.contains(harness::outcome::UNEXPECTED))
+                })
                 .then_some("it accepts a transaction that comes back with other steps"),
             ("transactions", anomaly) => self.reason_for_anomaly(anomaly),
             (Broadcast::NAME | Eventual::NAME, _) if self.test.concurrency < self.test.nodes => {

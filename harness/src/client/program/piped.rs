@@ -10,13 +10,13 @@ use crate::{
     future::BoxFuture,
     history::Invocation,
     net::Post,
-    outcome::{CallError, Completion},
+    outcome::{CallError, Completion, UNEXPECTED},
 };
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::timeout;
 
-const CHANGED_STEPS: &str = "unexpected reply, whose writes differ from those of the request";
+const CHANGED_STEPS: &str = "whose writes differ from those of the request";
 
 /// The client of one process. It sends all requests to its home.
 pub struct PipedClient {
@@ -86,7 +86,7 @@ impl PipedClient {
             // Maelstrom judges the writes as they come back. Other ones than those that were asked for are no result.
             let mut steps = asked.as_array().into_iter().flatten().enumerate();
             if fields.get("txn").is_some_and(|txn| steps.any(|(at, step)| step[0] != "r" && txn[at] != *step)) {
-                return Err(format!("{CHANGED_STEPS}: {}", fields["txn"]));
+                return Err(format!("{UNEXPECTED}, {CHANGED_STEPS}: {}", fields["txn"]));
             }
         }
         Ok(reply)

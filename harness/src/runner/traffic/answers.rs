@@ -5,6 +5,7 @@ use crate::{
     checker::{CheckResult, Record, Verdict, Violation, WitnessOperation},
     history::{Operation, Outcome},
     nemesis::{FaultKind, Need},
+    outcome::UNEXPECTED,
 };
 use std::collections::BTreeMap;
 
@@ -23,7 +24,7 @@ pub(super) fn judge(record: &Record, stalls: &Stalls) -> Option<CheckResult> {
     for (kind, tries) in types {
         let failed = Vec::from_iter(tries.iter().copied().filter(|it| it.outcome != Outcome::Ok || is_refusal(it)));
         // Maelstrom's clients do without the list of offsets, and accept a transaction with other steps than they sent.
-        let is_changed = |it: &&Operation| it.error.as_deref().is_some_and(|error| error.contains("unexpected reply"));
+        let is_changed = |it: &&Operation| it.error.as_deref().is_some_and(|error| error.contains(UNEXPECTED));
         let is_exempt = kind == "list_committed_offsets" || kind == "txn" && failed.iter().any(is_changed);
         if failed.is_empty() || is_exempt || is_cut_off || failed.len() < tries.len() && kind != "echo" {
             continue;
