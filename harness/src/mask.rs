@@ -113,6 +113,7 @@ fn without_folders(line: &str) -> String {
         let (name, end) = (parts[parts.len() - 1], &piece[path.len()..]);
         match parts[..] {
             ["", "tmp", _] | ["", "var", "tmp", _] => format!("0{end}"),
+            [_] if is_temporary(name) => format!("0{end}"),
             [_, _, ..] if name.trim_start_matches('.').starts_with("tmp") => format!("0{end}"),
             ["", root, _, ..] if has(ROOTS, root) || parts.len() > 4 => format!("0/{name}{end}"),
             _ if parts.len() > 2 && parts.contains(&"nodes") => format!("0/{name}{end}"),
@@ -120,6 +121,12 @@ fn without_folders(line: &str) -> String {
         }
     };
     line.split_inclusive(is_break).map(shortened).collect()
+}
+
+/// Returns whether a name is one that Python's `tempfile` or a similar library has drawn.
+fn is_temporary(name: &str) -> bool {
+    let drawn = name.trim_start_matches('.').strip_prefix("tmp").and_then(|rest| rest.split('.').next());
+    drawn.is_some_and(|drawn| drawn.len() >= 6 && drawn.chars().all(|it| it.is_ascii_alphanumeric() || it == '_'))
 }
 
 fn varies(words: &[Word<'_>], at: usize) -> bool {
@@ -157,7 +164,9 @@ fn is_random_in_file_name(words: &[Word<'_>], at: usize) -> bool {
         || dots > 0 && (has(EXTENSIONS, last.text) || has("wal tmp temp seg", words[name.start].text));
     let is_likely = dots == 1 || before.is_some_and(|it| it.gap.ends_with('/') || has(FILES, it.text));
     let has_inner_capital = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);
-    is_certain || is_likely && word.len() >= 5 && (rare_pairs(word) > 0 || has_inner_capital)
+    // `mktemp` draws six letters of both cases.
+    let is_from_mktemp = has_inner_capital && word.len() == 6;
+    is_certain || is_from_mktemp || is_likely && word.len() >= 5 && (rare_pairs(word) > 0 || has_inner_capital)
 }
 
 /// Returns the words that only these characters separate from the one at a position.
@@ -280,6 +289,7 @@ mod tests {
                 assert!(differing.count() <= 5, "{form}");
             }
         }
+        assert_eq!(masked("no such file: 'tmpa_btdxe_' or XkQpaz"), "no such file: '#' or #");
         for line in ["cannot open #/snapshot.tmp", "file manifest.json is torn", "sqlite.DatabaseError: no index.html"]
         {
             assert_eq!(masked(&line.replace('#', "/var/db")), line);

@@ -30,16 +30,7 @@ pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), Stri
     let path = absolute(Path::new(value));
     let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
     let file = SystemFile { path, text };
-    let system = of_file(&file).map_err(refuse)?;
-    if system.maelstrom().is_none() {
-        check_use_of_variants(&file.text).map_err(refuse)?;
-    }
-    Ok((system, Some(file)))
-}
-
-fn check_use_of_variants(text: &str) -> Result<(), String> {
-    let description: Description = toml_text::parse(text)?;
-    description.check_use_of_variants().map_err(|mistake| toml_text::at(text, &mistake.path, &mistake.sentence))
+    Ok((of_file(&file).map_err(refuse)?, Some(file)))
 }
 
 /// Returns the system of a test.
@@ -192,15 +183,6 @@ mod tests {
             let error = read(&format!("{NODE}{CLIENT}{lines}\n")).err().unwrap_or_default();
             assert!(error.starts_with(expected), "{lines}: {error}");
         }
-    }
-
-    #[test]
-    fn a_variant_that_changes_nothing_is_refused() {
-        let check =
-            |lines: &str| check_use_of_variants(&format!("{NODE}{CLIENT}[variants]\na.n = 1\nb.n = 2\n{lines}"));
-        assert_eq!(check(""), Err("line 8: nothing uses `{variant:n}`, so this variant is the same as `b`".to_owned()));
-        assert_eq!(check("[actions]\nc = [\"{variant:n}\"]"), Ok(()));
-        assert_eq!(check("b.test.rate = 5"), Ok(()));
     }
 
     #[test]

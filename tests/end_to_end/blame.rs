@@ -156,3 +156,42 @@ fn a_command_that_cannot_start_does_not_hide_an_earlier_violation() {
         machine("", &[IDLE, ("anytime_early", "exit 3"), ("eventually_late", "no-such-program")]).test(options, 1);
     assert!(said.contains("anytime_early failed by itself") && said.contains("no-such-program"), "{said}");
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn what_a_node_reports_when_it_is_stopped_is_not_lost() {
+    let at_stop = |handler: &str| {
+        let script = format!("last() {{ {handler}; exit; }}; trap last TERM; echo up; sleep 999 & wait");
+        server(&script, "logs.violations = ['FATAL']")
+    };
+    let options = "--deterministic --nemesis none --time-limit 1s --rate 10";
+    assert!(at_stop(FALSE_ASSERTION).test(options, 1).contains("sums agree"));
+    assert!(at_stop("echo FATAL no peer").test(options, 0).contains("a forbidden line was not counted"));
+    assert!(at_stop("kill -SEGV $$").test(options, 0).contains("a node crashed when it was stopped"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn violations_survive_a_failure_of_the_simulator() {
+    let options = "--deterministic --nemesis none --time-limit 5s --rate 10";
+    let (unserved, rules) = ("sleep 2; /usr/sbin/chroot / true", "logs.violations = ['FATAL']");
+    let with = |node: &str, driver: &str| {
+        let system = server(&format!("{node}; exec sleep 999"), rules);
+        system.file("c/parallel_driver_idle", &format!("#!/bin/sh\n{driver}"))
+    };
+    with("echo up", unserved).test(options, 255);
+    assert!(with(&format!("echo FATAL; {unserved}"), "").test(options, 1).contains("printed `FATAL`"));
+    assert!(with(&format!("echo up; {unserved}"), "exit 3").test(options, 1).contains("failed by itself"));
+    let crashing = with("echo up; sleep 1; kill -SEGV $$", "setsid sh -c 'sleep 2; /usr/sbin/chroot / true' &");
+    assert!(crashing.test(options, 1).contains("SIGSEGV"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_missing_module_is_a_mistake_in_the_set_up_and_a_handled_call_excuses_nothing() {
+    let options = "--deterministic --nemesis none --time-limit 1s --rate 2";
+    let python = |code: &str| machine("", &[IDLE, ("eventually_a", &format!("exec python3 -S -c '{code}'"))]);
+    python("import no_such_module").test(options, 254);
+    python("import os; os.pidfd_open(os.getpid())").test(options, 255);
+    python("import os\ntry: os.pidfd_open(os.getpid())\nexcept OSError: pass\nassert 1 == 2").test(options, 1);
+}

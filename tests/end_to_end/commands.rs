@@ -224,11 +224,15 @@ fn the_run_waits_a_moment_for_the_child_of_its_last_command() {
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn shrink_warns_if_a_command_fails_with_other_output() {
+fn shrink_keeps_the_message_with_which_a_command_has_failed() {
     let check = "[ $(wc -l <rows) -gt 15 ] && echo wrong sum || echo too few rows; exit 1";
     let system = machine("", &[("serial_driver_a", "echo >>rows"), ("eventually_a", check)]);
     assert_says(&system, "--nemesis none", 1, &["wrong sum"]);
-    assert!(system.run("shrink latest", 1).contains("only it printed `too few rows`"));
+    system.run("shrink latest --out small", 1);
+    let folder =
+        fs::read_dir(system.folder().join("small")).expect("a folder").next().expect("a result").expect("a name");
+    let results = super::results(&folder.path().join("run")).to_string();
+    assert!(results.contains("wrong sum") && !results.contains("too few rows"), "{results}");
 }
 
 #[test]

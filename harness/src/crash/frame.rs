@@ -81,8 +81,10 @@ pub(super) fn go(line: &str, next: &str) -> Option<Frame> {
     // Closures are numbered in the order of the source.
     let is_named = |part: &&str| part.trim_start_matches("func").trim_start_matches("gowrap").parse::<u32>().is_err();
     let name = name.split('.').filter(is_named).collect::<Vec<_>>().join(".");
-    // A module may have the name of a standard package, but not its folder.
-    let is_standard = GO.split(' ').any(|it| it == root) && (root == "panic" || root == "runtime" || is_in(next, root));
+    // A module may have the name of a standard package, but not its folder. Some functions of other packages, such as
+    // `sync.fatal`, are written in the runtime.
+    let is_standard = GO.split(' ').any(|it| it == root)
+        && (root == "panic" || is_in(next, "runtime") || root == "runtime" || is_in(next, root));
     Some(frame(name, next, is_standard || GO_LOGGERS.iter().any(|logger| function.contains(logger))))
 }
 

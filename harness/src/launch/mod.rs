@@ -42,6 +42,15 @@ const REFUSALS: [(i32, &str); 11] = [
     (MISUSED, "sh: 0: cannot open "),
     (1, "' not found (required by "),
 ];
+/// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
+const MISSING_MODULES: [&str; 5] = [
+    "ModuleNotFoundError: No module named ",
+    "Error: Cannot find module ",
+    "Error [ERR_MODULE_NOT_FOUND]: ",
+    "Can't locate ",
+    "Error: Could not find or load main class ",
+];
+const AFTER_MODULES: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
 
 /// A program of the user that cannot start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -113,6 +122,15 @@ impl Launch {
         // A build may have replaced the file after its start, so most defects count only if the end fits.
         if let Some(defect) = self.defect(&self.program).filter(|defect| is_from_shell || defect.crashes()) {
             return Some(self.mistake(defect.to_string()));
+        }
+        let is_missing = |line: &&str| {
+            MISSING_MODULES.iter().any(|start| line.starts_with(start)) && !line.contains("object method")
+        };
+        // Only a few known lines may follow. After others, the program has gone on without the module.
+        let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
+        let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
+        if let Some(line) = last.filter(is_missing).filter(|line| !line.contains(view::NODES)) {
+            return Some(self.mistake(line.to_owned()));
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
         REFUSALS.iter().find(|(code, words)| status.code() == Some(*code) && line.contains(words))?;

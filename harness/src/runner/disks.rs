@@ -10,9 +10,11 @@ use crate::{
     nemesis::{Family, FaultKind, Need},
     test::Commands,
     verdict::{Harm, PROCESSES, Trouble},
-    world::UnexpectedExit,
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// Adds what the disks know to the facts of a run.
 pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
@@ -78,24 +80,27 @@ fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], cl
     }
 }
 
-/// Describes a call that only the served disk refuses, if a node failed after it.
+/// Describes a call that only the served disk refuses, if the process that made it failed after it.
 fn harmful_refusal(node: &String, cluster: &Cluster, facts: &Facts) -> Option<Trouble> {
-    let mut refusals = cluster.disk(node)?.refusals().into_iter();
-    let Refusal { call, time, .. } = refusals.find(|refusal| has_failed_from(refusal, node, cluster, facts))?;
+    let refusals = cluster.disk(node)?.refusals();
+    let exits = Vec::from_iter(facts.exits.iter().filter(|exit| exit.node == *node));
+    let is_harmful = |first: &&Refusal| {
+        let mut callers = refusals.iter().filter(|it| it.call == first.call).map(|it| it.program);
+        let has_ended =
+            |caller: u32| exits.iter().any(|exit| facts.ended_processes.get(&exit.noticed) == Some(&caller));
+        (exits.is_empty() || callers.any(|caller| caller.is_none_or(has_ended)))
+            && has_failed_from(facts.clock.time(first.time), node, cluster, facts)
+    };
+    let mut calls = BTreeSet::new();
+    let Refusal { call, time, .. } = *refusals.iter().filter(|it| calls.insert(it.call)).find(is_harmful)?;
     let harm = Harm::Programs { node: Some(node.clone()), since: facts.clock.time(time) };
     Some(Trouble::of_harness(harm, format!("{node} failed after {}", refusal(call))))
 }
 
-/// Returns whether a process of a node failed after a refusal, without having shown that it does without the call, as many
+/// Returns whether a node failed after a refusal at this time, without having shown that it does without the call, as many
 /// programs do. A refusal during the first start has the time 0.
-fn has_failed_from(refusal: &Refusal, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
-    let refused = facts.clock.time(refusal.time);
-    let exits = Vec::from_iter(facts.exits.iter().filter(|exit| exit.node == *node));
-    let process = |exit: &UnexpectedExit| facts.ended_processes.get(&exit.noticed).copied();
-    if refusal.program.is_some() && !exits.is_empty() && exits.iter().all(|exit| process(exit) != refusal.program) {
-        return false;
-    }
-    let end = exits.iter().map(|exit| facts.clock.time(exit.noticed)).min();
+fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
+    let end = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
     let (has_failed, end) = (end.is_some() || facts.progress.not_recovered.is_some(), end.unwrap_or(u64::MAX));
     if end < refused {
         return false;

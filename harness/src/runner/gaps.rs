@@ -93,7 +93,7 @@ pub(super) fn nothing_judged(is_served: bool, checkers: &BTreeMap<String, CheckR
     Some(Gap::remark(GapKind::Operations, sentence, true))
 }
 
-/// `is_undisturbed` says that nothing has ended the run early, so that it should have had its fail-over.
+/// `is_undisturbed` says that nothing has ended the run early, so that it should have had its faults and its fail-over.
 pub(super) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], is_undisturbed: bool) -> Vec<Gap> {
     let test = &facts.sources.test;
     if !is_served(record) {
@@ -109,6 +109,7 @@ pub(super) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     let untested = untested(&test.nemesis, needed, record);
     let remark = |sentence| Gap::remark(GapKind::Faults, sentence, false);
     let mut gaps = match test.demands_service() {
+        true if facts.are_named && !is_undisturbed => Vec::new(),
         true => of_nemeses(&untested, test.nemesis.len(), facts.are_named),
         // Many such nodes need no messages to each other, or only a few of their links.
         false => untested.into_iter().map(remark).collect(),

@@ -35,6 +35,7 @@ mod salvage;
 mod setup;
 mod shown;
 mod sightings;
+mod teardown;
 mod test_run;
 mod traces;
 mod traffic;

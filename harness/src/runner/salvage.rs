@@ -1,16 +1,30 @@
 //! Judges what programs have left in the folder of a run that has ended without results.
 
-use super::{assertions, logs};
+use super::{Clock, assertions, commands, crashes, logs, record::of_history};
 use crate::{
     checker::{self, Record, Results, Verdict},
-    store::{RunDir, save_json},
+    cluster::Cluster,
+    store::{RunDir, read_history, read_json, replace_json, save_json},
     system::LogRules,
-    test::Test,
-    verdict::{Evidence, Gap, GapKind, LOGS, Weight},
+    test::{Commands, Test},
+    verdict::{Evidence, Gap, GapKind, Judged, LOGS, PROCESSES, RECORD, Weight},
 };
-use std::{fs, io};
+use std::{collections::BTreeMap, fs, io};
 
-/// Adds the assertions and the output of the nodes to the evidence, which says why the run has ended. Saves and returns the
+/// The file with the crashes so far. It exists only until the run is judged.
+const CRASHES: &str = "crashes.json";
+
+/// Saves the crashes so far, which no other file has.
+pub(super) fn note_crashes(cluster: &Cluster, clock: Clock, run: &RunDir) -> io::Result<()> {
+    let exits = Vec::from_iter(cluster.unexpected_exits().into_iter().filter(|exit| !exit.is_from_outside()));
+    replace_json(&run.path().join(CRASHES), &crashes::judge(&exits, &cluster.ended_processes(), clock))
+}
+
+pub(super) fn forget_crashes(run: &RunDir) {
+    let _absent = fs::remove_file(run.path().join(CRASHES));
+}
+
+/// Adds assertions, failed commands, crashes and the output of the nodes to the evidence, which says why the run has ended. Saves and returns the
 /// results, unless they would only repeat a trouble.
 pub(crate) fn salvage(
     test: &Test,
@@ -24,9 +38,15 @@ pub(crate) fn salvage(
         violation.time = None;
         violation.explanation.pop();
     }
+    let mut history = read_history(&run.history(), u64::MAX);
+    let commands =
+        test.commands.as_ref().map(|_| commands::failures(&of_history(test, &mut history), &BTreeMap::new()));
+    let crashes = read_json::<Judged>(&run.path().join(CRASHES)).ok();
     let printed = logs::judge(rules, run, &test.node_names(), &mut evidence);
     let mut results = Results { version: 1, reproduce: test.reproduce.clone(), ..Results::default() };
-    for (checker, judged) in [(checker::assertions::NAME, reported), (LOGS, printed)] {
+    for (checker, judged) in
+        [(checker::assertions::NAME, reported), (Commands::NAME, commands), (PROCESSES, crashes), (LOGS, printed)]
+    {
         if let Some(judged) = judged.filter(|judged| judged.result.verdict == Verdict::Invalid) {
             evidence.add(checker, &judged);
             results.checkers.insert(checker.to_owned(), judged.result);
@@ -35,8 +55,8 @@ pub(crate) fn salvage(
     if evidence.standing().is_empty() && !evidence.is_interrupted {
         return Ok(None);
     }
-    let history = GapKind::Undecided { checker: crate::verdict::RECORD.to_owned() };
-    evidence.gaps.push(Gap::new(history, Weight::Unknown, "no operation was judged, because the run ended before"));
+    let history = GapKind::Undecided { checker: RECORD.to_owned() };
+    evidence.gaps.push(Gap::new(history, Weight::Unknown, "the history was not judged, because the run ended before"));
     evidence.conclude(&mut results);
     fs::File::options().create(true).append(true).open(run.history())?;
     save_json(&run.evidence(), &evidence)?;

@@ -19,7 +19,7 @@ use super::{
     recovery::{NotServed, await_service},
     salvage,
     setup::{NotUp, await_cluster},
-    troubles,
+    teardown, troubles,
     watch::{FaultLog, Watchers},
 };
 use crate::{
@@ -231,16 +231,23 @@ async fn begin(
         watchers,
         interrupt,
     };
-    let results = tokio::select! {
-        results = Box::pin(life.live(plan)) => results,
+    let judged = tokio::select! {
+        judged = Box::pin(life.live(plan)) => judged,
         never = cluster.restart_stopped() => match never {},
         Some(never) = OptionFuture::from(commands.as_ref().map(CommandRunner::grant_quiet)) => match never {},
         never = cluster.print_logs() => match never {},
         error = cluster.detached(), if cluster.profile().may_detach => Err(error.into()),
     };
     watchers.phase(Phase::Teardown);
-    cluster.stop().await;
-    results
+    let Ok(Some((mut results, mut evidence))) = judged else {
+        cluster.stop().await;
+        return judged.map(|_| None);
+    };
+    if teardown::stop(&cluster, run, &mut results, &mut evidence).await {
+        evidence.conclude(&mut results);
+        life.save_verdict(&mut results, &mut evidence)?;
+    }
+    Ok(Some(results))
 }
 
 fn not_started(error: WorldError) -> RunError {
@@ -338,7 +345,7 @@ struct Core {
 
 impl TestRun<'_> {
     /// Runs all phases between the start of the nodes and their stop.
-    async fn live(&self, plan: Vec<PlannedFault>) -> Result<Option<Results>, RunError> {
+    async fn live(&self, plan: Vec<PlannedFault>) -> Result<Option<(Results, Evidence)>, RunError> {
         let (mut not_recovered, mut first_clients) = (None, Vec::new());
         tokio::select! {
             up = self.come_up() => match up {
@@ -451,19 +458,25 @@ impl TestRun<'_> {
         if let Err(error) = messages::save(self.run, self.cluster, clock, &results).await {
             self.watchers.warn(format!("the messages between the nodes were not saved: {error}"));
         }
+        self.save_verdict(&mut results, &mut evidence)?;
+        Ok(Some((results, evidence)))
+    }
+
+    fn save_verdict(&self, results: &mut Results, evidence: &mut Evidence) -> Result<(), RunError> {
+        salvage::forget_crashes(self.run);
         // Only the results have reserved space, so they come first.
-        if let Err(error) = save(self.run.results(), &results).and_then(|()| save(self.run.evidence(), &evidence)) {
+        if let Err(error) = save(self.run.results(), results).and_then(|()| save(self.run.evidence(), evidence)) {
             self.folders.look()?;
             // The verdict can still be printed.
             let unsaved = format!("the verdict was not saved: {error}");
             self.watchers.warn(unsaved.clone());
             evidence.troubles.push(Trouble::of_harness(Harm::Nothing, unsaved));
             let verdict = results.verdict;
-            evidence.conclude(&mut results);
+            evidence.conclude(results);
             // All was judged before this failure.
             results.verdict = verdict;
         }
-        Ok(Some(results))
+        Ok(())
     }
 
     /// Runs all phases from the first leader to the final reads. `progress` contains what is known so far, even if a

@@ -249,9 +249,14 @@ async fn ask(
     let least = if cluster.test().is_cued() { cluster.test().fail_over() / 12 } else { Duration::ZERO };
     let pause = if roles.is_some() { least.clamp(ROLE_INTERVAL, STATUS_INTERVAL) } else { STATUS_INTERVAL };
     let mut next_scan = Instant::now();
+    let mut saved_exits = 0;
     loop {
-        for exit in cluster.unexpected_exits() {
+        let exits = cluster.unexpected_exits();
+        for exit in &exits {
             watchers.warn(format!("node {} ended unexpectedly: {}", exit.node, exit.status));
+        }
+        if exits.len() > saved_exits && super::salvage::note_crashes(cluster, clock, log.run).is_ok() {
+            saved_exits = exits.len();
         }
         let begin = Instant::now();
         if begin >= next_scan {

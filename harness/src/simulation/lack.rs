@@ -24,12 +24,27 @@ fn is_optional(path: &str) -> bool {
     OPTIONAL.iter().any(|folder| path.starts_with(folder))
 }
 
+/// Returns whether the last words of a program fit a call that has failed with `ENOSYS`.
+fn blames_kernel(said: &str, call: &str) -> bool {
+    let said = said.to_lowercase();
+    let family = call.strip_suffix("_setup").unwrap_or(call);
+    said.is_empty()
+        || [family, "enosys", "not implemented", "not supported", "unsupported"].iter().any(|it| said.contains(it))
+}
+
 /// Adds a trouble for each lack that a process has failed right after, or that a program has named as its cause. Other
 /// lacks get a warning if a program has failed.
 pub(super) fn add(run: &Fingerprint, evidence: &mut Evidence) {
     let files = Vec::from_iter(run.missing_files.keys().filter(|path| exists(path)));
-    let is_needed = |name: &String| run.missing_calls.contains(name) || files.contains(&name) && !is_optional(name);
-    let fatal = run.failed_after.iter().filter(|(_, name)| is_needed(name));
+    let is_cause = |(id, name): &(&u32, &String)| match run.missing_calls.contains(*name) {
+        // Programs expect kernels that lack a call. One that gives another cause has done without it.
+        true => evidence
+            .accusations
+            .iter()
+            .any(|it| it.origin.process == Some(**id) && blames_kernel(&it.origin.said, name)),
+        false => files.contains(name) && !is_optional(name),
+    };
+    let fatal = Vec::from_iter(run.failed_after.iter().filter(is_cause)).into_iter();
     let fatal = fatal.map(|(id, name)| (name, Harm::Process { id: *id }));
     let named = files.iter().map(|path| (*path, Harm::Naming { path: (*path).clone() }));
     for (name, harm) in fatal.chain(named) {

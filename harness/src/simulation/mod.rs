@@ -40,6 +40,8 @@ enum Message {
     Event(Box<RunEvent>, std::time::Duration),
     /// The run has no results, for this reason, and with this exit code.
     Failed(i32, String),
+    /// The simulator cannot go on, for this reason.
+    SimulatorFailed(String),
     Stopped,
 }
 

@@ -82,6 +82,8 @@ pub struct Simulated {
     pub run: RunDir,
     /// The run's folder in the simulation, once the runner has accepted the test.
     inside: Option<PathBuf>,
+    /// Whether the runner has ended with an error. It has looked for violations before.
+    has_runner_failed: bool,
     supervisor: Child,
     _in_progress: Option<fs::File>,
 }
@@ -102,7 +104,14 @@ impl Simulated {
         // With a process group of its own, the supervisor gets no Ctrl-C from the terminal.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
         let supervisor = command.spawn().map_err(Failure::machine)?;
-        Ok(Simulated { test, _in_progress: run.mark_in_progress().ok(), run, inside: None, supervisor })
+        Ok(Simulated {
+            test,
+            _in_progress: run.mark_in_progress().ok(),
+            run,
+            inside: None,
+            has_runner_failed: false,
+            supervisor,
+        })
     }
 
     /// Passes the events on until the simulation ends. If it stops before, returns the processes of the nodes.
@@ -133,8 +142,10 @@ impl Simulated {
                     self.pass_on(*event, observers);
                 }
                 Some(Message::Failed(code, text)) => {
-                    _ = failure.get_or_insert(Failure { exit: Exit::from(code), text })
+                    self.has_runner_failed = true;
+                    failure.get_or_insert(Failure { exit: Exit::from(code), text });
                 }
+                Some(Message::SimulatorFailed(text)) => _ = failure.get_or_insert(Failure::trouble(text)),
                 Some(Message::Stopped) => return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside))),
                 None => break,
             }
@@ -180,7 +191,7 @@ impl Simulated {
         let text = self.with_real_paths(&text, str::to_owned);
         if self.inside.is_none() {
             let _missing = fs::remove_dir_all(self.run.path());
-        } else if exit == Exit::Trouble {
+        } else if !self.has_runner_failed {
             // The runner may have judged the run before the simulator failed.
             let judged = read_json::<Evidence>(&self.run.evidence()).ok();
             let is_judged = judged.is_some();
@@ -189,8 +200,6 @@ impl Simulated {
             if is_judged {
                 return save_json(&self.run.evidence(), &evidence).map_err(|error| unsaved(&self.run, &error));
             }
-            // The output of a node that cannot start tells of a mistake in the set-up.
-            let rules = if self.run.history().exists() { rules } else { &LogRules::default() };
             if runner::salvage(&self.test, &self.run, rules, evidence).is_ok_and(|results| results.is_some()) {
                 return Ok(());
             }

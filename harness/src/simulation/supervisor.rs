@@ -3,7 +3,6 @@
 use super::{COMMAND, FOLDER, JOB, Message, PROGRAM, RUNS, Record, job::Job};
 use crate::{
     copy::{copy_file, copy_folder},
-    exit::Exit,
     machine::Mend,
     nemesis::Cue,
     program, seed,
@@ -30,7 +29,7 @@ const CALLS: [&str; 2] = ["WHITEWATER_CALLS", "calls.txt"];
 /// Simulates the run that is prepared in this folder. This process must have a single thread.
 pub fn supervise(run: &RunDir, stop_at_ns: Option<i64>) {
     if let Err(text) = simulate(run, stop_at_ns) {
-        Message::Failed(Exit::Trouble.into(), text).send();
+        Message::SimulatorFailed(text).send();
     }
 }
 

@@ -94,7 +94,7 @@ impl Origin {
 }
 
 /// The result of a checker, with the origins of its violations in their order. A violation without one has that of its witness.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Judged {
     pub result: CheckResult,
     pub origins: Vec<Origin>,

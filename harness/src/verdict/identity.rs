@@ -15,6 +15,32 @@ use std::{collections::BTreeSet, fmt};
 
 /// The word between a bare message and its first frame.
 const PLACE: &str = " in ";
+/// Parts of the messages that runtimes make for a mistake in any function.
+const OF_RUNTIMES: [&str; 21] = [
+    "runtime error",
+    "fatal error",
+    "nil map",
+    "closed channel",
+    "interface conversion",
+    "`None` value",
+    "out of bounds",
+    "out of range",
+    "attempt to ",
+    "assertion `left",
+    "unreachable code",
+    "explicit panic",
+    "Expected values to",
+    "falsy value",
+    "TypeError",
+    "KeyError",
+    "NoneType",
+    "ZeroDivisionError",
+    "NullPointerException",
+    "Sanitizer",
+    "Segmentation fault",
+];
+/// Python says this if a child process has failed. That process has given the cause before.
+const FAILED_CHILD: &str = "returned non-zero exit status";
 /// Words with which any failure may be announced.
 const USUAL_WORDS: &str = "the a test check command assertion error fail failed failure exit exited with code status";
 
@@ -89,8 +115,10 @@ impl Identity {
 
     pub(crate) fn of_command(name: &str, status: &str, output: &[String]) -> Identity {
         let message = match Identity::of_end(status, output) {
-            // A bare `AssertionError` is the same for all assertions.
-            Identity::Crash { message, frames, .. } if !frames.is_empty() && !is_telling(&message) => {
+            Identity::Crash { message, .. } if message.contains(FAILED_CHILD) => {
+                before_report(output).unwrap_or(message)
+            }
+            Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
                 format!("{message}{PLACE}{}", frames[0])
             }
             Identity::Crash { message, .. } if !message.is_empty() => message,
@@ -130,7 +158,8 @@ impl Identity {
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
                 // Accept files of earlier versions have bare messages without their place.
-                let is_bare = said.split_once(PLACE).is_some_and(|(bare, _)| bare == message && !is_telling(bare));
+                let is_bare =
+                    needs_place(message) && said.strip_prefix(message).is_some_and(|it| it.starts_with(PLACE));
                 let is_same_command = matches(command, failed);
                 says(message, said) && (is_same_command || is_telling(message)) || is_bare && is_same_command
             }
@@ -177,6 +206,17 @@ fn is_telling(message: &str) -> bool {
         USUAL_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word))
     };
     words.filter(|word| !is_usual(word)).count() > 1
+}
+
+/// Returns whether a message is the same for many bugs, as a bare `AssertionError` is.
+fn needs_place(message: &str) -> bool {
+    !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
+}
+
+/// Returns the last line before the first report of a crash.
+fn before_report(output: &[String]) -> Option<String> {
+    let report = (0..output.len()).find(|at| Report::at(output, *at).is_some())?;
+    crash::spoken(&output[..report]).next_back().map(|line| masked(line))
 }
 
 /// Returns whether a stored text stands for this one. An earlier version may have masked fewer of its words.

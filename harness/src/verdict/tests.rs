@@ -74,6 +74,7 @@ fn is_beyond(harm: &Harm, Accusation { checker, time, origin, .. }: &Accusation)
         Harm::Programs { node, since } => {
             ["linearizability", "raft-safety", "assertions", "availability"].contains(&checker.as_str())
                 || is_before(since)
+                || time.is_none() && node.is_none() && *since > 0
                 || node.is_some() && *node != origin.node
         }
         Harm::Everything { since } => is_before(since),

@@ -45,7 +45,8 @@ pub enum Harm {
         identity: Identity,
     },
     /// The failures of programs from this time on, on one node or anywhere. A correct program may end if the machine refuses
-    /// it something, but it gives no wrong answer, and keeps its assertions.
+    /// it something, but it gives no wrong answer, and keeps its assertions. A line in a log has no time. It is excused
+    /// only on the named node, or if the trouble may have lasted for the whole run.
     Programs {
         node: Option<String>,
         since: u64,
@@ -81,7 +82,11 @@ impl Harm {
             Harm::Bug { identity } => identity.is_shown_by(&origin.identity),
             Harm::Programs { node, since } => {
                 let is_failure = accusation.is_of_program() && accusation.checker != assertions::NAME;
-                is_failure && may_be_from(since) && (node.is_none() || *node == origin.node)
+                let is_reached = match node {
+                    Some(_) => *node == origin.node && may_be_from(since),
+                    None => accusation.time.unwrap_or(0) >= *since,
+                };
+                is_failure && is_reached
             }
             Harm::Everything { since } => may_be_from(since),
         }

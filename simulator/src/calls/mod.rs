@@ -192,8 +192,7 @@ impl Kernel {
                 // The C library tries these two in each program, and does without them.
                 if reply == error(ENOSYS) && ![SYS_rseq, SYS_clone3].contains(&number) {
                     self.recorder.so_far.missing_calls.insert(name(number));
-                    let process = self.process();
-                    process.missed = Some((name(number), process.used));
+                    self.note_missed(name(number));
                 }
                 reply
             }

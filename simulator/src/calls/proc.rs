@@ -86,9 +86,15 @@ impl Kernel {
         let missing = &mut self.recorder.so_far.missing_files;
         if is_withheld && missing.len() < MISSING_MAX {
             missing.entry(path.to_string()).or_default();
-            let process = self.process();
-            process.missed = Some((path.into_owned(), process.used));
+            self.note_missed(path.into_owned());
         }
+    }
+
+    /// Notes the file or the call that the current process has just missed.
+    pub(super) fn note_missed(&mut self, name: String) {
+        let now = self.now;
+        let process = self.process();
+        process.missed = Some((name, process.used, now));
     }
 
     /// See [`crate::guest::peers`].

@@ -12,6 +12,8 @@ use std::{collections::BTreeMap, fs, fs::File, io, os::unix::fs::MetadataExt};
 
 /// The processor time in which a program reports an error and ends.
 const LAST_STEPS: i64 = 30 * CALL_TIME;
+/// A program that waits for longer after an error has gone on without what it missed, in ns.
+const LAST_WAIT: i64 = 20_000_000;
 
 pub struct Process {
     pub handle: File,
@@ -31,8 +33,8 @@ pub struct Process {
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
-    /// The last file or call of the machine that it has missed, and its processor time by then.
-    pub missed: Option<(String, i64)>,
+    /// The last file or call of the machine that it has missed, and its CPU time and the time of the simulation by then.
+    pub missed: Option<(String, i64, i64)>,
 }
 
 /// Returns the fields of `/proc/TID/stat`, with their numbers in proc(5) as indices.
@@ -203,7 +205,9 @@ impl Kernel {
         self.leave_program(pid, true);
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code) && process.lineage.len() == 2;
-        if let Some((name, _)) = process.missed.filter(|(_, then)| has_failed && process.used - then < LAST_STEPS) {
+        let is_recent =
+            |(_, used, time): &(String, i64, i64)| process.used - used < LAST_STEPS && self.now - time < LAST_WAIT;
+        if let Some((name, ..)) = process.missed.filter(|missed| has_failed && is_recent(missed)) {
             self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
             self.recorder.so_far.failed_after.insert(pid as u32, name);
         }

@@ -133,6 +133,8 @@ impl<'a> CommandRunner<'a> {
         let event = clients.history.complete(Process::Client(process), name, completion, node)?;
         if event.kind == EventType::Fail {
             state.failed.insert(event.index, pid);
+            // The failure has to be in the file, whatever happens to the run.
+            clients.history.flush()?;
         }
         Ok(event)
     }

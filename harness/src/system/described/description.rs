@@ -143,21 +143,20 @@ fn actions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String
 #[serde(try_from = "BTreeMap<String, Value>")]
 pub struct Variant {
     pub values: BTreeMap<String, String>,
-    /// The defaults for the settings of a test, which the command line reads.
-    pub(super) test: Option<Value>,
 }
 
 impl TryFrom<BTreeMap<String, Value>> for Variant {
     type Error = String;
 
     fn try_from(mut table: BTreeMap<String, Value>) -> Result<Variant, String> {
-        let test = table.remove("test");
+        // The command line reads these defaults.
+        table.remove("test");
         let text = |(name, value): (String, Value)| match value {
             Value::String(text) => Ok((name, text)),
             Value::Number(_) | Value::Bool(_) => Ok((name, value.to_string())),
             _ => Err(format!("`{name}` is no text, number or truth value; only `test` can be a table")),
         };
-        Ok(Variant { values: table.into_iter().map(text).collect::<Result<_, _>>()?, test })
+        Ok(Variant { values: table.into_iter().map(text).collect::<Result<_, _>>()? })
     }
 }
 

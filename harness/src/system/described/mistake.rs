@@ -150,48 +150,6 @@ impl Description {
         Ok(())
     }
 
-    /// Refuses a variant that would test the same as another one, although its values say otherwise. This is apart from
-    /// [`Description::check`], because stored runs of such a file must still open.
-    ///
-    /// # Errors
-    /// The first such variant.
-    pub fn check_use_of_variants(&self) -> Result<(), Mistake> {
-        let placeholders = self.templates().into_iter().flat_map(Template::placeholders);
-        let used =
-            Vec::from_iter(placeholders.filter_map(|it| it.trim_end_matches(":base64").strip_prefix("variant:")));
-        for (name, variant) in &self.variants {
-            for (other, second) in self.variants.iter().filter(|(_, second)| second.test == variant.test) {
-                let differing =
-                    || variant.values.keys().filter(|key| variant.values.get(*key) != second.values.get(*key));
-                if let Some(key) = differing().next().filter(|_| differing().all(|key| !used.contains(&key.as_str()))) {
-                    let sentence =
-                        format!("nothing uses `{{variant:{key}}}`, so this variant is the same as `{other}`");
-                    return mistake(&["variants", name], sentence);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns all texts whose placeholders are filled.
-    fn templates(&self) -> Vec<&Template> {
-        let mut commands = Vec::from_iter(self.cluster.setup.iter().chain(&self.cluster.check));
-        commands.extend(self.actions.values().map(|action| &action.command));
-        commands.extend(self.members.iter().flat_map(|members| [&members.add, &members.remove]));
-        let mut texts = Vec::from_iter(self.commands.environment.values());
-        for (_, node) in self.nodes() {
-            commands.extend(node.commands().into_iter().map(|(_, command)| command));
-            texts.extend(node.files.values().chain(node.environment.values()));
-        }
-        match &self.client.access {
-            Access::Program(command) => commands.push(command),
-            Access::Http(api) => texts.extend(api.templates().map(|(_, text)| text)),
-            Access::Protocol(..) | Access::None => {}
-        }
-        texts.extend(commands.into_iter().flat_map(CommandLine::templates));
-        texts
-    }
-
     fn check_role(&self, path: &[&str], role: &str) -> Result<(), Mistake> {
         let names: Vec<&str> = self.nodes().map(|(name, _)| name).collect();
         find_named("role", role, names, |name| name).map(drop).or_else(|sentence| mistake(path, sentence))

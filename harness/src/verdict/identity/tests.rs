@@ -72,6 +72,17 @@ fn commands_with_one_telling_message_have_met_one_bug() {
     for vague in ["", "FAILED", "the check failed with exit code 3"] {
         assert!(!is_same(vague, vague), "{vague}");
     }
+    let in_go = |message: &str, function: &str| {
+        format!("panic: {message}\n\ngoroutine 1 [running]:\nmain.{function}()\n\t/app/a.go:7 +0x1d")
+    };
+    let (slice, corrupt) = ("runtime error: index out of range [3] with length 2", "the store is corrupt");
+    let is_same_in_go = |message| failed("a", &in_go(message, "load")).covers(&failed("b", &in_go(message, "save")));
+    assert!(is_same_in_go(corrupt) && !is_same_in_go(slice));
+    let of_child = |error: &str| {
+        let raised = TRACEBACK.replace("KeyError: 7", "CalledProcessError: 'db' returned non-zero exit status 1.");
+        failed("a", &format!("{error}\n{raised}"))
+    };
+    assert!(!of_child("no such table").covers(&of_child("the image is malformed")));
     let bare = |function| failed("a", &TRACEBACK.replace("KeyError: 7", "AssertionError").replace("apply", function));
     assert!(bare("load").covers(&bare("load")) && !bare("load").covers(&bare("save")));
     assert!(Identity::Command { command: "a".into(), message: "AssertionError".into() }.covers(&bare("load")));

@@ -1,0 +1,62 @@
+//! What nodes report while they are stopped, after the run was judged.
+
+use super::{assertions, logs};
+use crate::{
+    checker::{self, Record, Results, Verdict},
+    cluster::Cluster,
+    store::RunDir,
+    verdict::{Evidence, Gap, Identity, Judged, LOGS},
+};
+
+/// Stops the nodes, and adds what they report meanwhile to the evidence and to the results. Returns whether there was any.
+///
+/// A failed assertion counts, and so does the report of a crash where that is a violation. Other forbidden lines and crashes
+/// get a remark: all nodes end at once, which many systems call an error.
+pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results, evidence: &mut Evidence) -> bool {
+    let before = (evidence.accusations.len(), evidence.gaps.len());
+    let known_exits = cluster.unexpected_exits().len();
+    cluster.stop().await;
+    for exit in cluster.unexpected_exits().iter().skip(known_exits) {
+        let detail = format!(" ({}: {})", exit.node, exit.status);
+        evidence.gaps.push(Gap::skipped("a node crashed when it was stopped after the test", &detail));
+    }
+    if let Some(collector) = cluster.assertions() {
+        collector.catch_up(true).await;
+        let record = Record { epoch: results.epoch, ..Record::default() };
+        let judged = assertions::judge(&collector.so_far(), &record);
+        add_new(checker::assertions::NAME, judged.unwrap_or_default(), results, evidence);
+    }
+    let rules = cluster.system().log_rules();
+    // This also completes the files with the output.
+    if rules.has_violations() && !evidence.is_interrupted && cluster.own_failures().is_empty() {
+        let judged = logs::judge(&rules, run, cluster.nodes(), &mut Evidence::default());
+        add_new(LOGS, judged.unwrap_or_default(), results, evidence);
+    }
+    before != (evidence.accusations.len(), evidence.gaps.len())
+}
+
+fn add_new(checker: &str, judged: Judged, results: &mut Results, evidence: &mut Evidence) {
+    let known = Vec::from_iter(evidence.accusations.iter().map(|it| it.origin.identity.clone()));
+    let mut new = Vec::new();
+    for (violation, origin) in judged.result.violations.into_iter().zip(judged.origins) {
+        match origin.identity {
+            _ if known.contains(&origin.identity) => {}
+            Identity::ForbiddenLine { .. } => {
+                let topic =
+                    "a forbidden line was not counted, because it came when the nodes were stopped after the test";
+                evidence.gaps.push(Gap::skipped(topic, &format!(": {}", violation.summary)));
+            }
+            _ => new.push((violation, origin)),
+        }
+    }
+    if new.is_empty() {
+        return;
+    }
+    let judged = Judged::of(new, [], String::new);
+    evidence.add(checker, &judged);
+    evidence.idle_checkers.retain(|idle| idle != checker);
+    match results.checkers.get_mut(checker).filter(|result| result.verdict == Verdict::Invalid) {
+        Some(result) => result.violations.extend(judged.result.violations),
+        None => _ = results.checkers.insert(checker.to_owned(), judged.result),
+    }
+}
