@@ -19,6 +19,8 @@ const KEYS: &str = "id uuid guid token nonce session request req trace span txn 
     thread worker goroutine node host peer member replica";
 /// The word after one of these may be the name of a file.
 const FILES: &str = "file directory dir folder segment open";
+/// The first words of the errors that follow the name of a file.
+const FILE_ERRORS: [&str; 3] = ["No such", "no such", "File exists"];
 /// Usual extensions of files, and usual words of their names. Any other word of such a name may be random.
 const EXTENSIONS: &str = "log tmp temp wal db sst ldb dat data idx bin json txt snap seg lock part new old bak";
 const FILE_WORDS: &str = "active appendonly archive backup binlog block blocks cache catalog checkpoint checkpoints checksum chunk \
@@ -159,8 +161,11 @@ fn is_random_in_file_name(words: &[Word<'_>], at: usize) -> bool {
         return false;
     }
     let dots = words[name.start..name.end - 1].iter().filter(|it| it.gap == ".").count();
+    let after = Vec::from_iter(words[name.end..].iter().take(2).map(|it| it.text)).join(" ");
+    let has_error = last.gap.trim_start_matches(['\'', '"']) == ": " && FILE_ERRORS.contains(&after.as_str());
     // `without_folders` has replaced the folders by 0.
     let is_certain = before.is_some_and(|it| it.text == "0" && it.gap.starts_with('/'))
+        || has_error && words[name.start].text.len() >= 6
         || dots > 0 && (has(EXTENSIONS, last.text) || has("wal tmp temp seg", words[name.start].text));
     let is_likely = dots == 1 || before.is_some_and(|it| it.gap.ends_with('/') || has(FILES, it.text));
     let has_inner_capital = word.chars().skip(1).any(char::is_uppercase) && word.contains(char::is_lowercase);
@@ -279,7 +284,9 @@ mod tests {
     fn random_names_of_files_are_masked_without_digits_too() {
         use rand::RngExt;
         let mut rng = crate::seed::rng(1, "names");
-        for form in ["cannot read /data/db/seg-{}.log", "no header in wal.{}", "bad {}.sst: short"] {
+        for form in
+            ["cannot read /data/db/seg-{}.log", "no header in wal.{}", "cmp: {}: No such file", "bad {}.sst: short"]
+        {
             for letters in ["abcdefghijklmnopqrstuvwxyz", "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"] {
                 let mut name = || {
                     String::from_iter((0..8).map(|_| letters.as_bytes()[rng.random_range(0..letters.len())] as char))
