@@ -184,6 +184,11 @@ fn violations_survive_a_failure_of_the_simulator() {
     assert!(with(&format!("echo up; {unserved}"), "exit 3").test(options, 1).contains("failed by itself"));
     let crashing = with("echo up; sleep 1; kill -SEGV $$", "setsid sh -c 'sleep 2; /usr/sbin/chroot / true' &");
     assert!(crashing.test(options, 1).contains("SIGSEGV"));
+
+    let paused = with("echo up; sleep 1; echo FATAL", unserved);
+    let paused = paused.faults(&["nemesis = 'pause', nodes = ['n1'], start = '200ms', duration = '200ms'"]);
+    paused.test("--deterministic --schedule faults.toml --time-limit 5s --rate 10", 1);
+    assert!(paused.results()["faults"][0]["started"].is_u64(), "the results have the faults so far");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Judges what programs have left in the folder of a run that has ended without results.
 
-use super::{Clock, assertions, commands, crashes, logs, record::of_history};
+use super::{Clock, assertions, commands, crashes, logs, record_of};
 use crate::{
     checker::{self, Record, Results, Verdict},
     cluster::Cluster,
@@ -38,12 +38,20 @@ pub(crate) fn salvage(
         violation.time = None;
         violation.explanation.pop();
     }
-    let mut history = read_history(&run.history(), u64::MAX);
-    let commands =
-        test.commands.as_ref().map(|_| commands::failures(&of_history(test, &mut history), &BTreeMap::new()));
+    let history = read_history(&run.history(), u64::MAX);
+    let workload_end = history.end;
+    let record = Record { workload_end, ..record_of(run, test, history).unwrap_or_default() };
+    let commands = test.commands.as_ref().map(|_| commands::failures(&record, &BTreeMap::new()));
     let crashes = read_json::<Judged>(&run.path().join(CRASHES)).ok();
     let printed = logs::judge(rules, run, &test.node_names(), &mut evidence);
-    let mut results = Results { version: 1, reproduce: test.reproduce.clone(), ..Results::default() };
+    let mut results = Results {
+        version: 1,
+        stats: checker::stats(&record),
+        faults: record.faults,
+        reproduce: test.reproduce.clone(),
+        epoch: record.epoch,
+        ..Results::default()
+    };
     for (checker, judged) in
         [(checker::assertions::NAME, reported), (Commands::NAME, commands), (PROCESSES, crashes), (LOGS, printed)]
     {

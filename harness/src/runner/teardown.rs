@@ -5,7 +5,7 @@ use crate::{
     checker::{self, Record, Results, Verdict},
     cluster::Cluster,
     store::RunDir,
-    verdict::{Evidence, Gap, Identity, Judged, LOGS},
+    verdict::{Evidence, Gap, Identity, Judged, LOGS, PROCESSES},
 };
 
 /// Stops the nodes, and adds what they report meanwhile to the evidence and to the results. Returns whether there was any.
@@ -14,9 +14,11 @@ use crate::{
 /// get a remark: all nodes end at once, which many systems call an error.
 pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results, evidence: &mut Evidence) -> bool {
     let before = (evidence.accusations.len(), evidence.gaps.len());
-    let known_exits = cluster.unexpected_exits().len();
     cluster.stop().await;
-    for exit in cluster.unexpected_exits().iter().skip(known_exits) {
+    let processes = cluster.ended_processes();
+    let crashed = evidence.accusations.iter().filter(|it| it.checker == PROCESSES);
+    let crashed = Vec::from_iter(crashed.map(|it| it.origin.process));
+    for exit in cluster.unexpected_exits().iter().filter(|it| !crashed.contains(&processes.get(&it.noticed).copied())) {
         let detail = format!(" ({}: {})", exit.node, exit.status);
         evidence.gaps.push(Gap::skipped("a node crashed when it was stopped after the test", &detail));
     }
