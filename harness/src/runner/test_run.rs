@@ -268,8 +268,11 @@ fn never_begun(test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, R
 fn despite(error: RunError, test: &Test, run: &RunDir, rules: &LogRules) -> Result<Results, RunError> {
     let rules = match error {
         RunError::Refused(_) | RunError::Deleted { .. } => return Err(error),
-        // The output of a node that cannot start tells of a mistake in the set-up.
-        RunError::Cluster(_) => &LogRules::default(),
+        // The end and the output of a node that cannot start, or that detaches, tell of a mistake in the set-up.
+        RunError::Cluster(_) => {
+            salvage::forget_crashes(run);
+            &LogRules::default()
+        }
         _ => rules,
     };
     let trouble = Trouble::of_harness(Harm::Nothing, error.to_string());
