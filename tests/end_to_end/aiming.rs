@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 use std::{fs, process::Stdio, thread::sleep, time::Duration};
 
-/// The log is gone for three calls, outside of the disk that the harness watches.
+/// The log is gone for three calls, outside of the disk that the harness watches. Only a simulation has a `/tmp` of its own.
 const MOVES_ITS_LOG: &str = "import itertools
 answer, count = on_disk(folder='/tmp'), itertools.count(1)
 def moving(request):
@@ -25,7 +25,8 @@ fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
     let system = single(MOVES_ITS_LOG);
     let search =
         "search --system system.toml --workload set --nemesis kill --rate 20 --concurrency 1 --operation-timeout 1s";
-    let mut search = system.command(&format!("{search} --seed 1")).stdout(Stdio::null()).spawn().unwrap();
+    let mut search =
+        system.command(&format!("{search} --deterministic --seed 1")).stdout(Stdio::null()).spawn().unwrap();
     let period = || {
         let text = fs::read(system.folder().join("runs/search/findings/1/run/certainty.json")).ok()?;
         let found: Value = serde_json::from_slice(&text).ok()?;
