@@ -33,7 +33,7 @@ const SHARED_MODE: u32 = 0o666;
 
 /// A file for output. Programs can go on writing after it is dropped.
 pub(crate) struct Output {
-    /// What programs write to.
+    /// The descriptor that a program gets for its output.
     end: File,
     way: Way,
 }

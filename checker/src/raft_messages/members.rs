@@ -1,4 +1,4 @@
-//! Who has a vote.
+//! Derives the voters of an election or a commit from the entries that change the members.
 //!
 //! In the paper, a change of the members counts once it is in a node's log. In raft-rs and etcd/raft, it counts once the
 //! node has applied it. Messages do not show that moment, so the voters before the last change of a log count too, until

@@ -8,7 +8,7 @@ pub(super) struct Numbering {
     /// The bounds of what `last_log_index` adds to the index of the last entry.
     least: Index,
     greatest: Index,
-    /// What `leader_commit` adds; `None` before the first append.
+    /// The offset that the system adds to an index in `leader_commit`; `None` before the first append.
     commit: Option<Index>,
 }
 

@@ -1,4 +1,4 @@
-//! What the checker has not checked, and why.
+//! The checks that the checker of messages has skipped, each with its reason.
 
 use super::{RaftMessages, rules::RULES};
 use std::fmt;

@@ -45,7 +45,7 @@ impl Record {
         self
     }
 
-    /// A node leads the next term with a log that ends at `last`, and has asked nobody.
+    /// Makes `leader` lead the next term without a request for votes. Its log ends at `last`.
     fn seize(self, leader: i64, last: Place) -> Record {
         Record { leader, last, term: self.term + 1, ..self }
     }

@@ -52,7 +52,7 @@ struct Handle {
     file: File,
     /// The line that the program has begun.
     begun: Vec<u8>,
-    /// What the last process to close it has left behind, if it was killed.
+    /// The lines that the last process to close the file may have lost in a buffer, if it was killed.
     left: Unflushed,
 }
 

@@ -18,12 +18,12 @@ pub(super) fn now() -> i64 {
     monotonic_ns().cast_signed()
 }
 
-/// What the file system has seen of the programs that write through it.
+/// The files that programs have opened through the appending file system.
 #[derive(Default)]
 pub(super) struct Openings {
     /// The inode and the opening of each handle that is open.
     pub open: Mutex<BTreeMap<u64, (u64, Opening)>>,
-    /// What killed programs have left behind, by inode.
+    /// The lines that killed programs may have lost in a buffer, by inode.
     pub killed: Mutex<BTreeMap<u64, Unflushed>>,
 }
 

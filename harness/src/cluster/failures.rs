@@ -1,4 +1,4 @@
-//! What has gone wrong in a cluster without a fault of the system: mistakes in its set-up, and failures of Whitewater.
+//! Collects the mistakes in a cluster's set-up and the failures of Whitewater. Neither is the system's violation.
 
 use super::Cluster;
 use crate::{

@@ -1,4 +1,4 @@
-//! What nodes report while they are stopped, after the run was judged.
+//! Stops the nodes after the run was judged, and judges their reports of that time.
 
 use super::{assertions, logs};
 use crate::{

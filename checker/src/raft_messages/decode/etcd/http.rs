@@ -22,7 +22,7 @@ pub(super) enum Part<'a> {
     Framing,
 }
 
-/// What the next bytes of one direction are.
+/// The part of an HTTP message that the decoder expects next in one direction.
 #[derive(Clone, Copy, Default)]
 enum Next {
     #[default]
