@@ -5,7 +5,7 @@ use super::{Body, Index, LogEntry, Message, Position, RaftMessages, Term};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Numbering {
-    /// The bounds of what `last_log_index` adds to the index of the last entry.
+    /// The bounds of the offset that the system adds to an index in `last_log_index`.
     least: Index,
     greatest: Index,
     /// The offset that the system adds to an index in `leader_commit`; `None` before the first append.

@@ -30,7 +30,11 @@ pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results,
     }
     let rules = cluster.system().log_rules();
     // This also completes the files with the output.
-    if rules.has_violations() && !evidence.is_interrupted && cluster.own_failures().is_empty() {
+    let failure = rules.has_violations().then(|| cluster.own_failures()).and_then(|all| all.into_iter().next());
+    if let Some(failure) = failure {
+        let topic = "the output of the nodes at their final stop was not checked";
+        evidence.gaps.extend(evidence.troubles.is_empty().then(|| Gap::skipped(topic, &format!(": {failure}"))));
+    } else if rules.has_violations() && !evidence.is_interrupted {
         let judged = logs::judge(&rules, run, cluster.nodes(), &mut Evidence::default());
         add_new(LOGS, judged.unwrap_or_default(), results, evidence);
     }
