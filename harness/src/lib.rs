@@ -75,6 +75,7 @@ mod lock;
 pub mod machine;
 mod mask;
 mod monitor;
+mod mounts;
 mod nearest;
 pub mod nemesis;
 pub mod net;

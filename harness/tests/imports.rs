@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "as_text copy crash future launch lock machine mask memory nearest number output own_failure parallel pattern program seed shell span statistics threads view words";
+const HELPERS: &str = "as_text copy crash future launch lock machine mask memory mounts nearest number output own_failure parallel pattern program seed shell span statistics threads view words";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.

@@ -3,23 +3,19 @@
 use super::{hosts, namespace::on_thread};
 use crate::{
     disk::NodeDisk,
+    mounts::{bind, cover, set_propagation, show_text},
     store::RunDir,
     test::Test,
     view::{self, ASSERTIONS, NODES, Registration},
 };
 use nix::{
-    mount::{MsFlags, mount},
+    mount::MsFlags,
     sched::{CloneFlags, unshare},
 };
 use std::{
-    env,
-    fs::{self, File, Permissions},
-    io,
+    env, fs, io,
     net::IpAddr,
-    os::{
-        fd::AsRawFd,
-        unix::fs::{MetadataExt, PermissionsExt, symlink},
-    },
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
@@ -125,11 +121,6 @@ fn needed_paths(test: &Test, run: &RunDir) -> Vec<PathBuf> {
     paths.filter_map(|path| path.canonicalize().ok()).filter(|path| path.starts_with(SHARED_MEMORY)).collect()
 }
 
-/// Decides how all mounts of this thread exchange changes with their copies, as mount_namespaces(7) describes.
-pub(super) fn set_propagation(kind: MsFlags) -> io::Result<()> {
-    Ok(mount(None::<&str>, "/", None::<&str>, kind | MsFlags::MS_REC, None::<&str>)?)
-}
-
 /// Runs a function in a copy of this thread's mount namespace.
 fn in_copy<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     on_thread(|| {
@@ -138,35 +129,8 @@ fn in_copy<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T
     })
 }
 
-/// Covers a folder with one in memory that has some of its entries.
-fn cover(folder: &str, options: &str, is_kept: impl Fn(&Path) -> bool) -> io::Result<()> {
-    let covered = File::open(folder)?;
-    mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options))?;
-    for entry in fs::read_dir(format!("/proc/self/fd/{}", covered.as_raw_fd()))? {
-        let entry = entry?;
-        let (old, new) = (entry.path(), Path::new(folder).join(entry.file_name()));
-        if is_kept(&new) {
-            // The entry may be gone by now, or closed to this user.
-            let _ = entry.file_type().and_then(|kind| match kind {
-                _ if kind.is_symlink() => symlink(fs::read_link(&old)?, &new),
-                _ if kind.is_dir() => fs::create_dir(&new).and_then(|()| bind(&old, &new)),
-                _ => fs::write(&new, "").and_then(|()| bind(&old, &new)),
-            });
-        }
-    }
-    Ok(())
-}
-
-/// Covers a file, if it exists, with a changed copy. `/run` must be covered. Nothing can be mounted on the copy.
+/// Covers a file, if it exists, with a changed copy.
 fn replace(file: &str, change: impl FnOnce(&str) -> String) -> io::Result<()> {
     let Ok(old) = fs::read(file) else { return Ok(()) };
-    let copy = Path::new(NODES).with_extension("copy");
-    fs::write(&copy, change(&String::from_utf8_lossy(&old)))?;
-    fs::set_permissions(&copy, Permissions::from_mode(0o644))?;
-    bind(&copy, Path::new(file))?;
-    fs::remove_file(copy)
-}
-
-fn bind(source: &Path, target: &Path) -> io::Result<()> {
-    Ok(mount(Some(source), target, None::<&str>, MsFlags::MS_BIND | MsFlags::MS_REC, None::<&str>)?)
+    show_text(&change(&String::from_utf8_lossy(&old)), &fs::canonicalize(file)?)
 }

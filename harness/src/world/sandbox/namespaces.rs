@@ -1,7 +1,8 @@
 //! The namespaces of a sandbox. An ordinary user may create them, and has all rights inside: to create networks, and to
 //! end all processes at once.
 
-use super::{Obstacle, mounts, tun, users};
+use super::{Obstacle, tun, users};
+use crate::mounts;
 use nix::{
     errno::Errno,
     mount::{MsFlags, mount},
