@@ -55,7 +55,7 @@ impl Kernel {
             && let (id, Kind::Private(file)) = self.find(descriptor)?
         {
             // The next process to write here may be another user.
-            self.file(id).twin.set_permissions(Permissions::from_mode(0o666))?;
+            self.file(id).duplicate.set_permissions(Permissions::from_mode(0o666))?;
             self.appended.named.entry(file).or_default();
             self.appended.openings.insert(id, (file, Opening::new(self.current as u32, flags, self.now)));
         }

@@ -4,7 +4,7 @@
 
 use super::{error, has, transfer::Transfer};
 use crate::{
-    kernel::{FileId, Kernel, Kind, Reply, Stop},
+    kernel::{FileId, Kernel, Kind, Question, Reply, Stop},
     linux::descriptor,
 };
 use nix::libc::*;
@@ -19,8 +19,8 @@ impl Kernel {
     /// Each side is a descriptor, and the address of its offset or 0. The flags are those of splice(2).
     pub(super) fn copy(&mut self, [source, from]: [u64; 2], [target, to]: [u64; 2], count: u64, flags: u64) -> Reply {
         let ((file, kind), (target_file, target_kind)) = (self.find(source)?, self.hold(target)?);
-        let types = [file, target_file].map(|id| self.file(id).twin.metadata().map_or(0, |it| it.mode() & S_IFMT));
-        let appends = descriptor::flags(&self.file(target_file).twin) & O_APPEND != 0;
+        let types = [file, target_file].map(|id| self.file(id).duplicate.metadata().map_or(0, |it| it.mode() & S_IFMT));
+        let appends = descriptor::flags(&self.file(target_file).duplicate) & O_APPEND != 0;
         match (self.call.number, types) {
             (SYS_copy_file_range, [S_IFREG, S_IFREG]) if appends => return error(EBADF),
             (SYS_copy_file_range, [S_IFREG, S_IFREG]) => {}
@@ -32,7 +32,7 @@ impl Kernel {
         let [start, target_start] =
             [start.transpose()?, target_start.transpose()?].map(|it| it.map(|[offset]| offset as u64));
         let mut bytes = match self.peek(file, start, (count as usize).min(BYTES_MAX)) {
-            Ok(bytes) if bytes.is_empty() && self.call.done == 0 => return Ok(0),
+            Ok(bytes) if bytes.is_empty() && self.call.transferred() == 0 => return Ok(0),
             Ok(bytes) => bytes,
             Err(stop) => return self.block_if_busy(Err(stop), file, POLLIN, may_wait),
         };
@@ -40,13 +40,15 @@ impl Kernel {
             return self.pass();
         }
         // The source may have become shorter while the call waited.
-        bytes.resize(bytes.len().max(self.call.done), 0);
+        bytes.resize(bytes.len().max(self.call.transferred()), 0);
         let is_pipe = types[1] == S_IFIFO;
-        let mut transfer = Transfer::of_bytes(target, bytes);
+        let mut transfer = Transfer::of_bytes(target.into(), bytes);
         (transfer.offset, transfer.may_wait, transfer.wants_all) = (target_start, may_wait || !is_pipe, !is_pipe);
         let reply = self.write(transfer);
         // A write that is also a sync has its result before it ends.
-        let Some(count) = reply.as_ref().ok().copied().or(self.call.result.and_then(Result::ok)) else { return reply };
+        let ((&Ok(count), _) | (_, Question::Open { result: Some(count) })) = (&reply, self.call.question) else {
+            return reply;
+        };
         for (address, start) in [(from, start), (to, target_start)] {
             self.memory.put_words(address, &[start.unwrap_or(0) as i64 + count])?;
         }
@@ -54,10 +56,10 @@ impl Kernel {
             Kind::Socket(socket) => _ = self.network().receive(socket, count as usize, false)?,
             Kind::Stream => {
                 _ = self.without_waiting(file, &mut |it| {
-                    Ok(it.file(file).twin.read(&mut vec![0; count as usize])? as i64)
+                    Ok(it.file(file).duplicate.read(&mut vec![0; count as usize])? as i64)
                 })?
             }
-            _ => _ = self.file(file).twin.seek(SeekFrom::Current(if from == 0 { count } else { 0 }))?,
+            _ => _ = self.file(file).duplicate.seek(SeekFrom::Current(if from == 0 { count } else { 0 }))?,
         }
         reply
     }
@@ -67,11 +69,11 @@ impl Kernel {
         match (file.kind, offset) {
             (Kind::Socket(_) | Kind::Stream, Some(_)) => error(ESPIPE),
             (Kind::Socket(socket), _) => Ok(self.network().receive(socket, most.min(1 << 16), true)?.0),
-            (Kind::Stream, _) => descriptor::peek(&file.twin, most.min(1 << 16)).map_err(Stop::from),
+            (Kind::Stream, _) => descriptor::peek(&file.duplicate, most.min(1 << 16)).map_err(Stop::from),
             _ => {
-                let offset = offset.map_or_else(|| file.twin.stream_position(), Ok)?;
-                let mut bytes = vec![0; most.min(file.twin.metadata()?.len().saturating_sub(offset) as usize)];
-                let count = file.twin.read_at(&mut bytes, offset)?;
+                let offset = offset.map_or_else(|| file.duplicate.stream_position(), Ok)?;
+                let mut bytes = vec![0; most.min(file.duplicate.metadata()?.len().saturating_sub(offset) as usize)];
+                let count = file.duplicate.read_at(&mut bytes, offset)?;
                 bytes.truncate(count);
                 Ok(bytes)
             }

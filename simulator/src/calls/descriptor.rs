@@ -34,7 +34,7 @@ impl Kernel {
     pub(super) fn control_descriptor(&mut self, descriptor: u64, command: i32, argument: u64) -> Reply {
         match command {
             F_DUPFD | F_DUPFD_CLOEXEC => self.duplicate(descriptor),
-            F_SETLKW => self.lock_range(descriptor, argument),
+            F_SETLKW => self.lock_range(descriptor.into(), crate::linux::Pointer::new(argument)),
             F_OFD_SETLKW => self.retry(&[descriptor, F_OFD_SETLK as u64, argument], EAGAIN),
             F_SETLEASE | F_NOTIFY => Err(Stop::Unsupported("with F_SETLEASE or F_NOTIFY")),
             F_SETFL if has(argument, O_ASYNC) => Err(Stop::Unsupported("with O_ASYNC")),

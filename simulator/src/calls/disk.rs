@@ -9,7 +9,7 @@ use super::{
 use crate::{
     Change, FILE_BYTES_MAX, Moment, Notice,
     clock::MICROSECOND,
-    kernel::{FileId, Inode, Kernel, Kind, Reply, Stop},
+    kernel::{FileId, Inode, Kernel, Kind, Progress, Question, Reply, Stop},
     linux::{Tid, descriptor},
     net::HostId,
 };
@@ -19,7 +19,6 @@ use rand::RngExt;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{Seek, SeekFrom, Write},
-    mem,
     ops::Range,
     os::unix::fs::FileExt,
 };
@@ -87,19 +86,28 @@ impl Kernel {
         self.notify(watch, POLLIN);
     }
 
-    /// Parks the thread until the watcher has answered.
-    pub(super) fn ask(&mut self, device: u64, moment: Moment, change: Change) -> Reply {
+    /// Parks the thread until the watcher has answered. If the call has a result, the answer ends it.
+    fn ask<T>(&mut self, device: u64, moment: Moment, change: Change, result: Option<i64>) -> Reply<T> {
         self.tell(device, moment, change);
-        self.call.awaits_answer = true;
+        self.call.question = Question::Open { result };
         Err(Stop::Park)
+    }
+
+    /// Asks the watcher, if there is one, whether a change may happen. Returns its answer when the handler runs again.
+    pub(super) fn ask_before(&mut self, device: u64, change: &Change) -> Reply<()> {
+        match self.call.question {
+            Question::Answered(answer) => Ok(answer?),
+            _ if self.disks.has(device) => self.ask(device, Moment::Before, change.clone(), None),
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn answer(&mut self, tid: Tid, error: i32) -> Reply {
         let call = self.threads.get_mut(&tid).and_then(|thread| thread.call.as_mut()).ok_or(Errno::ESRCH)?;
-        match (mem::take(&mut call.awaits_answer), call.number, error) {
-            (false, ..) | (_, SYS_sync, _) | (_, _, 0) => {}
-            (_, SYS_statfs | SYS_fstatfs, _) => call.done = 1,
-            _ => call.result = Some(Err(Errno::from_raw(error))),
+        let answer = if error == 0 { Ok(()) } else { Err(Errno::from_raw(error)) };
+        if let Question::Open { result } = call.question {
+            call.question =
+                result.map_or(Question::Answered(answer), |result| Question::Decided(answer.and(Ok(result))));
         }
         self.wake(tid);
         Ok(0)
@@ -112,9 +120,7 @@ impl Kernel {
         mut change: Change,
         perform: &mut dyn FnMut(&mut Kernel, &mut Change) -> Reply,
     ) -> Reply {
-        if self.disks.has(device) && !mem::replace(&mut self.call.has_asked, true) {
-            return self.ask(device, Moment::Before, change);
-        }
+        self.ask_before(device, &change)?;
         if let Change::SetLength { file, .. } | Change::Allocate { file, .. } = change {
             self.write_back(device, Some(file), WHOLE);
         }
@@ -124,8 +130,7 @@ impl Kernel {
         if !self.disks.has(device) {
             return Ok(result);
         }
-        self.call.result = Some(Ok(result));
-        self.ask(device, Moment::After, change)
+        self.ask(device, Moment::After, change, Some(result))
     }
 
     fn note_change(&mut self, device: u64, change: &Change) {
@@ -156,36 +161,36 @@ impl Kernel {
 
     pub(super) fn write_file(&mut self, id: FileId, (device, file): Inode, transfer: &Transfer) -> Reply {
         let is_appended = self.appended.has((device, file));
-        let mut flags = descriptor::flags(&self.file(id).twin);
+        let mut flags = descriptor::flags(&self.file(id).duplicate);
         if is_appended && flags & O_APPEND == 0 {
             flags |= O_APPEND;
-            descriptor::set_flags(&self.file(id).twin, flags);
+            descriptor::set_flags(&self.file(id).duplicate, flags);
         }
         flags |= transfer.mode;
-        if self.call.done == 0 {
-            let (bytes, mut twin) = (Bytes::from(self.outgoing(transfer, usize::MAX)?), &self.file(id).twin);
+        if self.call.transferred() == 0 {
+            let (bytes, mut duplicate) = (Bytes::from(self.outgoing(transfer, usize::MAX)?), &self.file(id).duplicate);
             let offset = match transfer.offset {
-                _ if flags & O_APPEND != 0 => twin.metadata()?.len(),
+                _ if flags & O_APPEND != 0 => duplicate.metadata()?.len(),
                 Some(offset) => offset,
-                None => twin.stream_position()?,
+                None => duplicate.stream_position()?,
             };
             let change = Change::Write { file, offset, bytes: bytes.clone() };
-            if self.disks.has(device)
-                && self.disks.0[&device].asks_before_writes
-                && !mem::replace(&mut self.call.has_asked, true)
-            {
-                return self.ask(device, Moment::Before, change);
+            if self.disks.has(device) && self.disks.0[&device].asks_before_writes {
+                self.ask_before(device, &change)?;
             }
-            let twin = &mut self.file(id).twin;
+            let duplicate = &mut self.file(id).duplicate;
             if transfer.mode & O_APPEND != 0 && transfer.offset.is_none() {
-                twin.seek(SeekFrom::End(0))?;
+                duplicate.seek(SeekFrom::End(0))?;
             }
-            let written =
-                if transfer.offset.is_some() { twin.write_all_at(&bytes, offset) } else { twin.write_all(&bytes) };
+            let written = if transfer.offset.is_some() {
+                duplicate.write_all_at(&bytes, offset)
+            } else {
+                duplicate.write_all(&bytes)
+            };
             if self.check_space(written.map(|()| bytes.len() as i64).map_err(Stop::from))? == 0 {
                 return Ok(0);
             }
-            self.call.done = bytes.len();
+            self.call.progress = Progress::Transferred(bytes.len());
             if flags & O_APPEND != 0 && !self.disks.has(device) {
                 // Libraries write a line in parts.
                 if !bytes.ends_with(b"\n") && self.appended.is_named((device, file)) {
@@ -202,13 +207,15 @@ impl Kernel {
             }
             self.note_change(device, &change);
             if self.disks.has(device) {
-                return self.ask(device, Moment::After, change);
+                return self.ask(device, Moment::After, change, None);
             }
+        } else if let Question::Answered(answer) = self.call.question {
+            answer?;
         }
         if flags & O_DSYNC != 0 {
             self.sync(device, Some(file), 0..0, flags & O_SYNC != O_SYNC)
         } else {
-            self.progress(self.call.done)
+            self.progress(self.call.transferred())
         }
     }
 
@@ -233,7 +240,7 @@ impl Kernel {
         };
         if mode & (FALLOC_FL_COLLAPSE_RANGE | FALLOC_FL_INSERT_RANGE) != 0 {
             return Err(Stop::Unsupported("with FALLOC_FL_COLLAPSE_RANGE or FALLOC_FL_INSERT_RANGE"));
-        } else if descriptor::flags(&self.file(id).twin) & O_ACCMODE == O_RDONLY {
+        } else if descriptor::flags(&self.file(id).duplicate) & O_ACCMODE == O_RDONLY {
             return error(EBADF);
         }
         // Databases reserve much more than they write, so the space stays a hole.
@@ -242,9 +249,9 @@ impl Kernel {
                 let punch = (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE) as u64;
                 kernel.execute(SYS_fallocate, &[descriptor, punch, offset, length])?;
             }
-            let twin = &kernel.file(id).twin;
-            if mode & FALLOC_FL_KEEP_SIZE == 0 && end > twin.metadata()?.len() {
-                twin.set_len(end)?;
+            let duplicate = &kernel.file(id).duplicate;
+            if mode & FALLOC_FL_KEEP_SIZE == 0 && end > duplicate.metadata()?.len() {
+                duplicate.set_len(end)?;
             }
             Ok(0)
         })
@@ -253,7 +260,7 @@ impl Kernel {
     pub(super) fn sync_descriptor(&mut self, descriptor: u64) -> Reply {
         let (id, kind) = self.hold(descriptor)?;
         match (kind, self.call.number) {
-            _ if descriptor::flags(&self.file(id).twin) & O_PATH != 0 => error(EBADF),
+            _ if descriptor::flags(&self.file(id).duplicate) & O_PATH != 0 => error(EBADF),
             (Kind::Private((device, _)), SYS_syncfs) => self.sync(device, None, WHOLE, false),
             (Kind::Private((device, file)), number) => self.sync(device, Some(file), WHOLE, number == SYS_fdatasync),
             _ => Err(Stop::Pass),
@@ -262,13 +269,16 @@ impl Kernel {
 
     /// Syncs the disks that the host of the thread has used, one after the other.
     pub(super) fn sync_host(&mut self) -> Reply {
-        let (host, last) = (self.thread().host, self.call.done as FileId);
+        let host = self.thread().host;
+        let last = if let Progress::SyncedUpTo(watch) = self.call.progress { watch } else { 0 };
         let left =
             self.disks.0.iter().filter(|(_, disk)| disk.watch > last && !disk.has_ended && disk.users.contains(&host));
         let Some((watch, device)) = left.map(|(device, disk)| (disk.watch, *device)).min() else { return Ok(0) };
         let reply = self.sync(device, None, WHOLE, false);
-        if self.call.result.take().is_some() {
-            self.call.done = watch as usize;
+        if let Question::Open { result } = &mut self.call.question {
+            // The call goes on with the next disk, whatever the answer is.
+            *result = None;
+            self.call.progress = Progress::SyncedUpTo(watch);
         }
         reply
     }
@@ -278,12 +288,12 @@ impl Kernel {
     pub(super) fn sync(&mut self, device: u64, file: Option<u64>, mapped: Range<u64>, is_data_only: bool) -> Reply {
         let time = self.rng.random_range(SYNC_TIME);
         self.delay(time)?;
-        let result = self.progress(self.call.done)?;
+        let written = if let Progress::Transferred(count) = self.call.progress { count } else { 0 };
+        let result = self.progress(written)?;
         if !self.disks.has(device) {
             return Ok(result);
         }
         self.write_back(device, file, mapped);
-        self.call.result = Some(Ok(result));
-        self.ask(device, Moment::Before, Change::Sync { file, is_data_only })
+        self.ask(device, Moment::Before, Change::Sync { file, is_data_only }, Some(result))
     }
 }

@@ -1,6 +1,6 @@
 //! epoll(7). The real instance has the streams of the real kernel, and the simulator has all other files.
 
-use super::{error, time::Timeout};
+use super::{error, timeout::Timeout};
 use crate::{
     kernel::{FileId, Kernel, Kind, Reply},
     linux::descriptor::{self, EPOLL_EVENT_BYTES},
@@ -103,7 +103,7 @@ impl Kernel {
     pub fn has_events(&mut self, id: FileId) -> bool {
         let mut candidates = self.candidates(id).clone().into_iter();
         candidates.any(|key| i32::from(self.events(key.0)) & self.file(id).epoll.interests[&key].events != 0)
-            || descriptor::events(&self.file(id).twin) & POLLIN != 0
+            || descriptor::events(&self.file(id).duplicate) & POLLIN != 0
     }
 
     pub(super) fn epoll_wait(&mut self, instance: u64, address: u64, most: u64, timeout: Timeout, mask: u64) -> Reply {
@@ -116,12 +116,12 @@ impl Kernel {
             if !is_streams {
                 events.extend(self.take_events(id, room));
             } else if file.epoll.has_streams {
-                events.extend(descriptor::take_events(&file.twin, room));
+                events.extend(descriptor::take_events(&file.duplicate, room));
             }
         }
         if events.is_empty() {
             self.await_file(id, POLLIN);
-            return self.wait_with_mask(mask).map(|()| 0);
+            return self.wait_with_mask(crate::linux::Pointer::new(mask).non_null()).map(|()| 0);
         }
         self.memory.put(address, &events)?;
         self.progress(events.len() / EPOLL_EVENT_BYTES)

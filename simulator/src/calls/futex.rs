@@ -1,14 +1,10 @@
 //! futex(2), within a process and in shared memory.
 
-use super::{
-    error, has,
-    map::maps,
-    time::{Timeout, Unit},
-};
+use super::{error, has, map::maps, timeout::Timeout};
 use crate::{
     Clock,
     kernel::{Inode, Kernel, Reply, Restart, Stop},
-    linux::{Memory, Tid},
+    linux::{Memory, Pointer, Tid},
 };
 use nix::libc::*;
 use std::cell::OnceCell;
@@ -60,7 +56,7 @@ impl Kernel {
             FUTEX_WAIT | FUTEX_WAIT_BITSET if self.call.is_resumed => return self.await_wake(),
             FUTEX_WAIT | FUTEX_WAIT_BITSET => {
                 let clock = if has(operation, FUTEX_CLOCK_REALTIME) { Clock::Wall } else { Clock::Monotonic };
-                match self.length(Timeout::At(fourth, Unit::Nanosecond))? {
+                match self.length(Timeout::Timespec(Pointer::new(fourth).non_null()))? {
                     _ if self.memory.int(address)? != value as i32 => return error(EAGAIN),
                     Some(time) if command == FUTEX_WAIT_BITSET => self.set_deadline((clock, time)),
                     timeout => self.set_timeout(timeout),

@@ -1,13 +1,10 @@
 //! File locks, and the semaphores and queues of System V. The real kernel has them, and a waiting thread tries them again
 //! from time to time.
 
-use super::{
-    error, has,
-    time::{Timeout, Unit},
-};
+use super::{error, has, timeout::Timeout};
 use crate::{
-    kernel::{Kernel, Reply, Restart, Stop},
-    linux::vdso::SCRATCH,
+    kernel::{Descriptor, Kernel, Progress, Reply, Restart, Stop},
+    linux::{Pointer, vdso::SCRATCH},
 };
 use nix::libc::*;
 
@@ -26,7 +23,8 @@ impl Kernel {
     }
 
     /// F_SETLKW. While it waits, the progress of the call is the process that has the lock.
-    pub(super) fn lock_range(&mut self, descriptor: u64, lock: u64) -> Reply {
+    pub(super) fn lock_range(&mut self, descriptor: Descriptor, lock: Pointer<flock>) -> Reply {
+        let (descriptor, lock) = (descriptor.0 as u64, lock.address());
         let reply = self.retry(&[descriptor, F_SETLK as u64, lock], EAGAIN);
         if reply != Err(Stop::Park) {
             return reply;
@@ -35,14 +33,20 @@ impl Kernel {
         self.execute(SYS_fcntl, &[descriptor, F_GETLK as u64, SCRATCH])?;
         let (own, holder) = (self.thread().pid, self.memory.int(SCRATCH + 24)?);
         // The others note their holders anew with each try, so a cycle counts only if it lasts.
-        self.call.done = holder as usize;
         let awaited = |pid: &i32| {
             let mut calls = self.processes.get(pid)?.threads.iter().filter_map(|tid| self.threads[tid].call.as_ref());
-            calls.find(|call| call.number == SYS_fcntl).map(|call| call.done as i32)
+            calls.find_map(|call| match call.progress {
+                Progress::AwaitsLock { holder, .. } => Some(holder),
+                _ => None,
+            })
         };
         let is_cycle = std::iter::successors(Some(holder), awaited).take(10).any(|pid| pid == own);
-        self.call.cycles = if is_cycle { self.call.cycles + 1 } else { 0 };
-        if self.call.cycles > CYCLES_MAX { error(EDEADLK) } else { reply }
+        let deadlocks = match self.call.progress {
+            Progress::AwaitsLock { deadlocks, .. } if is_cycle => deadlocks + 1,
+            _ => 0,
+        };
+        self.call.progress = Progress::AwaitsLock { holder, deadlocks };
+        if deadlocks > CYCLES_MAX { error(EDEADLK) } else { reply }
     }
 
     /// Serves a call that fails with `busy` instead of waiting, if one of its arguments has a flag.
@@ -59,7 +63,7 @@ impl Kernel {
         /// The high byte of the flags of a `struct sembuf`.
         const NO_WAIT: u8 = (IPC_NOWAIT >> 8) as u8;
         let count @ ..=500 = count as u32 as usize else { return error(E2BIG) };
-        self.limit(Timeout::At(timeout, Unit::Nanosecond))?;
+        self.limit(Timeout::Timespec(Pointer::new(timeout).non_null()))?;
         let mut operations = self.memory.bytes(address, 6 * count)?;
         for [.., flags] in operations.as_chunks_mut::<6>().0 {
             self.set_timeout((*flags & NO_WAIT != 0).then_some(0));

@@ -24,7 +24,7 @@ impl Kernel {
 
     pub(super) fn fill_randomly(&mut self, buffers: &Buffers) -> Reply {
         let bytes = self.random_bytes(buffers.length().min(32 << 20));
-        self.memory.scatter(&buffers.0, &bytes)?;
+        self.memory.scatter(buffers, &bytes)?;
         Ok(bytes.len() as i64)
     }
 

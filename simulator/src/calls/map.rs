@@ -113,10 +113,10 @@ impl Kernel {
     pub(super) fn map(&mut self, length: u64, rights: u64, flags: u64, descriptor: u64) -> Reply {
         let found = if has(flags, MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
         let Some((id, Kind::Private((device, number)))) = found else { return Err(Stop::Pass) };
-        if !self.disks.has(device) || descriptor::flags(&self.file(id).twin) & O_ACCMODE != O_RDWR {
+        if !self.disks.has(device) || descriptor::flags(&self.file(id).duplicate) & O_ACCMODE != O_RDWR {
             return Err(Stop::Pass);
         }
-        let file = File::open(format!("/proc/self/fd/{}", self.file(id).twin.as_raw_fd()))?;
+        let file = File::open(format!("/proc/self/fd/{}", self.file(id).duplicate.as_raw_fd()))?;
         self.keep_spare_descriptors(&file);
         if self.disks.0[&device].newly_mapped_bytes >= NEWLY_MAPPED_BYTES_MAX {
             self.forget_unmapped(device);

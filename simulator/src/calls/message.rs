@@ -1,21 +1,32 @@
 //! sendmsg(2) and recvmsg(2), with the descriptors that they pass between processes.
 
-use super::transfer::Transfer;
-use crate::kernel::{FileId, Kernel, Kind, Reply, Stop};
+use super::transfer::{MessageFlags, Transfer};
+use crate::{
+    kernel::{FileId, Kernel, Kind, Reply, Stop},
+    linux::{Buffer, Pointer, ResultBuffer, field},
+};
 use nix::libc::*;
 use std::{mem::offset_of, os::unix::fs::MetadataExt};
 
 impl Kernel {
-    /// Returns the transfer of a `struct msghdr`, and its address and length of the peer.
-    fn message(&self, descriptor: u64, header: u64) -> Reply<(Transfer, [u64; 2])> {
-        let [peer, length, parts, count] = self.memory.words(header)?.map(i64::cast_unsigned);
-        Ok((Transfer::new(descriptor, self.memory.buffers(parts, count)?), [peer, length]))
+    /// Returns the transfer of a `msghdr`.
+    fn message(&self, descriptor: u64, header: u64, flags: u64) -> Reply<Transfer> {
+        let pointer = Pointer::<msghdr>::new(header);
+        let header = self.memory.read(pointer)?;
+        let buffers = self.memory.read_buffers(Pointer::from_raw(header.msg_iov), header.msg_iovlen as _)?;
+        let flags = MessageFlags::from_bits_retain(flags as i32);
+        let mut transfer = Transfer::new(descriptor.into(), buffers).with_flags(flags);
+        let peer = Pointer::from_raw(header.msg_name).non_null();
+        transfer.destination = peer.map(|start| Buffer { start, length: header.msg_namelen as usize });
+        transfer.source = peer.map(|start| ResultBuffer { start, length: field!(pointer, msghdr.msg_namelen) });
+        transfer.result_flags = Some(field!(pointer, msghdr.msg_flags));
+        Ok(transfer)
     }
 
     pub(super) fn send_message(&mut self, descriptor: u64, header: u64, flags: u64) -> Reply {
-        let ((transfer, peer), is_first) = (self.message(descriptor, header)?, self.call.done == 0);
-        let reply = self.write(transfer.with_flags(flags, peer));
-        if is_first && (reply.is_ok() || self.call.done > 0) && self.hold(descriptor)?.1 == Kind::Stream {
+        let is_first = self.call.transferred() == 0;
+        let reply = self.write(self.message(descriptor, header, flags)?);
+        if is_first && (reply.is_ok() || self.call.transferred() > 0) && self.hold(descriptor)?.1 == Kind::Stream {
             for passed in self.passed_descriptors(header)? {
                 match self.find(passed as u64)? {
                     (_, Kind::Private(_) | Kind::Plain | Kind::Random | Kind::Stream | Kind::Output) => {}
@@ -31,9 +42,7 @@ impl Kernel {
     }
 
     pub(super) fn receive_message(&mut self, descriptor: u64, header: u64, flags: u64) -> Reply {
-        let (mut transfer, [peer, _]) = self.message(descriptor, header)?;
-        transfer.result_flags = header + offset_of!(msghdr, msg_flags) as u64;
-        let count = self.read(transfer.with_flags(flags, [peer, header + offset_of!(msghdr, msg_namelen) as u64]))?;
+        let count = self.read(self.message(descriptor, header, flags)?)?;
         if self.hold(descriptor)?.1 != Kind::Stream {
             self.memory.put_words(header + offset_of!(msghdr, msg_controllen) as u64, &[0])?;
         } else if !self.files.in_flight.is_empty() {
@@ -45,7 +54,8 @@ impl Kernel {
     /// Connects a received descriptor with its socket, if it is a placeholder.
     fn recognise(&mut self, descriptor: i32) -> Reply<()> {
         let (received, in_flight) = (self.find(descriptor as u64)?.0, self.files.in_flight.clone());
-        let mut inode = |file: FileId| self.file(file).twin.metadata().map(|status| (status.dev(), status.ino())).ok();
+        let mut inode =
+            |file: FileId| self.file(file).duplicate.metadata().map(|status| (status.dev(), status.ino())).ok();
         if let Some(place) = in_flight.into_iter().position(|file| inode(file) == inode(received)) {
             let file = self.files.in_flight.remove(place);
             self.assign(descriptor, Some(file));

@@ -1,9 +1,25 @@
-//! Serves system calls. This file says which function serves which call; `table.rs` has the calls that need none.
+//! Serves system calls. This file says which handler serves which call; `table.rs` has the calls that need none.
+//!
+//! # Writing a handler
+//!
+//! The handler of the call `x` is the method `sys_x`, in the file of its family. `poll.rs` is a short example.
+//!
+//! - Its parameters are those of the manual page, in their order; unused ones at the end are left out. Each has a type that
+//!   implements [`Argument`](argument::Argument): an integer of the kernel's width, a `Descriptor`, a `Pointer<T>`, an
+//!   `Option<Pointer<T>>` if null has a meaning, or flags (a type of `nix`, or one from `flags!`).
+//! - It uses the program's memory through `self.memory`, with the structures of `libc`. `linux/plain.rs` lists them.
+//! - It never blocks. It returns `Stop::Park`, and runs again from its beginning when the thread is woken, which may happen
+//!   without a reason. Work that must not be repeated is noted in a variant of [`Progress`](crate::kernel::Progress).
+//! - `self.perform()` lets the real kernel make the call, and `self.execute(SYS_y, registers![..])` another one.
+//!   `Stop::Pass` leaves the call to the real kernel without waiting for its result, which is faster.
+//! - Its result depends only on the state of the simulation, and never on the real machine.
+//! - A test in `tests/` compares it with the real kernel.
 
 #![allow(non_upper_case_globals, reason = "the numbers of the calls have their names from C")]
 
 mod address;
 mod appended;
+pub mod argument;
 mod copy;
 mod descriptor;
 mod disk;
@@ -25,6 +41,7 @@ mod socket;
 mod status;
 mod table;
 mod time;
+mod timeout;
 mod timer;
 mod transfer;
 
@@ -37,12 +54,13 @@ pub use timer::{TimerId, Timers};
 
 use crate::{
     Clock,
-    kernel::{Kernel, Kind, Reply, Stop},
-    linux::Buffers,
+    kernel::{Kernel, Kind, Question, Reply, Stop},
+    linux::{Buffers, Pointer},
 };
+use argument::Handler;
 use name::Place;
 use nix::{errno::Errno, libc::*};
-use time::{Timeout, Unit};
+use timeout::Timeout;
 use transfer::Transfer;
 
 /// Returns the reply of a call that fails.
@@ -55,11 +73,25 @@ fn has(flags: u64, flag: i32) -> bool {
 }
 
 impl Kernel {
+    /// Serves the call of the current thread, or goes on with it.
     pub fn serve(&mut self) -> Reply {
+        match self.call.question {
+            Question::Open { .. } => Err(Stop::Park),
+            Question::Decided(result) => result.map_err(Stop::Error),
+            Question::NotAsked | Question::Answered(_) => self.dispatch(),
+        }
+    }
+
+    fn handle<Parameters>(&mut self, handler: impl Handler<Parameters>) -> Reply {
+        handler.handle(self)
+    }
+
+    fn dispatch(&mut self) -> Reply {
         let ([a, b, c, d, e, f], memory) = (self.call.arguments, self.memory);
         let here = |path| Place(AT_FDCWD as u64, path);
-        let single = || Transfer::new(a, Buffers(vec![[b, c]]));
-        let several = || memory.buffers(b, c).map(|buffers| Transfer::new(a, buffers));
+        let single = || Transfer::new(a.into(), Buffers::single(Pointer::new(b), c as usize));
+        let several =
+            || memory.read_buffers(Pointer::new(b), c as usize).map(|buffers| Transfer::new(a.into(), buffers));
         match self.call.number {
             SYS_futex => self.futex(),
 
@@ -75,21 +107,22 @@ impl Kernel {
             SYS_pwritev2 => self.write(several()?.extended(d, f)?),
             SYS_sendfile => self.copy([b, c], [a, 0], d, 0),
             SYS_copy_file_range | SYS_splice => self.copy([a, b], [c, d], e, f),
-            SYS_recvfrom => self.read(single().with_flags(d, [e, f])),
-            SYS_sendto => self.write(single().with_flags(d, [e, f])),
+            SYS_recvfrom => self.handle(Self::sys_recvfrom),
+            SYS_sendto => self.handle(Self::sys_sendto),
+
             SYS_recvmsg => self.receive_message(a, b, c),
             SYS_sendmsg => self.send_message(a, b, c),
             SYS_recvmmsg | SYS_sendmmsg => self.transfer_first_message(a, b, c, d),
 
-            SYS_poll => self.poll(a, b, Timeout::Milliseconds(c), 0),
-            SYS_ppoll => self.poll(a, b, Timeout::At(c, Unit::Nanosecond), d),
-            SYS_select => self.select(a, [b, c, d], Timeout::At(e, Unit::Microsecond), 0),
-            SYS_pselect6 => self.select(a, [b, c, d], Timeout::At(e, Unit::Nanosecond), f),
+            SYS_poll => self.handle(Self::sys_poll),
+            SYS_ppoll => self.handle(Self::sys_ppoll),
+            SYS_select => self.handle(Self::sys_select),
+            SYS_pselect6 => self.handle(Self::sys_pselect6),
             SYS_epoll_create | SYS_epoll_create1 => self.create(Kind::Epoll, 0),
             SYS_epoll_ctl => self.epoll_control(a, b as i32, c, d),
-            SYS_epoll_wait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d), 0),
-            SYS_epoll_pwait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d), e),
-            SYS_epoll_pwait2 => self.epoll_wait(a, b, c, Timeout::At(d, Unit::Nanosecond), e),
+            SYS_epoll_wait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d as i32), 0),
+            SYS_epoll_pwait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d as i32), e),
+            SYS_epoll_pwait2 => self.epoll_wait(a, b, c, Timeout::Timespec(Pointer::new(d).non_null()), e),
 
             SYS_socket => self.socket(a as i32, b as i32),
             SYS_accept => self.accept(a, [b, c], 0),
@@ -106,6 +139,7 @@ impl Kernel {
             SYS_ioctl => self.control_device(a, b, c),
             SYS_eventfd => self.create(Kind::Counter { is_semaphore: false }, a as u32),
             SYS_eventfd2 => self.create(Kind::Counter { is_semaphore: has(b, EFD_SEMAPHORE) }, a as u32),
+
             SYS_flock => self.retry_without_waiting(1, LOCK_NB, EAGAIN),
             SYS_msgsnd => self.retry_without_waiting(3, IPC_NOWAIT, EAGAIN),
             SYS_msgrcv => self.retry_without_waiting(4, IPC_NOWAIT, ENOMSG),
@@ -132,6 +166,7 @@ impl Kernel {
             SYS_fallocate => self.allocate(a, b as i32, c, d),
             SYS_fsync | SYS_fdatasync | SYS_syncfs => self.sync_descriptor(a),
             SYS_sync => self.sync_host(),
+
             SYS_mmap => self.map(b, c, d, e),
             SYS_msync => self.sync_map(a, b, c),
 
@@ -163,20 +198,21 @@ impl Kernel {
             SYS_kill | SYS_rt_sigqueueinfo => self.kill(a as i32, b as i32),
             SYS_tkill => self.kill_thread(a as i32, b as i32),
             SYS_tgkill | SYS_rt_tgsigqueueinfo => self.kill_thread(b as i32, c as i32),
-            SYS_pause => self.wait_with_mask(0).map(|()| 0),
-            SYS_rt_sigsuspend => self.wait_with_mask(a).map(|()| 0),
+            SYS_pause => self.wait_with_mask(None).map(|()| 0),
+            SYS_rt_sigsuspend => self.wait_with_mask(Some(Pointer::new(a))).map(|()| 0),
             SYS_rt_sigtimedwait => self.await_signal(a, c),
             SYS_signalfd | SYS_signalfd4 => self.signal_file(b),
+
+            SYS_prctl if a as i32 == crate::guest::OPTION => self.serve_guest(b, [c, d, e]),
 
             SYS_clone => self.check_clone(a),
             SYS_unshare => self.change_namespaces(a),
             SYS_setns => self.change_namespaces(b),
             SYS_exit | SYS_exit_group => self.exit(a as i32),
             SYS_wait4 | SYS_waitid => self.await_child(),
-            SYS_prctl if a as i32 == crate::guest::OPTION => self.serve_guest(b, [c, d, e]),
             SYS_prctl => self.control_process(a as i32, b),
 
-            SYS_getrandom => self.fill_randomly(&Buffers(vec![[a, b]])),
+            SYS_getrandom => self.fill_randomly(&Buffers::single(Pointer::new(a), b as usize)),
             SYS_sched_getaffinity
             | SYS_getcpu
             | SYS_sysinfo

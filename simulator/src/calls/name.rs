@@ -37,7 +37,7 @@ impl Kernel {
     pub(super) fn look_up(&mut self, Place(descriptor, path): Place, flags: i32) -> Reply<Found> {
         if path == 0 {
             let (file, _) = self.find(descriptor)?;
-            let it = self.file(file).twin.metadata()?;
+            let it = self.file(file).duplicate.metadata()?;
             let times = [[it.atime(), it.atime_nsec()], [it.mtime(), it.mtime_nsec()]];
             return Ok(Found { inode: (it.dev(), it.ino()), mode: it.mode(), times });
         }

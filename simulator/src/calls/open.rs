@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     Change, Name,
-    kernel::{Kernel, Reply, Restart, Stop},
+    kernel::{Descriptor, Kernel, Progress, Reply, Restart, Stop},
     linux::descriptor,
 };
 use bytes::Bytes;
@@ -18,8 +18,8 @@ const MADE_UP: &str = "/sys/.text";
 
 impl Kernel {
     pub(super) fn open(&mut self, place: Place, flags: i32, mode: u64) -> Reply {
-        if self.call.file.is_some() {
-            return self.await_writer();
+        if let Progress::OpenedPipe(pipe) = self.call.progress {
+            return self.await_writer(pipe);
         }
         let path = self.memory.path(place.1)?;
         self.log_path(&path);
@@ -97,29 +97,29 @@ impl Kernel {
         }
         let number = reply?;
         self.files.are_streams_touched = true;
-        let twin = descriptor::borrow(&self.process().handle, number as i32)?;
-        descriptor::set_flags(&twin, flags & !O_DIRECT);
-        self.note_input(&twin);
+        let duplicate = descriptor::borrow(&self.process().handle, number as i32)?;
+        descriptor::set_flags(&duplicate, flags & !O_DIRECT);
+        self.note_input(&duplicate);
         if may_wait
             && flags & O_ACCMODE == O_RDONLY
-            && std::os::unix::fs::FileTypeExt::is_fifo(&twin.metadata()?.file_type())
+            && std::os::unix::fs::FileTypeExt::is_fifo(&duplicate.metadata()?.file_type())
         {
-            self.call.done = number as usize;
-            return self.await_writer();
+            self.call.progress = Progress::OpenedPipe(number.into());
+            return self.await_writer(number.into());
         }
         Ok(number)
     }
 
     /// Waits until the named pipe that the call has opened has a writer, or has had one.
-    fn await_writer(&mut self) -> Reply {
-        let number = self.call.done as u64;
+    fn await_writer(&mut self, pipe: Descriptor) -> Reply {
+        let number = pipe.0 as u64;
         let (file, _) = self.hold(number)?;
-        let twin = &mut self.file(file).twin;
-        let flags = descriptor::flags(twin);
-        descriptor::set_flags(twin, flags | O_NONBLOCK);
+        let duplicate = &mut self.file(file).duplicate;
+        let flags = descriptor::flags(duplicate);
+        descriptor::set_flags(duplicate, flags | O_NONBLOCK);
         // An empty pipe returns the end of the file unless it has a writer.
-        let has_writer = descriptor::events(twin) != 0 || std::io::Read::read(twin, &mut [0]).is_err();
-        descriptor::set_flags(twin, flags);
+        let has_writer = descriptor::events(duplicate) != 0 || std::io::Read::read(duplicate, &mut [0]).is_err();
+        descriptor::set_flags(duplicate, flags);
         match if has_writer { Ok(()) } else { self.try_later(Restart::IfAsked) } {
             Err(signal @ Stop::Signal(_)) => {
                 self.assign(number as i32, None);

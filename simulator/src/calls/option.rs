@@ -43,8 +43,8 @@ impl Kernel {
         } else {
             self.perform()?;
         }
-        let twin = &self.file(file).twin;
-        let value = |(level, name): Name| descriptor::option(twin, level, name)[0];
+        let duplicate = &self.file(file).duplicate;
+        let value = |(level, name): Name| descriptor::option(duplicate, level, name)[0];
         match name {
             (SOL_SOCKET, SO_REUSEADDR) => options.reuses_address = value(name) != 0,
             (SOL_SOCKET, SO_REUSEPORT) => options.reuses_port = value(name) != 0,
@@ -96,9 +96,9 @@ impl Kernel {
 
     pub(super) fn inherit_options(&mut self, listener: FileId, connection: FileId) {
         for (level, name) in INHERITED.into_iter().chain(KEEP_ALIVE) {
-            let value = descriptor::option(&self.file(listener).twin, level, name);
+            let value = descriptor::option(&self.file(listener).duplicate, level, name);
             if value != [0; 2] {
-                descriptor::set_option(&self.file(connection).twin, level, name, value);
+                descriptor::set_option(&self.file(connection).duplicate, level, name, value);
             }
         }
     }

@@ -37,7 +37,7 @@ impl Kernel {
         }
         self.thread().tracee.resume(0);
         if is_last {
-            self.bury(pid, code & 0xff);
+            self.reap(pid, code & 0xff);
         } else {
             self.thread().tracee.wait();
             self.remove_thread(self.current);

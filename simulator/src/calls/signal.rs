@@ -1,19 +1,19 @@
 //! Signals. The real kernel keeps and delivers them, but a thread gets one only in its turn. The simulator itself carries out
 //! the two that would act at once: SIGKILL and SIGSTOP.
 
-use super::{
-    error,
-    time::{Timeout, Unit},
-};
+use super::{argument::registers, error, timeout::Timeout};
 use crate::{
     kernel::{Kernel, Kind, Reply, Restart, Stop},
-    linux::{Tid, process},
+    linux::{Pointer, Tid, process},
 };
 use nix::{
     libc::*,
     unistd::{Pid, getpgid},
 };
 use std::{fs, mem};
+
+/// The `sigset_t` of the kernel. Bit 0 stands for signal 1.
+pub type SignalSet = u64;
 
 const fn bit(signal: i32) -> u64 {
     1 << (signal - 1)
@@ -74,7 +74,7 @@ impl Kernel {
         if signal == SIGSTOP {
             process.is_paused = true;
         } else if process::send(pid, signal).is_ok() {
-            if signal == SIGKILL { self.bury(pid, 128 + SIGKILL) } else { self.note_signal(pid, signal) }
+            if signal == SIGKILL { self.reap(pid, 128 + SIGKILL) } else { self.note_signal(pid, signal) }
         }
     }
 
@@ -116,20 +116,25 @@ impl Kernel {
         pending & (set("SigCgt:\t") | !(set("SigIgn:\t") | IGNORED_BY_DEFAULT)) != 0
     }
 
+    /// Reads the last argument of pselect6(2) and io_pgetevents(2): the address and the size of a signal mask.
+    pub(super) fn indirect_mask(&self, argument: Option<Pointer<iovec>>) -> Reply<Option<Pointer<SignalSet>>> {
+        Ok(self.memory.read_optional(argument)?.and_then(|mask| Pointer::from_raw(mask.iov_base).non_null()))
+    }
+
     /// Waits as [`Kernel::wait`] does, but with the blocked signals at this address, unless that is 0.
-    pub(super) fn wait_with_mask(&mut self, mask: u64) -> Reply<()> {
-        if mask != 0 {
+    pub(super) fn wait_with_mask(&mut self, mask: Option<Pointer<SignalSet>>) -> Reply<()> {
+        if let Some(mask) = mask {
             self.thread().is_signalled = false;
-            if self.has_signal(self.memory.words::<1>(mask)?[0] as u64) {
+            if self.has_signal(self.memory.read(mask)?) {
                 // This returns at once, and restores the usual mask after the handler.
-                self.execute(SYS_rt_sigsuspend, &[mask, 8])?;
+                self.execute(SYS_rt_sigsuspend, registers![mask, size_of::<SignalSet>()])?;
             }
         }
         self.wait(Restart::Never)
     }
 
     pub(super) fn await_signal(&mut self, set: u64, timeout: u64) -> Reply {
-        self.limit(Timeout::At(timeout, Unit::Nanosecond))?;
+        self.limit(Timeout::Timespec(Pointer::new(timeout).non_null()))?;
         if self.thread().tracee.pending() & self.memory.words::<1>(set)?[0] as u64 != 0 {
             return Err(Stop::Pass);
         }

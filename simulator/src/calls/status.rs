@@ -2,7 +2,7 @@
 
 use super::name::Place;
 use crate::{
-    Change, Clock, FILE_BYTES_MAX, Moment,
+    Change, Clock, FILE_BYTES_MAX,
     clock::SECOND,
     kernel::{Kernel, Reply, Stop},
     linux::vdso::SCRATCH,
@@ -13,7 +13,7 @@ impl Kernel {
     pub(super) fn status(&mut self, address: u64) -> Reply {
         self.perform()?;
         let mut status = self.memory.words(address)?;
-        self.disguise(&mut status);
+        self.virtualize_status(&mut status);
         self.memory.put_words(address, &status)?;
         Ok(0)
     }
@@ -22,7 +22,7 @@ impl Kernel {
     pub(super) fn extended_status(&mut self, Place(directory, path): Place, flags: u64, address: u64) -> Reply {
         self.execute(SYS_newfstatat, &[directory, path, SCRATCH, flags & !(AT_STATX_SYNC_TYPE as u64)])?;
         let mut status = self.memory.words(SCRATCH)?;
-        self.disguise(&mut status);
+        self.virtualize_status(&mut status);
         let [device, inode, links, mode_and_user, group, special, size, block, blocks, ref times @ ..] = status;
         let pair = |low: i64, high: i64| low & 0xffff_ffff | high << 32;
         let devices = [special, device].map(|it| pair(major(it as u64).into(), minor(it as u64).into()));
@@ -37,13 +37,14 @@ impl Kernel {
 
     pub(super) fn space(&mut self, place: Place, address: u64) -> Reply {
         let (device, _) = self.look_up(place, 0)?.inode;
-        if self.disks.has(device) && !std::mem::replace(&mut self.call.has_asked, true) {
-            return self.ask(device, Moment::Before, Change::Space);
-        }
+        let is_full = match self.ask_before(device, &Change::Space) {
+            Err(Stop::Error(_)) => true,
+            answer => answer.map(|()| false)?,
+        };
         self.perform()?;
         // Each file system is empty, unless its watcher has said that it is full.
         let blocks = FILE_BYTES_MAX as i64 / self.memory.words::<2>(address)?[1].max(1);
-        let free = if self.call.done == 0 { blocks } else { 0 };
+        let free = if is_full { 0 } else { blocks };
         self.memory.put_words(address + 16, &[blocks, free, free, 1 << 20, 1 << 20, 0])?;
         Ok(0)
     }

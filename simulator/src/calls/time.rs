@@ -1,10 +1,11 @@
 //! Reading the time, and sleeping.
 
-use super::error;
+use super::{error, timeout::Timeout};
 use crate::{
     Clock,
-    clock::{MILLISECOND, NEVER, SECOND},
+    clock::{NEVER, SECOND},
     kernel::{Kernel, Reply, Restart, Stop},
+    linux::Pointer,
 };
 use nix::libc::*;
 
@@ -13,13 +14,6 @@ use nix::libc::*;
 pub enum Unit {
     Nanosecond = 1,
     Microsecond = 1000,
-}
-
-/// The argument with which a call limits its wait. A negative number and the address 0 mean no limit.
-#[derive(Clone, Copy)]
-pub enum Timeout {
-    Milliseconds(u64),
-    At(u64, Unit),
 }
 
 impl Unit {
@@ -47,35 +41,6 @@ pub fn clock(id: i32) -> Option<Clock> {
 }
 
 impl Kernel {
-    pub(super) fn length(&self, timeout: Timeout) -> Reply<Option<i64>> {
-        match timeout {
-            Timeout::Milliseconds(count) => Ok((count as i32 >= 0).then_some(i64::from(count as i32) * MILLISECOND)),
-            Timeout::At(0, _) => Ok(None),
-            // select(2) accepts more than a million microseconds.
-            Timeout::At(address, Unit::Microsecond) => {
-                let [seconds, rest] = self.memory.words(address)?;
-                Unit::Microsecond.join([seconds.saturating_add(rest / 1_000_000), rest % 1_000_000]).map(Some)
-            }
-            Timeout::At(address, unit) => unit.join(self.memory.words(address)?).map(Some),
-        }
-    }
-
-    /// Gives the call its deadline when it begins.
-    pub(super) fn limit(&mut self, timeout: Timeout) -> Reply<()> {
-        if !self.call.is_resumed {
-            self.set_timeout(self.length(timeout)?);
-        }
-        Ok(())
-    }
-
-    /// Writes the time that is left of a timeout to an address.
-    pub(super) fn put_time_left(&self, timeout: Timeout, address: u64) -> Reply<()> {
-        if let (Timeout::At(_, unit), Some(left)) = (timeout, self.time_left().min(self.length(timeout)?)) {
-            self.memory.put_words(address, &unit.split(left))?;
-        }
-        Ok(())
-    }
-
     pub(super) fn read_clock(&mut self, id: i32, address: u64) -> Reply {
         // A negative ID names a thread or a process, of which 0 is the caller.
         let (owner, is_thread) = if id < 0 { (!(id >> 3), id & 4 != 0) } else { (0, id == CLOCK_THREAD_CPUTIME_ID) };
@@ -115,7 +80,10 @@ impl Kernel {
         }
         let waited = self.wait(Restart::Never);
         if matches!(waited, Err(Stop::Signal(_))) && !is_absolute {
-            self.put_time_left(Timeout::At(address, Unit::Nanosecond), rest)?;
+            self.put_time_left(
+                Timeout::Timespec(Some(Pointer::new(address))),
+                Pointer::<timespec>::new(rest).non_null(),
+            )?;
         }
         waited.map(|()| 0)
     }

@@ -1,9 +1,9 @@
 //! Reading and writing, for each kind of file.
 
-use super::{error, has, time::Unit};
+use super::{argument::flags, error, has, time::Unit};
 use crate::{
-    kernel::{FileId, Kernel, Kind, Reply, Restart, Stop},
-    linux::{Buffers, descriptor},
+    kernel::{Descriptor, FileId, Kernel, Kind, Progress, Reply, Restart, Stop},
+    linux::{Buffer, Buffers, Pointer, ResultBuffer, descriptor},
     net::SocketId,
 };
 use nix::{errno::Errno, libc::*};
@@ -12,19 +12,27 @@ use std::io::{Read, Write};
 /// The most that is copied from or to a stream at once. No buffer of the real kernel takes more by default.
 const STREAM_BYTES_MAX: usize = 256 << 10;
 
+flags! {
+    pub struct MessageFlags: i32 {
+        MSG_DONTWAIT, MSG_ERRQUEUE, MSG_FASTOPEN, MSG_MORE, MSG_NOSIGNAL, MSG_OOB, MSG_PEEK, MSG_TRUNC, MSG_WAITALL
+    }
+}
+
 /// The arguments of any call that reads or writes.
 pub struct Transfer {
-    pub descriptor: u64,
+    pub descriptor: Descriptor,
     buffers: Buffers,
     /// The bytes to write, if they are not in the memory of the program.
     bytes: Option<Vec<u8>>,
     pub offset: Option<u64>,
     /// The flags of a call that only sockets have.
-    flags: Option<u64>,
-    /// The place of the peer's address and its length, or for a read the place of the length.
-    peer: [u64; 2],
+    flags: Option<MessageFlags>,
+    /// The address to which a message is sent.
+    pub destination: Option<Buffer>,
+    /// The place for the address from which a message has come.
+    pub source: Option<ResultBuffer>,
     /// The place for the flags of a received message.
-    pub result_flags: u64,
+    pub result_flags: Option<Pointer<i32>>,
     /// The flags of open(2) that hold for this call alone.
     pub mode: i32,
     pub may_wait: bool,
@@ -33,24 +41,24 @@ pub struct Transfer {
 }
 
 impl Transfer {
-    pub fn new(descriptor: u64, buffers: Buffers) -> Transfer {
-        let (bytes, offset, flags, peer, result_flags, mode) = Default::default();
+    pub fn new(descriptor: Descriptor, buffers: Buffers) -> Transfer {
         Transfer {
             descriptor,
             buffers,
-            bytes,
-            offset,
-            flags,
-            peer,
-            result_flags,
-            mode,
+            bytes: None,
+            offset: None,
+            flags: None,
+            destination: None,
+            source: None,
+            result_flags: None,
+            mode: 0,
             may_wait: true,
             wants_all: true,
         }
     }
 
-    pub fn of_bytes(descriptor: u64, bytes: Vec<u8>) -> Transfer {
-        let buffers = Buffers(vec![[0, bytes.len() as u64]]);
+    pub fn of_bytes(descriptor: Descriptor, bytes: Vec<u8>) -> Transfer {
+        let buffers = Buffers::single(Pointer::new(0), bytes.len());
         Transfer { bytes: Some(bytes), ..Transfer::new(descriptor, buffers) }
     }
 
@@ -68,12 +76,13 @@ impl Transfer {
         Transfer { offset: Some(offset), ..self }
     }
 
-    pub fn with_flags(self, flags: u64, peer: [u64; 2]) -> Transfer {
-        Transfer { flags: Some(flags), peer, may_wait: !has(flags, MSG_DONTWAIT | MSG_ERRQUEUE), ..self }
+    pub fn with_flags(self, flags: MessageFlags) -> Transfer {
+        let may_wait = !flags.intersects(MessageFlags::MSG_DONTWAIT | MessageFlags::MSG_ERRQUEUE);
+        Transfer { flags: Some(flags), may_wait, ..self }
     }
 
     fn has(&self, flag: i32) -> bool {
-        self.flags.is_some_and(|flags| has(flags, flag))
+        self.flags.is_some_and(|flags| flags.bits() & flag != 0)
     }
 
     /// Returns whether this kind of file has the call. If not, the real kernel refuses it.
@@ -87,9 +96,37 @@ impl Transfer {
 }
 
 impl Kernel {
+    pub(super) fn sys_recvfrom(
+        &mut self,
+        descriptor: Descriptor,
+        start: Pointer<u8>,
+        length: usize,
+        flags: MessageFlags,
+        source: Option<Pointer<u8>>,
+        source_length: Pointer<socklen_t>,
+    ) -> Reply {
+        let mut transfer = Transfer::new(descriptor, Buffers::single(start, length)).with_flags(flags);
+        transfer.source = source.map(|start| ResultBuffer { start, length: source_length });
+        self.read(transfer)
+    }
+
+    pub(super) fn sys_sendto(
+        &mut self,
+        descriptor: Descriptor,
+        start: Pointer<u8>,
+        length: usize,
+        flags: MessageFlags,
+        destination: Option<Pointer<u8>>,
+        destination_length: socklen_t,
+    ) -> Reply {
+        let mut transfer = Transfer::new(descriptor, Buffers::single(start, length)).with_flags(flags);
+        transfer.destination = destination.map(|start| Buffer { start, length: destination_length as usize });
+        self.write(transfer)
+    }
+
     pub(super) fn read(&mut self, mut transfer: Transfer) -> Reply {
         let (file, kind) = self.hold(transfer.descriptor)?;
-        transfer.buffers.skip(self.call.done as u64);
+        transfer.buffers.skip(self.call.transferred());
         let length = transfer.buffers.length();
         let reply = match kind {
             _ if !transfer.fits(kind) => return Err(Stop::Pass),
@@ -97,15 +134,17 @@ impl Kernel {
             Kind::Random => return self.fill_randomly(&transfer.buffers),
             Kind::Socket(_) if length == 0 && transfer.flags.is_none() => return Ok(0),
             Kind::Socket(socket) => self.receive(socket, &transfer),
-            Kind::Stream if transfer.flags.is_some() && self.call.done == 0 => self.perform_without_waiting(file),
+            Kind::Stream if transfer.flags.is_some() && self.call.transferred() == 0 => {
+                self.perform_without_waiting(file)
+            }
             Kind::Signals(_) => self.perform_without_waiting(file),
             _ => self.take_bytes(file, length).and_then(|bytes| {
-                self.memory.scatter(&transfer.buffers.0, &bytes)?;
+                self.memory.scatter(&transfer.buffers, &bytes)?;
                 Ok(bytes.len() as i64)
             }),
         };
         let wants_all = transfer.has(MSG_WAITALL)
-            && descriptor::option(&self.file(file).twin, SOL_SOCKET, SO_TYPE)[0] == i64::from(SOCK_STREAM);
+            && descriptor::option(&self.file(file).duplicate, SOL_SOCKET, SO_TYPE)[0] == i64::from(SOCK_STREAM);
         let is_short =
             wants_all && matches!((kind, &reply), (Kind::Socket(_), Ok(count)) if (*count as usize) < length);
         if is_short
@@ -135,7 +174,7 @@ impl Kernel {
             _ => {
                 let mut bytes = vec![0; most.min(STREAM_BYTES_MAX)];
                 let count =
-                    self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).twin.read(&mut bytes)? as i64))?;
+                    self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).duplicate.read(&mut bytes)? as i64))?;
                 bytes.truncate(count as usize);
                 Ok(bytes)
             }
@@ -151,10 +190,12 @@ impl Kernel {
         let count = room.min(bytes.len());
         // A stream discards its bytes with this flag, and a datagram tells its whole length.
         if peer.is_some() || !transfer.has(MSG_TRUNC) {
-            self.memory.scatter(&transfer.buffers.0, &bytes[..count])?;
+            self.memory.scatter(&transfer.buffers, &bytes[..count])?;
         }
-        self.put_address(transfer.peer, peer, is_v6)?;
-        self.memory.put_int(transfer.result_flags, if count < bytes.len() { MSG_TRUNC } else { 0 })?;
+        if let Some(source) = transfer.source {
+            self.put_address([source.start.address(), source.length.address()], peer, is_v6)?;
+        }
+        self.memory.write_optional(transfer.result_flags, &if count < bytes.len() { MSG_TRUNC } else { 0 })?;
         Ok(if transfer.has(MSG_TRUNC) { bytes.len() } else { count } as i64)
     }
 
@@ -163,20 +204,20 @@ impl Kernel {
         let count = most.min(transfer.buffers.length());
         match &transfer.bytes {
             Some(bytes) => Ok(bytes[bytes.len() - transfer.buffers.length()..][..count].to_vec()),
-            None => Ok(self.memory.gather(&transfer.buffers.0, count)?),
+            None => Ok(self.memory.gather(&transfer.buffers, count)?),
         }
     }
 
     pub(super) fn write(&mut self, mut transfer: Transfer) -> Reply {
         let (file, kind) = self.hold(transfer.descriptor)?;
-        transfer.buffers.skip(self.call.done as u64);
+        transfer.buffers.skip(self.call.transferred());
         let reply = match kind {
             _ if !transfer.fits(kind) => return Err(Stop::Pass),
             Kind::Private(inode) => return self.write_file(file, inode, &transfer),
             Kind::Socket(socket) => self.send(socket, &transfer),
             Kind::Stream | Kind::Counter { .. } | Kind::Device(_) | Kind::Output => {
                 let bytes = self.outgoing(&transfer, STREAM_BYTES_MAX)?;
-                let is_message = transfer.flags.is_some() && self.call.done == 0;
+                let is_message = transfer.flags.is_some() && self.call.transferred() == 0;
                 let reply = if is_message { self.perform_without_waiting(file) } else { self.put_bytes(file, &bytes) };
                 let record = if kind == Kind::Output { Kernel::record_report } else { Kernel::record_output };
                 reply.inspect(|count| record(self, &bytes[..bytes.len().min(*count as usize)]))
@@ -205,8 +246,8 @@ impl Kernel {
             }
             Kind::Device(host) => self.network().inject(host, bytes),
             // The run must not depend on its reader.
-            Kind::Output => drop(file.twin.write_all(bytes)),
-            _ => return self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).twin.write(bytes)? as i64)),
+            Kind::Output => drop(file.duplicate.write_all(bytes)),
+            _ => return self.without_waiting(id, &mut |kernel| Ok(kernel.file(id).duplicate.write(bytes)? as i64)),
         }
         Ok(bytes.len() as i64)
     }
@@ -221,7 +262,10 @@ impl Kernel {
         }
         let socket = self.network().socket(id);
         let (count, is_v6) = (socket.room(transfer.buffers.length())?, socket.is_v6);
-        let peer = if socket.is_stream() || transfer.peer[0] == 0 { None } else { self.address(transfer.peer, is_v6)? };
+        let peer = match transfer.destination {
+            Some(to) if !socket.is_stream() => self.address([to.start.address(), to.length as u64], is_v6)?,
+            _ => None,
+        };
         let bytes = self.outgoing(transfer, count)?;
         self.record_output(&bytes);
         self.network().send(id, bytes, peer)?;
@@ -239,16 +283,16 @@ impl Kernel {
     ) -> Reply {
         let may_wait = transfer.may_wait;
         if let Ok(count) = reply {
-            self.call.done += count as usize;
+            self.call.progress = Progress::Transferred(self.call.transferred() + count as usize);
             let is_part = count > 0 && (count as usize) < transfer.buffers.length();
             if !(is_part && wants_all && may_wait && self.is_blocking(file)) {
-                return self.progress(self.call.done);
+                return self.progress(self.call.transferred());
             }
             // The file may be ready for the next part already.
             (self.call.delayed_until, reply) = (Some(self.now + 1), error(EAGAIN));
         }
         match self.block_if_busy(reply, file, events, may_wait) {
-            Err(Stop::Error(_) | Stop::Signal(_)) if self.call.done > 0 => Ok(self.call.done as i64),
+            Err(Stop::Error(_) | Stop::Signal(_)) if self.call.transferred() > 0 => Ok(self.call.transferred() as i64),
             reply => reply,
         }
     }
@@ -267,7 +311,7 @@ impl Kernel {
     pub(super) fn block(&mut self, file: FileId, events: i16) -> Reply<()> {
         if !self.call.is_resumed {
             let option = if events == POLLIN { SO_RCVTIMEO } else { SO_SNDTIMEO };
-            let timeout = Unit::Microsecond.join(descriptor::option(&self.file(file).twin, SOL_SOCKET, option))?;
+            let timeout = Unit::Microsecond.join(descriptor::option(&self.file(file).duplicate, SOL_SOCKET, option))?;
             self.set_timeout((timeout > 0).then_some(timeout));
         }
         self.await_file(file, events);
@@ -275,7 +319,7 @@ impl Kernel {
     }
 
     pub(super) fn is_blocking(&mut self, file: FileId) -> bool {
-        descriptor::flags(&self.file(file).twin) & O_NONBLOCK == 0
+        descriptor::flags(&self.file(file).duplicate) & O_NONBLOCK == 0
     }
 
     pub(super) fn perform_without_waiting(&mut self, file: FileId) -> Reply {
@@ -289,10 +333,10 @@ impl Kernel {
 
     /// Uses a stream of the real kernel in non-blocking mode. No other thread runs, so none notices that.
     pub(super) fn without_waiting(&mut self, file: FileId, attempt: &mut dyn FnMut(&mut Kernel) -> Reply) -> Reply {
-        let blocking = Some(descriptor::flags(&self.file(file).twin)).filter(|flags| flags & O_NONBLOCK == 0);
-        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).twin, flags | O_NONBLOCK));
+        let blocking = Some(descriptor::flags(&self.file(file).duplicate)).filter(|flags| flags & O_NONBLOCK == 0);
+        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).duplicate, flags | O_NONBLOCK));
         let reply = attempt(self);
-        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).twin, *flags));
+        blocking.inspect(|flags| descriptor::set_flags(&self.file(file).duplicate, *flags));
         self.files.are_streams_touched |= reply.is_ok();
         reply
     }

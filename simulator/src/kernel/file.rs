@@ -25,6 +25,36 @@ use std::{
 
 pub type FileId = u64;
 
+/// The number of a descriptor of the current process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Descriptor(pub i32);
+
+/// Converts the result of a call that returns a descriptor.
+impl From<i64> for Descriptor {
+    fn from(result: i64) -> Descriptor {
+        Descriptor(result as i32)
+    }
+}
+
+impl From<Descriptor> for i64 {
+    fn from(descriptor: Descriptor) -> i64 {
+        descriptor.0.into()
+    }
+}
+
+/// These two are for the handlers that do not have typed parameters yet.
+impl From<u64> for Descriptor {
+    fn from(register: u64) -> Descriptor {
+        Descriptor(register as i32)
+    }
+}
+
+impl From<i32> for Descriptor {
+    fn from(number: i32) -> Descriptor {
+        Descriptor(number)
+    }
+}
+
 const SPARE_DESCRIPTORS: u64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -56,7 +86,7 @@ pub enum Kind {
 pub struct OpenFile {
     pub kind: Kind,
     /// The simulator's duplicate of the descriptor.
-    pub twin: File,
+    pub duplicate: File,
     /// The value of a counter, or the expirations of a timer.
     pub count: u64,
     pub epoll: Epoll,
@@ -92,19 +122,22 @@ impl Kernel {
     }
 
     /// Returns the file behind a descriptor of the current process.
-    pub fn find(&mut self, descriptor: u64) -> Reply<(FileId, Kind)> {
-        if let Some(&id) = self.process().descriptors.get(&(descriptor as i32)) {
+    pub fn find(&mut self, descriptor: impl Into<Descriptor>) -> Reply<(FileId, Kind)> {
+        let descriptor = descriptor.into();
+        if let Some(&id) = self.process().descriptors.get(&descriptor.0) {
             return Ok((id, self.file(id).kind));
         }
-        let id = self.adopt(descriptor as i64, Kind::Plain)?;
-        let status = self.file(id).twin.metadata()?;
+        let id = self.adopt(descriptor, Kind::Plain)?;
+        let status = self.file(id).duplicate.metadata()?;
         let is_in_memory = |file: &File| {
             use nix::sys::statfs;
             statfs::fstatfs(file).is_ok_and(|system| system.filesystem_type() == statfs::TMPFS_MAGIC)
         };
         let kind = match (status.mode() & S_IFMT, major(status.rdev()), minor(status.rdev())) {
             _ if self.inodes.is_anonymous(status.dev()) => Kind::Stream,
-            (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).twin) => Kind::Private((status.dev(), status.ino())),
+            (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).duplicate) => {
+                Kind::Private((status.dev(), status.ino()))
+            }
             (S_IFCHR, 1, 8 | 9) => Kind::Random,
             (S_IFREG | S_IFDIR | S_IFLNK | S_IFBLK, ..) | (S_IFCHR, 1, _) => Kind::Plain,
             _ => Kind::Stream,
@@ -114,7 +147,7 @@ impl Kernel {
     }
 
     /// Finds the file of a call that may wait.
-    pub fn hold(&mut self, descriptor: u64) -> Reply<(FileId, Kind)> {
+    pub fn hold(&mut self, descriptor: impl Into<Descriptor>) -> Reply<(FileId, Kind)> {
         if let Some(id) = self.call.file {
             return Ok((id, self.file(id).kind));
         }
@@ -125,19 +158,20 @@ impl Kernel {
     }
 
     /// Enters a descriptor of the current process as a new file.
-    pub fn adopt(&mut self, descriptor: i64, kind: Kind) -> io::Result<FileId> {
-        let twin = descriptor::borrow(&self.process().handle, descriptor as i32).inspect_err(|error| {
+    pub fn adopt(&mut self, descriptor: impl Into<Descriptor>, kind: Kind) -> io::Result<FileId> {
+        let descriptor = descriptor.into();
+        let duplicate = descriptor::borrow(&self.process().handle, descriptor.0).inspect_err(|error| {
             if *error != Errno::EBADF {
                 self.fail(format!("the simulator cannot open a file of {}: {}", self.program(), error.desc()));
             }
         })?;
-        self.keep_spare_descriptors(&twin);
+        self.keep_spare_descriptors(&duplicate);
         let (count, epoll, observers, waiters, references) = Default::default();
         self.files.opened += 1;
         self.files
             .open
-            .insert(self.files.opened, OpenFile { kind, twin, count, epoll, observers, waiters, references });
-        self.assign(descriptor as i32, Some(self.files.opened));
+            .insert(self.files.opened, OpenFile { kind, duplicate, count, epoll, observers, waiters, references });
+        self.assign(descriptor, Some(self.files.opened));
         Ok(self.files.opened)
     }
 
@@ -157,7 +191,8 @@ impl Kernel {
     }
 
     /// Notes that a descriptor of the current process now stands for this file, or for an unknown one, or for none.
-    pub fn assign(&mut self, descriptor: i32, file: Option<FileId>) {
+    pub fn assign(&mut self, descriptor: impl Into<Descriptor>, file: Option<FileId>) {
+        let Descriptor(descriptor) = descriptor.into();
         let old = self.process().descriptors.remove(&descriptor);
         if let Some(file) = file {
             self.retain(file);
@@ -204,7 +239,7 @@ impl Kernel {
         let events = match kind {
             Kind::Private(_) | Kind::Plain | Kind::Random => POLLIN | POLLOUT,
             Kind::Output => POLLOUT,
-            Kind::Stream => descriptor::events(&self.file(id).twin),
+            Kind::Stream => descriptor::events(&self.file(id).duplicate),
             Kind::Socket(socket) => self.network.socket(socket).events(),
             Kind::Epoll => readable(self.has_events(id)),
             Kind::Counter { .. } => readable(count > 0) | if count < u64::MAX - 1 { POLLOUT } else { 0 },
@@ -244,7 +279,8 @@ impl Kernel {
 
     pub(super) fn poll_streams(&mut self) {
         if mem::take(&mut self.files.are_streams_touched) && !self.files.awaited.is_empty() {
-            let entry = |(id, &events)| (id, pollfd { fd: self.files.open[id].twin.as_raw_fd(), events, revents: 0 });
+            let entry =
+                |(id, &events)| (id, pollfd { fd: self.files.open[id].duplicate.as_raw_fd(), events, revents: 0 });
             let (ids, mut polled): (Vec<FileId>, Vec<pollfd>) =
                 self.files.awaited.iter().map(entry).map(|(id, it)| (*id, it)).unzip();
             descriptor::poll_all(&mut polled);

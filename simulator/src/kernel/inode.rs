@@ -88,7 +88,7 @@ impl Inodes {
 
 impl Kernel {
     /// Changes a `struct stat` so that it is the same in each run.
-    pub fn disguise(&mut self, status: &mut [i64; 18]) {
+    pub fn virtualize_status(&mut self, status: &mut [i64; 18]) {
         let inode @ (device, _) = (status[0] as u64, status[1] as u64);
         // Python compares the times of installed files with those in their compiled forms.
         let times = match self.inodes.is_of_machine(device, status[3] as u32, [status[13], status[14]]) {

@@ -1,5 +1,6 @@
 //! The state of a simulation, and its life from the first program to the last kill.
 
+mod call;
 mod cue;
 mod file;
 mod hold;
@@ -12,11 +13,12 @@ mod spin;
 mod thread;
 mod turn;
 
-pub use file::{FileId, Kind};
+pub use call::{Call, Progress, Question};
+pub use file::{Descriptor, FileId, Kind};
 pub use inode::Inode;
 pub use process::real_status;
 pub use schedule::{Alarm, AlarmKey};
-pub use thread::{Call, Reply, Restart, Stop};
+pub use thread::{Reply, Restart, Stop};
 
 use crate::{
     End, Outcome, START_NS, Simulation,
@@ -164,7 +166,7 @@ impl Kernel {
     }
 
     /// Notes that the real machine has changed the course of the run.
-    fn spoil(&mut self, reason: &str) {
+    fn mark_inexact(&mut self, reason: &str) {
         let seconds = (self.now - START_NS) as f64 / 1e9;
         self.recorder.so_far.inexact.get_or_insert_with(|| format!("{reason}, {seconds:.3} s after the start"));
     }

@@ -186,7 +186,7 @@ impl Kernel {
             return self.fail_for_outside_kill();
         }
         let pid = self.thread().pid;
-        self.bury(pid, code);
+        self.reap(pid, code);
     }
 
     pub(super) fn fail_for_outside_kill(&mut self) {
@@ -194,7 +194,7 @@ impl Kernel {
     }
 
     /// Waits until a dying process is gone, so that all its files are closed.
-    pub fn bury(&mut self, pid: Tid, code: i32) {
+    pub fn reap(&mut self, pid: Tid, code: i32) {
         let threads = self.processes[&pid].threads.clone();
         // The first thread can only be reaped last.
         for tracee in threads.iter().rev().map(|tid| &self.threads[tid].tracee) {

@@ -135,7 +135,7 @@ impl Kernel {
 
     fn look_outside(&mut self) {
         if process::is_asked_to_end() {
-            self.spoil("it was interrupted");
+            self.mark_inexact("it was interrupted");
             self.send_signal(self.first, SIGTERM);
         }
         self.check_memory();

@@ -72,7 +72,7 @@ impl Kernel {
             return Some(event);
         } else if steps == 0 {
             let limit = COMPUTING_MAX.as_secs();
-            self.spoil(&format!("{} computed or counted for {limit} s without a system call", self.program()));
+            self.mark_inexact(&format!("{} computed or counted for {limit} s without a system call", self.program()));
             return Some(event);
         }
         let event = self.find_loop(steps);

@@ -3,7 +3,7 @@
 //! The function that serves a call never blocks. It returns [`Stop::Park`], and runs again from its beginning when the
 //! thread is woken. That may happen without a reason.
 
-use super::{FileId, Kernel, process::Process, schedule::AlarmKey};
+use super::{Call, Kernel, process::Process, schedule::AlarmKey};
 use crate::{
     Clock,
     clock::{Clocks, Deadline, MICROSECOND, MILLISECOND, NEVER},
@@ -40,33 +40,6 @@ pub struct Thread {
     pub(super) lap: Option<usize>,
     /// Its virtual processor time, in ns.
     pub used: i64,
-}
-
-/// A system call, with its progress.
-#[derive(Default)]
-pub struct Call {
-    pub number: i64,
-    pub arguments: [u64; 6],
-    /// Whether the call has parked before.
-    pub is_resumed: bool,
-    pub deadline: Option<Deadline>,
-    /// The true time at which a delay ends.
-    pub delayed_until: Option<i64>,
-    /// The bytes that were transferred, or other progress.
-    pub done: usize,
-    /// How many tries for a lock in a row have met a deadlock.
-    pub cycles: u32,
-    /// The file of the call. It stays open even if another thread closes its descriptor.
-    pub file: Option<FileId>,
-    /// Whether the watcher of a disk was asked before the change, and whether an answer is outstanding.
-    pub has_asked: bool,
-    pub awaits_answer: bool,
-    /// The result to return after the answer.
-    pub result: Option<Result<i64, Errno>>,
-    /// Whether the turn ends after the call.
-    pub ends_turn: bool,
-    /// Whether the thread makes its next call before any other one does, so that their lines do not mix.
-    pub keeps_turn: bool,
 }
 
 pub type Reply<T = i64> = Result<T, Stop>;

@@ -101,11 +101,7 @@ impl Kernel {
 
     /// Serves the call. Returns whether the turn goes on.
     fn continue_call(&mut self) -> bool {
-        let reply: Reply = match self.call.result {
-            _ if self.call.awaits_answer => Err(Stop::Park),
-            Some(result) => result.map_err(Stop::Error),
-            None => self.serve(),
-        };
+        let reply: Reply = self.serve();
         let Call { number, arguments, .. } = self.call;
         match reply {
             Ok(result) => self.thread().tracee.finish(result),

@@ -1,62 +1,126 @@
 //! The memory of a traced process.
 
-use super::Tid;
+use super::{Buffer, Buffers, Plain, Pointer, Tid, Unpadded};
 use nix::{errno::Errno, libc};
-use std::{array, ptr};
+use std::{array, mem::MaybeUninit, ptr, slice};
 
 const PAGE_BYTES: u64 = 4096;
-/// The most that one call of Linux reads or writes.
-const TRANSFER_BYTES_MAX: u64 = 0x7fff_f000;
+
+const _: () = assert!(size_of::<Buffer>() == size_of::<libc::iovec>());
 
 /// Each method fails with EFAULT if the process itself could not use the address.
 #[derive(Clone, Copy)]
 pub struct Memory(pub Tid);
 
-/// The parts of a read or a write, each with its address and its length.
-pub struct Buffers(pub Vec<[u64; 2]>);
-
-impl Buffers {
-    pub fn length(&self) -> usize {
-        self.0.iter().fold(0_u64, |sum, [_, length]| sum.saturating_add(*length)).min(TRANSFER_BYTES_MAX) as usize
-    }
-
-    pub fn skip(&mut self, mut bytes: u64) {
-        for [address, length] in &mut self.0 {
-            let skipped = bytes.min(*length);
-            (*address, *length, bytes) = (*address + skipped, *length - skipped, bytes - skipped);
-        }
-    }
-}
-
 impl Memory {
     /// # Safety
     /// `call` must be allowed to read or to write the local bytes.
-    unsafe fn transfer(self, call: i64, local: *mut [u8], remote: &[[u64; 2]]) -> Result<(), Errno> {
-        let vector = libc::iovec { iov_base: local.cast(), iov_len: local.len() };
-        // SAFETY: a pair of words has the layout of an `iovec`, and its address is one of the other process.
-        let is_whole = local.is_empty()
+    unsafe fn transfer(self, call: i64, local: *mut u8, length: usize, remote: &[Buffer]) -> Result<(), Errno> {
+        let vector = libc::iovec { iov_base: local.cast(), iov_len: length };
+        // SAFETY: a `Buffer` has the layout of an `iovec`, and its address is one of the other process.
+        let is_whole = length == 0
             || unsafe { libc::syscall(call, self.0, &vector, 1_u64, remote.as_ptr(), remote.len(), 0_u64) }
-                == local.len() as i64;
+                == length as i64;
         if is_whole { Ok(()) } else { Err(Errno::EFAULT) }
     }
 
-    pub fn gather(self, parts: &[[u64; 2]], count: usize) -> Result<Vec<u8>, Errno> {
-        let mut bytes = vec![0; count];
-        // SAFETY: the bytes belong to this function.
-        unsafe { self.transfer(libc::SYS_process_vm_readv, &raw mut bytes[..], parts) }.map(|()| bytes)
+    fn copy_from<T: Plain>(self, remote: &[Buffer], values: &mut [T]) -> Result<(), Errno> {
+        // SAFETY: the values are borrowed exclusively, and each pattern of bits is valid for them.
+        unsafe { self.transfer(libc::SYS_process_vm_readv, values.as_mut_ptr().cast(), size_of_val(values), remote) }
     }
 
-    pub fn scatter(self, parts: &[[u64; 2]], bytes: &[u8]) -> Result<(), Errno> {
+    fn copy_to<T>(self, remote: &[Buffer], values: &[T]) -> Result<(), Errno> {
+        let local = ptr::from_ref(values).cast_mut().cast();
         // SAFETY: this call only reads the local bytes.
-        unsafe { self.transfer(libc::SYS_process_vm_writev, ptr::from_ref(bytes).cast_mut(), parts) }
+        unsafe { self.transfer(libc::SYS_process_vm_writev, local, size_of_val(values), remote) }
     }
 
+    /// Reads the first bytes of some buffers.
+    pub fn gather(self, buffers: &Buffers, count: usize) -> Result<Vec<u8>, Errno> {
+        let mut bytes = vec![0; count];
+        self.copy_from(&buffers.0, &mut bytes).map(|()| bytes)
+    }
+
+    /// Writes to the beginning of some buffers.
+    pub fn scatter(self, buffers: &Buffers, bytes: &[u8]) -> Result<(), Errno> {
+        self.copy_to(&buffers.0, bytes)
+    }
+
+    pub fn read<T: Plain>(self, pointer: Pointer<T>) -> Result<T, Errno> {
+        let mut value = T::zeroed();
+        self.copy_from(&extent(pointer, 1), slice::from_mut(&mut value)).map(|()| value)
+    }
+
+    pub fn read_optional<T: Plain>(self, pointer: Option<Pointer<T>>) -> Result<Option<T>, Errno> {
+        pointer.map(|pointer| self.read(pointer)).transpose()
+    }
+
+    /// The caller must limit a count that comes from the program.
+    pub fn read_array<T: Plain>(self, first: Pointer<T>, count: usize) -> Result<Vec<T>, Errno> {
+        let mut values = vec![T::zeroed(); count];
+        self.copy_from(&extent(first, count), &mut values).map(|()| values)
+    }
+
+    pub fn write<T: Unpadded>(self, pointer: Pointer<T>, value: &T) -> Result<(), Errno> {
+        self.write_array(pointer, slice::from_ref(value))
+    }
+
+    /// Does nothing for a null pointer, with which a program declines a result.
+    pub fn write_optional<T: Unpadded>(self, pointer: Option<Pointer<T>>, value: &T) -> Result<(), Errno> {
+        pointer.map_or(Ok(()), |pointer| self.write(pointer, value))
+    }
+
+    pub fn write_array<T: Unpadded>(self, first: Pointer<T>, values: &[T]) -> Result<(), Errno> {
+        self.copy_to(&extent(first, values.len()), values)
+    }
+
+    /// Writes a structure that has zeros besides the fields that `fill` sets. It is never moved, so its padding has zeros, too.
+    pub fn write_with<T: Plain>(self, pointer: Pointer<T>, fill: impl FnOnce(&mut T)) -> Result<(), Errno> {
+        let mut value = [MaybeUninit::<T>::zeroed()];
+        // SAFETY: zeros are a valid value.
+        fill(unsafe { value[0].assume_init_mut() });
+        self.copy_to(&extent(pointer, 1), &value)
+    }
+
+    /// Reads a string of at most PATH_MAX bytes, without the null byte at its end.
+    pub fn read_string(self, start: Pointer<u8>) -> Result<Vec<u8>, Errno> {
+        let mut string = Vec::new();
+        while string.len() < libc::PATH_MAX as usize {
+            // The next page may not exist.
+            let next = start.element(string.len());
+            let rest_of_page = PAGE_BYTES - next.address() % PAGE_BYTES;
+            string.extend(self.read_array(next, rest_of_page.min(256) as usize)?);
+            if let Some(end) = string.iter().position(|byte| *byte == 0) {
+                string.truncate(end);
+                return Ok(string);
+            }
+        }
+        Err(Errno::ENAMETOOLONG)
+    }
+
+    pub fn read_buffers(self, vectors: Pointer<libc::iovec>, count: usize) -> Result<Buffers, Errno> {
+        if count > libc::UIO_MAXIOV as usize {
+            return Err(Errno::EINVAL);
+        }
+        let buffer = |vector: libc::iovec| Buffer { start: Pointer::from_raw(vector.iov_base), length: vector.iov_len };
+        Ok(Buffers(self.read_array(vectors, count)?.into_iter().map(buffer).collect()))
+    }
+}
+
+/// Returns the bytes of an array.
+fn extent<T>(first: Pointer<T>, count: usize) -> [Buffer; 1] {
+    [Buffer { start: first.cast(), length: count * size_of::<T>() }]
+}
+
+/// Untyped access, for the handlers that do not have typed parameters yet.
+#[allow(dead_code)]
+impl Memory {
     pub fn bytes(self, address: u64, count: usize) -> Result<Vec<u8>, Errno> {
-        self.gather(&[[address, count as u64]], count)
+        self.read_array(Pointer::new(address), count)
     }
 
     pub fn put(self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
-        self.scatter(&[[address, bytes.len() as u64]], bytes)
+        self.write_array(Pointer::new(address), bytes)
     }
 
     pub fn words<const N: usize>(self, address: u64) -> Result<[i64; N], Errno> {
@@ -82,27 +146,7 @@ impl Memory {
         if address == 0 { Ok(()) } else { self.put(address, &value.to_le_bytes()) }
     }
 
-    /// Reads a path, without the null byte at its end.
     pub fn path(self, address: u64) -> Result<Vec<u8>, Errno> {
-        let mut path = Vec::new();
-        while path.len() < libc::PATH_MAX as usize {
-            // The next page may not exist.
-            let next = address + path.len() as u64;
-            path.extend(self.bytes(next, (PAGE_BYTES - next % PAGE_BYTES).min(256) as usize)?);
-            if let Some(end) = path.iter().position(|byte| *byte == 0) {
-                path.truncate(end);
-                return Ok(path);
-            }
-        }
-        Err(Errno::ENAMETOOLONG)
-    }
-
-    /// Reads an array of `struct iovec`.
-    pub fn buffers(self, address: u64, count: u64) -> Result<Buffers, Errno> {
-        if count > libc::UIO_MAXIOV as u64 {
-            return Err(Errno::EINVAL);
-        }
-        let bytes = self.bytes(address, 16 * count as usize)?;
-        Ok(Buffers(bytes.as_chunks().0.as_chunks().0.iter().map(|part| part.map(u64::from_le_bytes)).collect()))
+        self.read_string(Pointer::new(address))
     }
 }

@@ -4,12 +4,17 @@
 
 pub mod descriptor;
 mod memory;
+mod plain;
+mod pointer;
 pub mod process;
 pub mod processor;
 mod tracee;
 pub mod vdso;
 
-pub use memory::{Buffers, Memory};
+pub use memory::Memory;
+pub use plain::{Plain, Unpadded};
+pub(crate) use pointer::field;
+pub use pointer::{Buffer, Buffers, Pointer, ResultBuffer};
 pub use tracee::{Event, Tracee};
 
 /// The ID of a thread. That of a process is the ID of its first thread.
