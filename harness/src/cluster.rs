@@ -92,6 +92,16 @@ impl Cluster {
     /// # Errors
     /// Returns an error if a node does not start or does not answer.
     pub async fn start(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
+        Cluster::start_telling(system, test, run, &|_| ()).await
+    }
+
+    /// As [`Cluster::start`], and passes the name of each node to a function as soon as the node has answered.
+    pub(crate) async fn start_telling(
+        system: Arc<dyn System>,
+        test: &Test,
+        run: &RunDir,
+        tell: &(dyn Fn(&str) + Sync),
+    ) -> Result<Cluster, WorldError> {
         let world = match test.network {
             NetworkKind::Proxies => local::open(Wiring::Proxies, test, run).await?,
             NetworkKind::Sandbox => {
@@ -103,10 +113,10 @@ impl Cluster {
                 let pipes = Pipes::of(test).map_err(WorldError::Pipes)?;
                 let post = pipes.post().clone();
                 system.use_pipes(post.clone());
-                return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test, run).await;
+                return Cluster::start_in(piped::open(pipes, test, run)?, Some(post), system, test, run, tell).await;
             }
         };
-        Cluster::start_in(world, None, system, test, run).await
+        Cluster::start_in(world, None, system, test, run, tell).await
     }
 
     /// Starts a cluster behind proxies that run on a separate thread. The nodes write no traces.
@@ -119,8 +129,8 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::UntracedProxies(proxies), test, run).await?, None, system, test, run)
-            .await
+        let world = local::open(Wiring::UntracedProxies(proxies), test, run).await?;
+        Cluster::start_in(world, None, system, test, run, &|_| ()).await
     }
 
     /// Starts a cluster whose nodes connect to each other directly, and write no traces.
@@ -128,7 +138,7 @@ impl Cluster {
     /// # Errors
     /// As for [`Cluster::start`].
     pub async fn start_direct(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
-        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test, run).await
+        Cluster::start_in(local::open(Wiring::Direct, test, run).await?, None, system, test, run, &|_| ()).await
     }
 
     /// Starts a cluster in a sandbox, whatever network and faults the test names. If `has_bridge`, a kernel bridge replaces
@@ -143,7 +153,7 @@ impl Cluster {
         test: &Test,
         run: &RunDir,
     ) -> Result<Cluster, WorldError> {
-        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test, run).await
+        Cluster::start_in(sandbox::open(has_bridge, served, test, run)?, None, system, test, run, &|_| ()).await
     }
 
     async fn start_in(
@@ -152,6 +162,7 @@ impl Cluster {
         system: Arc<dyn System>,
         test: &Test,
         run: &RunDir,
+        tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Cluster, WorldError> {
         let (profile, nodes) = (Profile::of(&*system, test), [world.nodes(), world.spares()].concat());
         let may_mount = test.network == NetworkKind::Sandbox && !test.deterministic;
@@ -186,7 +197,7 @@ impl Cluster {
             .map(|raft| Monitor::start(raft, cluster.endpoints().into(), cluster.links(), test, run));
         cluster.monitor = monitor.transpose().map_err(WorldError::Unprepared)?;
         let started = tokio::select! {
-            started = cluster.start_nodes() => started,
+            started = cluster.start_nodes(tell) => started,
             mistake = cluster.await_cannot_start() => Err(WorldError::Unprepared(io::Error::other(mistake))),
         };
         match (started, cluster.cannot_start()) {
@@ -197,7 +208,7 @@ impl Cluster {
     }
 
     /// Starts and prepares the nodes. Returns how long they took to answer.
-    async fn start_nodes(&self) -> Result<Duration, WorldError> {
+    async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
         for node in self.nodes() {
             self.restart(node)?;
             self.sleep(self.profile.first_start_interval).await;
@@ -206,6 +217,7 @@ impl Cluster {
         let answered = async {
             for node in self.nodes() {
                 self.wait_answering_since(node, start, limit).await?;
+                tell(node);
             }
             Ok::<(), WorldError>(())
         };

@@ -10,7 +10,7 @@ use crate::{
 };
 use harness::{
     history::{Effect, Fault},
-    runner::{OR_MORE, Observer, Phase, Progress, RunEvent},
+    runner::{OR_MORE, Observer, Phase, Progress, RunEvent, SetupProgress},
 };
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::{
@@ -21,6 +21,8 @@ use std::{
 
 /// The time between two progress lines without a terminal.
 const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+/// The real time after which a set-up gets a line, and between two of these.
+const SETUP_EVERY: Duration = Duration::from_secs(10);
 /// The column in which the text of a line begins, after the time and the word.
 const TEXT: usize = 20;
 /// The column in which the text of the live display begins.
@@ -42,6 +44,8 @@ struct State {
     /// The phases so far, and when each began.
     phases: Vec<(Phase, Instant)>,
     last_line: Option<Instant>,
+    /// The real time of the last line about the set-up.
+    last_setup_line: Instant,
     virtual_time: Option<Instant>,
 }
 
@@ -78,6 +82,7 @@ impl Console {
             is_open: false,
             phases: Vec::new(),
             last_line: None,
+            last_setup_line: Instant::now(),
             virtual_time: None,
         };
         Console { painter, bar, out: Mutex::new(out), state: Mutex::new(state) }
@@ -208,6 +213,22 @@ impl Console {
 impl Observer for Console {
     fn set_time(&self, now: Instant) {
         self.state(|state| state.virtual_time = Some(now));
+    }
+
+    fn observe_setup(&self, progress: &SetupProgress) {
+        if self.state(|state| state.last_setup_line.elapsed() < SETUP_EVERY) {
+            return;
+        }
+        self.state(|state| state.last_setup_line = Instant::now());
+        let is_virtual = self.state(|state| state.virtual_time.is_some());
+        let time = if is_virtual { " of virtual time" } else { "" };
+        let awaited = match progress.awaited.as_slice() {
+            [] => "all nodes are ready; waiting for the cluster".to_owned(),
+            [node] => format!("{node} is not ready"),
+            [node, later @ ..] => format!("{node} is not ready; still to be asked: {}", later.join(" ")),
+        };
+        let seconds = progress.elapsed.as_secs_f64();
+        self.entry(None, "setup", Ink::Faint, &format!("after {seconds:.1} s{time}, {awaited}"));
     }
 
     fn observe(&self, event: &RunEvent) {
@@ -393,6 +414,22 @@ mod tests {
         assert!(text.contains("   0.0 s  workload  clients"), "the time of faults begins here: {text}");
         assert!(text.contains("   0.0 s  ✓         linearizability:"), "{text}");
         assert!(text.contains("   0.0 s  –         availability: not judged: nothing was demanded"), "{text}");
+    }
+
+    #[test]
+    fn only_a_slow_setup_gets_lines() {
+        let memory = Memory::default();
+        let console = Console::with(None, Painter { colour: false }, Box::new(memory.clone()));
+        let mut progress = SetupProgress::default();
+        progress.elapsed = Duration::from_millis(2500);
+        progress.awaited = vec!["n2".into(), "n3".into()];
+        console.set_time(Instant::now());
+        console.state(|state| state.last_setup_line += 100 * SETUP_EVERY);
+        console.observe_setup(&progress);
+        console.state(|state| state.last_setup_line -= 101 * SETUP_EVERY);
+        console.observe_setup(&progress);
+        let text = String::from_utf8(memory.0.lock().expect("not poisoned").clone()).expect("UTF-8");
+        assert_eq!(text.trim(), "setup     after 2.5 s of virtual time, n2 is not ready; still to be asked: n3");
     }
 
     #[test]

@@ -5,6 +5,7 @@ mod determinism;
 mod keys;
 mod operations;
 mod resource;
+mod simulator;
 mod system;
 
 pub use determinism::determinism;
@@ -22,22 +23,28 @@ use resource::{OPEN_FILES, PORTS, PROCESSES};
 /// The room on the disk that a node needs. etcd reserves 64 MiB for its log.
 const MIB_A_NODE: u64 = 100;
 
-/// Tries what a test needs of the machine, and returns the name of each need with its obstacle. Nothing is changed.
+/// Tries what a test needs of the machine, and returns the name of each need with its obstacle. Nothing is changed. This
+/// process must have a single thread.
 pub fn machine(test: &Test) -> Vec<(String, Result<(), String>)> {
     raise_open_files();
     // The sandbox has a port range of its own, and a process that has started threads may fail to enter it.
     let mut checks = vec![OPEN_FILES.check(test), PORTS.check(test), disk_space(test)];
-    let sandbox = sandbox::check();
-    let [(_, namespaces), ..] = &sandbox;
-    // Clocks are changed only in a sandbox, so its obstacle is theirs, too.
-    let has_sandbox = namespaces.is_ok();
-    checks.extend(sandbox.map(|(part, is_allowed)| (part.to_owned(), is_allowed.map_err(|error| error.to_string()))));
+    let simulations = cfg!(target_arch = "x86_64").then(simulator::check);
+    let [mut namespaces, network, disks] =
+        sandbox::check().map(|(part, is_allowed)| (part.to_owned(), is_allowed.map_err(|error| error.to_string())));
+    // Changed clocks and simulations need namespaces, so the user gets this obstacle once for all three.
+    let has_sandbox = namespaces.1.is_ok();
+    if let Err(obstacle) = &mut namespaces.1 {
+        obstacle.insert_str(0, "simulations need them, too; ");
+    }
+    checks.extend([namespaces, network, disks]);
     checks.push(PROCESSES.check(test));
     if clock::IS_SUPPORTED && has_sandbox {
         let changed = NodeClock::create(Vec::new).map(drop);
         checks
             .push(("clocks of any program".to_owned(), changed.map_err(|error| WorldError::Clock(error).to_string())));
     }
+    checks.extend(simulations.filter(|_| has_sandbox));
     checks
 }
 

@@ -88,6 +88,16 @@ pub struct Progress {
     pub term: u64,
 }
 
+/// The state of a run in the phase [`Phase::Setup`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SetupProgress {
+    /// The time since the start of the phase. It is virtual if the run is deterministic.
+    pub elapsed: Duration,
+    /// The nodes that have not answered yet. They are asked in this order, each after the one before has answered.
+    pub awaited: Vec<String>,
+}
+
 /// An observer of a run. It must return quickly, because it is called synchronously by the run.
 pub trait Observer: Send + Sync {
     /// Receives an event.
@@ -95,4 +105,7 @@ pub trait Observer: Send + Sync {
 
     /// Receives the virtual time of the next event, if the run is deterministic.
     fn set_time(&self, _now: Instant) {}
+
+    /// Receives the state of the set-up, at least once in a real second.
+    fn observe_setup(&self, _progress: &SetupProgress) {}
 }

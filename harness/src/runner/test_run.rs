@@ -209,8 +209,12 @@ async fn begin(
         watchers.warn(format!("what the proxies cost could not be measured: {error}"));
         None
     });
+    let awaited = std::sync::Mutex::new(test.node_names());
+    let note_answer = |node: &str| crate::lock(&awaited).retain(|other| other != node);
+    let mut reports = Box::pin(super::slow_setup::report(watchers, &awaited));
     let cluster = tokio::select! {
-        cluster = Cluster::start(Arc::clone(&system), test, run) => cluster.map_err(not_started)?,
+        cluster = Cluster::start_telling(Arc::clone(&system), test, run, &note_answer) => cluster.map_err(not_started)?,
+        never = &mut reports => match never {},
         () = told(&interrupt) => return Ok(None),
     };
     let folders = Folders::hold(run, cluster.nodes())?;
@@ -233,6 +237,7 @@ async fn begin(
     };
     let judged = tokio::select! {
         judged = Box::pin(life.live(plan)) => judged,
+        never = reports => match never {},
         never = cluster.restart_stopped() => match never {},
         Some(never) = OptionFuture::from(commands.as_ref().map(CommandRunner::grant_quiet)) => match never {},
         never = cluster.print_logs() => match never {},

@@ -1,6 +1,6 @@
 //! Informs the observers of a run, and keeps `schedule.json` up to date.
 
-use super::{Clock, Observer, Phase, Progress, RunEvent, clients::Counts, roles::RoleRecord};
+use super::{Clock, Observer, Phase, Progress, RunEvent, SetupProgress, clients::Counts, roles::RoleRecord};
 use crate::{
     cluster::Cluster,
     history::{Fault, Link},
@@ -38,6 +38,7 @@ pub(super) struct Watchers<'a> {
     observers: &'a [Arc<dyn Observer>],
     warnings: Mutex<Vec<String>>,
     scans: Mutex<Scans>,
+    phase: Mutex<Phase>,
 }
 
 /// The results of the scans for connections that bypass the proxies.
@@ -53,13 +54,21 @@ pub(super) struct Scans {
 
 impl<'a> Watchers<'a> {
     pub(super) fn new(observers: &'a [Arc<dyn Observer>]) -> Watchers<'a> {
-        Watchers { observers, warnings: Mutex::default(), scans: Mutex::default() }
+        Watchers { observers, warnings: Mutex::default(), scans: Mutex::default(), phase: Mutex::new(Phase::Setup) }
     }
 
     pub(super) fn tell(&self, event: &RunEvent) {
+        self.tell_each(|observer| observer.observe(event));
+    }
+
+    pub(super) fn tell_setup(&self, progress: &SetupProgress) {
+        self.tell_each(|observer| observer.observe_setup(progress));
+    }
+
+    fn tell_each(&self, tell: impl Fn(&dyn Observer)) {
         for observer in self.observers {
             // A panic of an observer must not end the run.
-            if catch_unwind(AssertUnwindSafe(|| observer.observe(event))).is_err() {
+            if catch_unwind(AssertUnwindSafe(|| tell(&**observer))).is_err() {
                 let text = "somebody who watches the run panicked".to_owned();
                 let mut warnings = lock(&self.warnings);
                 if !warnings.contains(&text) {
@@ -69,7 +78,12 @@ impl<'a> Watchers<'a> {
         }
     }
 
+    pub(super) fn is_setting_up(&self) -> bool {
+        *lock(&self.phase) == Phase::Setup
+    }
+
     pub(super) fn phase(&self, phase: Phase) {
+        *lock(&self.phase) = phase;
         self.tell(&RunEvent::Phase(phase));
     }
 

@@ -4,7 +4,7 @@ use super::{JOB, Message, job::Job};
 use crate::{
     exit::{Exit, Failure},
     nemesis::PlannedFault,
-    runner::{Observer, RunEvent},
+    runner::{Observer, RunEvent, SetupProgress},
     store::read_json,
     test::Test,
 };
@@ -20,6 +20,10 @@ impl Observer for Forwarder {
         if !matches!(event, RunEvent::Finished { .. }) {
             Message::Event(Box::new(event.clone()), self.start.elapsed()).send();
         }
+    }
+
+    fn observe_setup(&self, progress: &SetupProgress) {
+        Message::Setup(progress.clone()).send();
     }
 }
 

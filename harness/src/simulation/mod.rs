@@ -20,7 +20,7 @@ pub use simulator::START_NS;
 pub use stopped::StoppedNode;
 pub use supervisor::supervise;
 
-use crate::runner::RunEvent;
+use crate::runner::{RunEvent, SetupProgress};
 use serde::{Deserialize, Serialize};
 use std::io::{self, Write};
 
@@ -38,6 +38,7 @@ const RUNS: &str = "/tmp/.whitewater/runs";
 enum Message {
     /// An event, with its virtual time since the start.
     Event(Box<RunEvent>, std::time::Duration),
+    Setup(SetupProgress),
     /// The run has no results, for this reason, and with this exit code.
     Failed(i32, String),
     /// The simulator cannot go on, for this reason.

@@ -126,9 +126,15 @@ impl Simulated {
         let (Some(output), Some(pid)) = (self.supervisor.stdout.take(), self.supervisor.id()) else { return Ok(None) };
         let (mut lines, mut failure, mut is_interrupted) = (BufReader::new(output).lines(), None, false);
         let start = Instant::now();
+        let mut setup = None;
         loop {
             let line = tokio::select! {
                 line = lines.next_line() => line.map_err(Failure::machine)?,
+                // Virtual time may pass slowly, and observers should still hear of the set-up.
+                () = tokio::time::sleep(Duration::from_secs(1)), if setup.is_some() => {
+                    setup.iter().for_each(|progress| observers.iter().for_each(|it| it.observe_setup(progress)));
+                    continue;
+                }
                 // The runner has no handler for the signal before it has started.
                 Ok(_) = interrupt.wait_for(|is_set| *is_set), if !is_interrupted && self.inside.is_some() => {
                     is_interrupted = true;
@@ -137,7 +143,12 @@ impl Simulated {
                 }
             };
             match line.map(|line| serde_json::from_str(&line)).transpose().map_err(Failure::trouble)? {
+                Some(Message::Setup(progress)) => {
+                    observers.iter().for_each(|observer| observer.observe_setup(&progress));
+                    setup = Some(progress);
+                }
                 Some(Message::Event(event, time)) => {
+                    setup.take_if(|_| matches!(*event, RunEvent::Phase(_)));
                     observers.iter().for_each(|observer| observer.set_time(start + time));
                     self.pass_on(*event, observers);
                 }

@@ -46,7 +46,7 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         return Err("the caller has ended".to_owned());
     }
     let outcome = simulation.run().map_err(|error| match error.raw_os_error() {
-        Some(_) => Obstacle::new("trace a program in namespaces of its own", error).to_string(),
+        Some(_) => Obstacle::of_simulation(error).to_string(),
         None => format!("--deterministic: {error}"),
     })?;
     (record.fingerprint, record.is_stopped) = (Some(outcome.fingerprint), outcome.end == End::Stopped);

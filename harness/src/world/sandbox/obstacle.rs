@@ -31,11 +31,19 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
+    pub(crate) const SIMULATOR_NEEDS: &str = "the simulator needs Linux 5.9 or later, with ptrace and seccomp filters";
+
+    /// Explains an error of [`simulator::Simulation::run`].
+    pub(crate) fn of_simulation(error: io::Error) -> Obstacle {
+        Obstacle::new(TRACE, error)
+    }
+
     pub(crate) fn new(step: &'static str, error: io::Error) -> Obstacle {
         Obstacle { step, error }
     }
 }
 
+const TRACE: &str = "trace a program in namespaces of its own";
 pub(super) const KEEP_ROOT: &str = "keep the user root in a namespace";
 /// The steps that need drivers of the kernel.
 pub(super) const CREATE_DEVICE: &str = "create a network device";
@@ -58,6 +66,10 @@ fn fix(step: &str, error: &io::Error) -> String {
     let setting = PREVENTING.iter().find(prevents).map(|(name, _, allowed)| format!("sudo sysctl -w {name}={allowed}"));
     if step == KEEP_ROOT && setting.is_none() {
         return "root needs the capability CAP_SETFCAP for that; grant it, or run as another user".to_owned();
+    }
+    if step == TRACE && setting.is_none() && !is_container() {
+        let rivals = "a debugger, a seccomp profile, or kernel.yama.ptrace_scope=3 can prevent ptrace";
+        return format!("{}; {rivals}", Obstacle::SIMULATOR_NEEDS);
     }
     if is_container() {
         let options = format!(
