@@ -15,6 +15,9 @@ pub struct TestCommandOptions {
     /// How to print the verdict
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,
+    /// With --deterministic: if the test fails, add the programs and files that it has read to its folder, for `replay --packed`
+    #[arg(long, conflicts_with = "baseline")]
+    pub pack: bool,
     #[command(flatten)]
     pub comparison: BaselineOptions,
 }
@@ -322,6 +325,15 @@ pub struct ReplayOptions {
     /// The run's folder, or `latest`
     #[arg(value_name = "RUN")]
     pub run: PathBuf,
+    /// The system file to use [default: the run's copy, in the project that is in the current folder, beside RUN, or at its old path]
+    #[arg(long, value_name = "FILE")]
+    pub system: Option<PathBuf>,
+    /// For a deterministic run: add the programs and files that it has read to its folder, for --packed
+    #[arg(long, conflicts_with_all = ["times", "targets", "file_system", "stop_at", "out"])]
+    pub pack: bool,
+    /// Use the programs and files that are packed in RUN, and none of this machine. They run with your rights
+    #[arg(long, conflicts_with_all = ["pack", "system", "targets", "file_system"])]
+    pub packed: bool,
     /// The number of runs
     #[arg(long, value_name = "N", default_value = "1", value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub times: u32,
@@ -367,6 +379,9 @@ pub struct ShrinkOptions {
     /// The run's folder, or `latest`
     #[arg(value_name = "RUN")]
     pub run: PathBuf,
+    /// The system file to use, as for `replay`
+    #[arg(long, value_name = "FILE")]
+    pub system: Option<PathBuf>,
     /// The violated property to look for, such as `Linearizability` [default: the one that is violated most often]
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,

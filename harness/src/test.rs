@@ -4,8 +4,10 @@ mod commands;
 mod conventions;
 mod equipment;
 mod maelstrom;
+mod paths;
 mod raft;
 mod role;
+mod simulated;
 
 pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
@@ -13,6 +15,7 @@ pub use equipment::Equipment;
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
+pub use simulated::{Packing, StartTime, User};
 
 use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
@@ -97,6 +100,12 @@ pub struct Test {
     /// Whether the test runs in a simulation, where the seed decides everything, and all times are virtual.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deterministic: bool,
+    /// The wall time at the start of a simulation; `None` for [`StartTime::usual`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start_time: Option<StartTime>,
+    /// The user in a simulation; `None` for [`User::usual`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<User>,
     /// What a power failure may take from the disks that the harness serves.
     #[serde(default = "FileSystem::unnamed")]
     pub file_system: FileSystem,
@@ -210,6 +219,9 @@ pub struct Test {
     /// Whether the caller confirms an outage by replays, so that the load of the machine need not excuse it.
     #[serde(skip)]
     pub confirms_outages: bool,
+    /// The part that the simulation of this test has in packing files.
+    #[serde(skip)]
+    pub packing: Packing,
 }
 
 /// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.

@@ -11,6 +11,7 @@ pub mod config;
 pub mod fault_words;
 pub mod maelstrom;
 mod matrix;
+mod moved;
 mod options;
 mod planner;
 mod planning;

@@ -5,7 +5,7 @@ use harness::{
     disk::FileSystem,
     shell,
     span::Span,
-    test::{KeepData, NetworkKind},
+    test::{KeepData, NetworkKind, StartTime, User},
 };
 use node::server::ByteSize;
 use serde::{Deserialize, Serialize};
@@ -79,6 +79,12 @@ pub struct TestOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub deterministic: bool,
+    /// The date and time in UTC at which a simulation starts, such as 2027-03-01, 2027-03-01T12:30:00Z or `now` [default: the next midnight]
+    #[arg(long, value_name = "TIME")]
+    pub start_time: Option<StartTime>,
+    /// The user that programs see in a simulation: `root` or `ordinary`. Neither needs root [default: `root` if root starts the test]
+    #[arg(long, value_name = "KIND")]
+    pub user: Option<User>,
     /// The file system whose losses a power failure imitates, for all systems but `raft`: `ext4` loses the least, `ordered` more, and `posix` the most
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
@@ -197,7 +203,8 @@ macro_rules! for_all_settings {
 
 for_all_settings! {
     system binary upgrade_to workload commands require_assertions consistency may_lose_commits nemesis skip_faults role process schedule variant
-    network deterministic file_system nodes concurrency rate time_limit operation_timeout nemesis_interval nemesis_duration
+    network deterministic start_time user file_system nodes concurrency rate time_limit operation_timeout
+    nemesis_interval nemesis_duration
     end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
     value_bytes snapshot_bytes reads max_elections seed bug config out keep_data
 }

@@ -22,7 +22,7 @@ pub struct Planner {
     pub defaults: SystemDefaults,
     /// The names of the settings on the command line, in the configuration file and in the schedule.
     pub chosen: Vec<String>,
-    system_file: Option<SystemFile>,
+    pub(crate) system_file: Option<SystemFile>,
     schedule: Option<ScheduleFile>,
     /// The complete settings of each variant, and of the system without one.
     settings: BTreeMap<Option<String>, TestOptions>,

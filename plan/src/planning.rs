@@ -13,7 +13,7 @@ use harness::{
     runner::{offered, with_long_values},
     span::TIME_LIMIT_MAX,
     system::{Profile, System},
-    test::{ANY_READS, Commands, NetworkKind, STALE_READS, SystemFile, Test},
+    test::{ANY_READS, Commands, NetworkKind, STALE_READS, StartTime, SystemFile, Test, User},
 };
 use node::server::{ByteSize, read_mode};
 use std::{
@@ -125,6 +125,8 @@ pub(crate) fn validated(
         workload: workload.to_owned(),
         consistency: settings.consistency.map(|name| promise::chosen(workload, &name)).transpose()?,
         deterministic: settings.deterministic,
+        start_time: settings.start_time.or(settings.deterministic.then(StartTime::usual)),
+        user: settings.user.or(settings.deterministic.then(User::usual)),
         may_lose_commits: settings.may_lose_commits,
         nemesis: nemeses(&names, !upgrade_to.is_empty(), seed, system)?,
         skip_faults: skipped_kinds(&settings.skip_faults.expect(BUILT_IN))?,

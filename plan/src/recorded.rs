@@ -6,7 +6,7 @@ use harness::{
     nemesis::{PlannedFault, Targets},
     simulation::Record,
     store::{RunDir, folder_of, missing, read_json, read_text},
-    test::Test,
+    test::{StartTime, Test},
 };
 use std::{
     fs,
@@ -55,6 +55,7 @@ impl Recorded {
         test.program = planning::program()?;
         test.program_version = planning::PROGRAM_VERSION.to_owned();
         test.host = planning::host();
+        test.start_time = test.start_time.or(test.deterministic.then_some(StartTime::UNRECORDED));
         // The schedule has the times that the faults had in the end.
         (test.pacing, test.clients, test.stops) = (None, None, Vec::new());
         Ok(Recorded { folder, test, results })

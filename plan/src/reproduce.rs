@@ -9,7 +9,7 @@ use crate::{
 use harness::{
     nemesis,
     shell::quote,
-    test::{NetworkKind, Pacing, Test},
+    test::{NetworkKind, Pacing, Test, User},
 };
 use node::server::ByteSize;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
@@ -73,6 +73,8 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
         ("keep_data", test.keep_data.name().to_owned()),
         ("seed", test.seed.to_string()),
         ("deterministic", test.deterministic.to_string()),
+        ("start_time", test.start_time.map(String::from).unwrap_or_default()),
+        ("user", test.user.map_or("", User::name).to_owned()),
         ("may_lose_commits", test.may_lose_commits.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),

@@ -3,6 +3,7 @@
 use crate::{
     CONCURRENCY_MAX, Planner, TestOptions,
     config::{Span, SpanRange},
+    moved::move_project,
     promise,
     recorded::Recorded,
     registry, schedule, toml_text,
@@ -116,7 +117,11 @@ impl search::Planner for VariantPlanner {
     }
 
     fn recorded(&self, run: &Path) -> Result<(Test, Round), String> {
-        let recorded = Recorded::read(run, None)?;
+        let mut recorded = Recorded::read(run, None)?;
+        // A search may be resumed in another checkout.
+        if let Some(file) = &self.planner.system_file {
+            move_project(&mut recorded.test, &file.path);
+        }
         let (test, faults) =
             recorded.again(if recorded.test.deterministic { Targets::Recorded } else { Targets::Anew })?;
         let length = Duration::from_millis(test.time_limit_ms);

@@ -7,8 +7,8 @@ pub(crate) const MILLISECOND: i64 = 1_000_000;
 pub(crate) const SECOND: i64 = 1_000_000_000;
 /// The true time at the start, which a right monotonic clock shows. Some programs subtract hours from that clock.
 pub const START_NS: i64 = 100_000 * SECOND;
-/// The lead of a right wall clock. Each simulation starts on 1 January 2027.
-pub(crate) const WALL_LEAD: i64 = 1_798_761_600 * SECOND - START_NS;
+/// The wall time at the start unless another one is given, in seconds since 1970: 1 January 2027.
+pub const DEFAULT_START_S: u64 = 1_798_761_600;
 /// A time that never comes. The sum of two such times does not overflow.
 pub(crate) const NEVER: i64 = i64::MAX / 2;
 /// The rate of a clock that is neither fast nor slow. Rates count in units of 2⁻³².
@@ -79,40 +79,46 @@ pub enum Clock {
     Wall,
 }
 
-impl Clock {
-    fn lead(self) -> i64 {
-        if self == Clock::Wall { WALL_LEAD } else { 0 }
-    }
-}
-
 /// A time on a clock of a host.
 pub(crate) type Deadline = (Clock, i64);
 
 #[derive(Clone, Copy)]
-pub(crate) struct Clocks([Relation; 2]);
+pub(crate) struct Clocks {
+    relations: [Relation; 2],
+    /// The lead of a right wall clock over the true time.
+    pub wall_lead: i64,
+}
 
 impl Clocks {
-    pub const RIGHT: Clocks = Clocks([Relation::RIGHT; 2]);
+    /// Returns right clocks, whose wall time at the start is so many seconds after 1970.
+    pub fn starting_at(start_s: u64) -> Clocks {
+        Clocks { relations: [Relation::RIGHT; 2], wall_lead: start_s as i64 * SECOND - START_NS }
+    }
+
+    fn lead(&self, clock: Clock) -> i64 {
+        if clock == Clock::Wall { self.wall_lead } else { 0 }
+    }
 
     pub fn read(&self, clock: Clock, now: i64) -> i64 {
-        self.0[clock as usize].read(now + clock.lead())
+        self.relations[clock as usize].read(now + self.lead(clock))
     }
 
     /// Returns how far a clock advances in some true time, rounded down.
     pub fn advance(&self, clock: Clock, time: i64) -> i64 {
-        (time * self.0[clock as usize].rate) >> 32
+        (time * self.relations[clock as usize].rate) >> 32
     }
 
     /// Returns the true time of a deadline, unless the clocks change before.
     pub fn due(&self, (clock, shown): Deadline, now: i64) -> i64 {
-        match self.0[clock as usize].reaches(shown, now + clock.lead()) {
+        match self.relations[clock as usize].reaches(shown, now + self.lead(clock)) {
             NEVER.. => NEVER,
-            time => time - clock.lead(),
+            time => time - self.lead(clock),
         }
     }
 
     pub fn change(&mut self, wall: Relation, monotonic_rate: i64, now: i64) {
-        self.0 = [Relation { rate: monotonic_rate, ..self.0[0].counted_from(now) }, wall];
+        let monotonic = self.relations[Clock::Monotonic as usize].counted_from(now);
+        self.relations = [Relation { rate: monotonic_rate, ..monotonic }, wall];
     }
 }
 
@@ -142,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_frozen_clock_reaches_no_deadline_and_goes_on_where_it_stood() {
-        let mut clocks = Clocks::RIGHT;
+        let mut clocks = Clocks::starting_at(DEFAULT_START_S);
         clocks.change(Relation::RIGHT, 0, 100);
         assert_eq!(clocks.due((Clock::Monotonic, 150), 200), NEVER);
         clocks.change(Relation::RIGHT, RIGHT_RATE, 300);

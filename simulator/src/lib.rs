@@ -30,7 +30,7 @@ mod opening;
 mod simulation;
 
 pub use change::{Change, Moment, Name, Notice};
-pub use clock::{Clock, RIGHT_RATE, Relation, START_NS};
+pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, digest};
 pub use opening::{Opening, Unflushed};
-pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
+pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation, UsedFiles};

@@ -1,7 +1,12 @@
 //! The settings and the outcome of a simulation.
 
 use crate::Fingerprint;
-use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ffi::OsString,
+    io,
+    path::PathBuf,
+};
 
 /// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
 pub const PRIVATE_FOLDERS: [&str; 4] = ["/tmp", "/var/tmp", "/dev/shm", "/run"];
@@ -14,15 +19,21 @@ pub const MEMORY_BYTES_MAX: u64 = 8 << 30;
 #[derive(Clone, Debug, Default)]
 pub struct Simulation {
     pub seed: u64,
+    /// The wall time at the start, in seconds since 1970; `None` for [`DEFAULT_START_S`](crate::DEFAULT_START_S).
+    pub start_s: Option<u64>,
     /// The program and its arguments. It gets the standard output and the standard error of this process.
     pub command: Vec<OsString>,
     pub environment: BTreeMap<OsString, OsString>,
     /// The folder in which the program starts. It is created if it is missing.
     pub folder: PathBuf,
-    /// Files and folders of the machine, each with its path in a private folder.
+    /// Files and folders of the machine, each with its path in a private folder. Those that cannot be reached are left out.
     pub mounts: Vec<(PathBuf, PathBuf)>,
+    /// Folders that exist in the private folders at the start.
+    pub folders: Vec<PathBuf>,
     /// Files that exist in the private folders at the start.
     pub files: Vec<(PathBuf, Vec<u8>)>,
+    /// Says for a path whether programs find no file there when they open it for reading.
+    pub is_hidden: Option<fn(&[u8]) -> bool>,
     /// Whether the first process never waits for another thread without a call, so that it may compute for any time.
     pub first_never_spins: bool,
     /// The end of the names of files that programs can only append to. An attempt to shorten or remove one has no effect.
@@ -50,6 +61,16 @@ pub struct Outcome {
     pub fingerprint: Fingerprint,
 }
 
+/// The files that the programs of a simulation have used.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct UsedFiles {
+    /// The absolute paths that programs have asked for, each with whether one tried to open or to execute it.
+    pub paths: BTreeMap<PathBuf, bool>,
+    /// The device and the inode of each file of the machine that was opened.
+    pub read: BTreeSet<(u64, u64)>,
+}
+
 #[derive(Debug, PartialEq, Eq)]
 pub enum End {
     /// The first process has ended, with this exit code or with 128 plus its signal. All others were killed.
@@ -70,8 +91,17 @@ impl Simulation {
     /// # Errors
     /// If this machine cannot run simulations.
     pub fn run(&self) -> io::Result<Outcome> {
+        self.run_noting(None)
+    }
+
+    /// As [`run`](Simulation::run), and fills in the files that the programs have used. That does not change the run.
+    ///
+    /// # Errors
+    /// If this machine cannot run simulations.
+    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
+    pub fn run_noting(&self, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
         #[cfg(target_arch = "x86_64")]
-        return crate::kernel::run(self);
+        return crate::kernel::run(self, used);
         #[cfg(not(target_arch = "x86_64"))]
         Err(io::Error::other("the simulator needs an x86-64 processor"))
     }

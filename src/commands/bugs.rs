@@ -88,6 +88,7 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
             resume: None,
             black_box,
             real,
+            pack: false,
             jobs,
             slice: None,
             test,

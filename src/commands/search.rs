@@ -1,6 +1,9 @@
 //! `whitewater search`: runs many different short tests, and ends with a list of distinct findings.
 
-use super::carry_out::{enter_world, folder, render, series, writable};
+use super::{
+    carry_out::{enter_world, folder, render, series, writable},
+    replay::pack,
+};
 use crate::{
     Failure,
     cli::{Format, MergeOptions},
@@ -35,6 +38,9 @@ pub struct SearchOptions {
     /// Run no trial in a simulation [default: most trials are deterministic, if the system and the budget allow it]
     #[arg(long, conflicts_with = "deterministic")]
     pub real: bool,
+    /// After the search, add the programs and files that its deterministic findings have read to its folder, for `replay --packed`
+    #[arg(long, conflicts_with = "real")]
+    pub pack: bool,
     /// The number of trials that run at the same time [default: as many as fit on this machine]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
     pub jobs: Option<u16>,
@@ -50,6 +56,9 @@ pub struct SearchOptions {
 
 pub fn run(options: &SearchOptions) -> Result<Exit, Failure> {
     let (state, folder) = search(options)?;
+    if options.pack {
+        state.runs_to_pack(&folder).iter().for_each(|run| pack::pack_or_warn(run.path(), &folder));
+    }
     print(&state, &folder, options.format)
 }
 

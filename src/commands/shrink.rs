@@ -75,11 +75,18 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
     if let Some(budget) = options.budget.filter(|Span(budget)| !(BUDGET_MIN..=BUDGET_MAX).contains(budget)) {
         return Err(format!("--budget {budget} is not between 5s and 24h"));
     }
-    let recorded = Recorded::read(&options.run, options.out.as_deref())?;
+    let mut recorded = Recorded::read(&options.run, options.out.as_deref())?;
+    if let Some(project) = recorded.use_project(options.system.as_deref())? {
+        eprintln!("{project}");
+    }
     let run = (recorded.folder.as_path(), recorded.results()?);
     let (test, faults) = match recorded.again(Targets::Recorded)? {
-        (test, faults) if test.is_cued() => (Test { replay_of: None, ..test }, [faults.clone(), faults]),
-        _ => (recorded.test.clone(), [recorded.plan(Targets::Anew)?, recorded.plan(Targets::Recorded)?]),
+        (test, faults) if test.is_cued() => (test, [faults.clone(), faults]),
+        (test, _) => {
+            // The trials of a simulation need the environment variables of the run.
+            let test = Test { replay_of: test.replay_of.filter(|_| test.deterministic), ..recorded.test.clone() };
+            (test, [recorded.plan(Targets::Anew)?, recorded.plan(Targets::Recorded)?])
+        }
     };
     let profile = system_file::profile(&recorded.test)?;
     let mut shrinking = Shrinking::new((test, &profile), faults, run, options.property.as_deref())?;

@@ -3,6 +3,7 @@
 use super::{
     baseline,
     carry_out::{Program, enter_world, interruptible, render, writable},
+    replay::pack,
 };
 use crate::{
     Failure,
@@ -18,6 +19,9 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
         return baseline::run(options);
     }
     let (test, plan) = plan::plan(&options.test).map_err(Failure::bad_input)?;
+    if options.pack && !test.deterministic {
+        return Err(Failure::bad_input(format!("--pack: {}", pack::NOT_DETERMINISTIC)));
+    }
     writable(&test)?;
     enter_world(&test)?;
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
@@ -27,5 +31,8 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     let exit = Exit::of(&results);
     remember_violation(exit);
     render(&run);
+    if options.pack && exit != Exit::Valid {
+        pack::pack_or_warn(run.path(), run.path());
+    }
     Ok(exit_of(exit))
 }

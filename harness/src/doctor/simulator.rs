@@ -45,7 +45,7 @@ fn try_in_child() -> io::Result<Result<bool, String>> {
 /// Lets this program print its version in a simulation. Returns whether the simulator can answer `cpuid`.
 fn simulate() -> Result<bool, String> {
     let simulation = prepare().map_err(|error| error.to_string())?;
-    sandbox::enter_user_namespace().map_err(|obstacle| obstacle.to_string())?;
+    sandbox::enter_user_namespace(0).map_err(|obstacle| obstacle.to_string())?;
     let Outcome { end, fingerprint } = simulation.run().map_err(|error| Obstacle::of_simulation(error).to_string())?;
     match end {
         End::Exited(0) => Ok(fingerprint.hides_rdrand),

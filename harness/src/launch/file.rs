@@ -119,7 +119,27 @@ fn interpreters(command: &str) -> impl Iterator<Item = &str> {
     first.into_iter().chain(second.filter(|_| is_env))
 }
 
+/// Returns the file that Linux itself opens to execute a program: the interpreter of a script, or the loader.
+pub(crate) fn interpreter(program: &Path) -> Option<PathBuf> {
+    let file = File::open(program).ok()?;
+    let mut start = Vec::new();
+    (&file).take(START_BYTES).read_to_end(&mut start).ok()?;
+    match start.strip_prefix(b"#!") {
+        Some(command) => interpreters(&String::from_utf8_lossy(command)).next().map(PathBuf::from),
+        None if start.starts_with(ELF_MAGIC) => loader(program, &file).ok()?,
+        None => None,
+    }
+}
+
 fn check_elf(path: &Path, file: &File) -> Result<(), Defect> {
+    match loader(path, file)? {
+        Some(loader) if !loader.exists() => Err(Defect::Loader(path.to_owned(), loader)),
+        _ => Ok(()),
+    }
+}
+
+/// Checks the headers of an ELF file, and returns the loader that they name.
+fn loader(path: &Path, file: &File) -> Result<Option<PathBuf>, Defect> {
     use nix::libc::{ELFCLASS64, EM_386, EM_AARCH64, EM_X86_64, ET_DYN, ET_EXEC, PATH_MAX, PT_INTERP, PT_LOAD};
     let damaged = || Defect::Damaged(path.to_owned());
     let number = |offset: u64, length: usize| {
@@ -137,8 +157,9 @@ fn check_elf(path: &Path, file: &File) -> Result<(), Defect> {
     } else if ![ET_EXEC, ET_DYN].contains(&(number(TYPE, 2)? as u16)) {
         return Err(Defect::Format(path.to_owned()));
     } else if number(CLASS, 1)? as u8 != ELFCLASS64 {
-        return Ok(());
+        return Ok(None);
     }
+    let mut loader = None;
     let first = number(SEGMENTS_OFFSET, 8)?;
     for header in (0..number(SEGMENT_COUNT, 2)?).map(|position| first.saturating_add(position * SEGMENT_BYTES)) {
         let kind = number(header, 4)? as u32;
@@ -150,11 +171,8 @@ fn check_elf(path: &Path, file: &File) -> Result<(), Defect> {
             // The name ends with a zero.
             let mut name = vec![0; length.clamp(1, PATH_MAX as u64) as usize - 1];
             file.read_exact_at(&mut name, offset).map_err(|_| damaged())?;
-            let loader = Path::new(OsStr::from_bytes(&name));
-            if !loader.exists() {
-                return Err(Defect::Loader(path.to_owned(), loader.to_owned()));
-            }
+            loader = Some(PathBuf::from(OsStr::from_bytes(&name)));
         }
     }
-    Ok(())
+    Ok(loader)
 }

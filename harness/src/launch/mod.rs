@@ -4,6 +4,8 @@
 
 mod file;
 
+pub(crate) use file::interpreter;
+
 use crate::{
     lock,
     own_failure::{FirstError, OwnFailure, Part},

@@ -1,7 +1,7 @@
 //! Combines the searches of several machines into one.
 
 use super::{State, printed_folder, saved};
-use crate::exit::Failure;
+use crate::{exit::Failure, simulation::pack};
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
@@ -55,6 +55,7 @@ pub fn merge(
 
 /// Adds a search, with copies of the trials that it has kept.
 fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Result<(), Failure> {
+    pack::copy_store(folder, merged).map_err(|error| Failure::trouble(format!("{}: {error}", folder.display())))?;
     for (kind, _) in part.account.kinds.iter().filter(|(_, group)| group.reproduce.is_some()) {
         if !kind.folder(merged).exists() {
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;

@@ -7,6 +7,7 @@ use crate::{
     nemesis::{PlannedFault, Round, for_schedule},
     series::Proposal,
     shell::{from_here, quote},
+    simulation::pack::Manifest,
     store::{RunDir, read_json, replace_json},
     test::Test,
 };
@@ -105,6 +106,14 @@ pub fn trial(test: &Test, round: &Round, rounds: u32) -> Proposal {
 }
 
 impl State {
+    /// Returns the runs of the findings that have no packed files.
+    pub fn runs_to_pack(&self, search: &Path) -> Vec<RunDir> {
+        let cases =
+            self.findings.iter().flat_map(|finding| (0..finding.cases.len()).map(|at| finding.folder(search, at)));
+        let runs = cases.map(|folder| RunDir::new(folder.join(RUN)));
+        runs.filter(|run| !Manifest::exists(run)).collect()
+    }
+
     /// Returns the kept runs that were judged, and have no report.
     pub fn runs_to_render(&mut self, search: &Path) -> Vec<RunDir> {
         let runs = self.kept(search).into_iter().map(|(folder, _)| RunDir::new(folder.join(RUN)));

@@ -1,11 +1,17 @@
 //! The environment variables of a deterministic run. They are inputs, but their values may be secrets, which a run's folder
 //! must neither contain nor help to guess.
 
-use crate::pattern::matches;
+use super::{
+    host,
+    project::{self, Project},
+};
+use crate::{pattern::matches, test::User};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
+    ffi::OsString,
+    path::{Path, PathBuf},
 };
 
 /// Shells, terminals, Cargo and CI services set these, to other values each time. The programs of a test do not get them.
@@ -32,9 +38,15 @@ fn is_in(patterns: &str, name: &str) -> bool {
     patterns.split_whitespace().any(|pattern| matches(pattern, name))
 }
 
+/// Returns a list such as `PATH` with the paths that the folders of the project have in a simulation.
+fn with_paths_inside(value: &str, project: Option<&Project>) -> String {
+    let Some(project) = project else { return value.to_owned() };
+    Vec::from_iter(value.split(':').map(|part| project.inside(Path::new(part)).display().to_string())).join(":")
+}
+
 impl Environment {
     /// Returns the variables of this process, or those that an earlier run had.
-    pub fn new(earlier: Option<&Environment>) -> Environment {
+    pub fn new(earlier: Option<&Environment>, project: Option<&Project>) -> Environment {
         let mut new =
             Environment { saved: earlier.map(|it| it.saved.clone()).unwrap_or_default(), ..Environment::default() };
         for (name, value) in env::vars_os() {
@@ -42,19 +54,47 @@ impl Environment {
             match earlier {
                 _ if is_in(VOLATILE, &name) => {}
                 Some(earlier) if !earlier.names().any(|known| *known == name) && !is_in(OWN, &name) => {}
-                None if is_in(SAVED, &name) => _ = new.saved.insert(name, value),
+                None if name == "HOME" => _ = new.saved.insert(name, value),
+                None if is_in(SAVED, &name) => _ = new.saved.insert(name, with_paths_inside(&value, project)),
                 _ => _ = new.unsaved.insert(name),
             }
         }
         new
     }
 
+    /// Adds the folders of the present `PATH` to the saved one, if a program that an earlier run found there is missing.
+    /// In any other case, they would only make searches longer, and so change the run.
+    pub fn find_missing<'a>(&mut self, earlier_inputs: impl IntoIterator<Item = &'a String>) {
+        let Some(saved) = self.saved.get_mut("PATH") else { return };
+        let folders = Vec::from_iter(env::split_paths(saved));
+        let is_missing = |input: &Path| {
+            let is_program = input.parent().is_some_and(|parent| folders.iter().any(|folder| folder == parent));
+            is_program && !project::is_inside(input) && !input.exists()
+        };
+        if earlier_inputs.into_iter().any(|input| is_missing(Path::new(input))) {
+            let present = env::var_os("PATH").unwrap_or_default();
+            let others = env::split_paths(&present).filter(|folder| !folders.contains(folder));
+            saved.extend(others.map(|folder| format!(":{}", folder.display())));
+        }
+    }
+
+    /// Returns the real home folder of the user who has made the first run.
+    pub fn first_home(&self) -> Option<PathBuf> {
+        self.saved.get("HOME").map(PathBuf::from)
+    }
+
     /// Returns the variables for the programs, with the present values of those that are not saved.
-    pub fn variables(&self) -> BTreeMap<std::ffi::OsString, std::ffi::OsString> {
+    pub fn variables(&self, user: User) -> BTreeMap<OsString, OsString> {
         let saved = self.saved.iter().map(|(name, value)| (name.into(), value.into()));
         let present = self.names().filter_map(|name| Some((name.into(), env::var_os(name)?)));
-        // A file that the first run has compiled would change the second one.
-        saved.chain(present).chain([("PYTHONDONTWRITEBYTECODE".into(), "1".into())]).collect()
+        let fixed = [
+            ("HOME", host::HOME),
+            ("USER", host::login(user)),
+            ("LOGNAME", host::login(user)),
+            // A file that the first run has compiled would change the second one.
+            ("PYTHONDONTWRITEBYTECODE", "1"),
+        ];
+        saved.chain(present).chain(fixed.map(|(name, value)| (name.into(), value.into()))).collect()
     }
 
     /// Returns the variables of an earlier run that are now missing.
@@ -77,8 +117,20 @@ mod tests {
     fn the_replay_of_an_older_run_gets_its_variables_and_stores_no_hash() {
         let older = json!({"saved": {}, "hashed": {"PATH": 7, "GONE_SINCE": 8}});
         let older: Environment = serde_json::from_value(older).expect("an environment");
-        let new = Environment::new(Some(&older));
-        assert!(new.hashed.is_empty() && new.variables().contains_key(std::ffi::OsStr::new("PATH")));
+        let new = Environment::new(Some(&older), None);
+        assert!(new.hashed.is_empty() && new.variables(User::Root).contains_key(std::ffi::OsStr::new("PATH")));
         assert_eq!(Vec::from_iter(new.missing_since(&older)), ["GONE_SINCE"]);
+    }
+
+    #[test]
+    fn the_path_of_a_replay_grows_only_if_a_program_is_missing() {
+        let path_after = |input: &str| {
+            let saved = BTreeMap::from([("PATH".to_owned(), "/ci/bin".to_owned())]);
+            let mut environment = Environment { saved, ..Environment::default() };
+            environment.find_missing([&input.to_owned()]);
+            environment.saved["PATH"].clone()
+        };
+        assert_eq!(path_after("/ci/lib/libz.so"), "/ci/bin");
+        assert!(path_after("/ci/bin/node").starts_with("/ci/bin:/"));
     }
 }

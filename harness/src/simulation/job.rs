@@ -3,7 +3,7 @@
 use super::{PROGRAM, RUNS};
 use crate::{
     nemesis::{self, PlannedFault, ScheduledFault},
-    test::{Printed, Test},
+    test::{Printed, StartTime, Test, User},
 };
 use serde::{Deserialize, Serialize};
 
@@ -54,10 +54,25 @@ impl Job {
 }
 
 impl Test {
+    /// Returns this test with the inputs that it leaves to the real machine.
+    pub(super) fn completed(self) -> Test {
+        let start_time = Some(self.start_time.unwrap_or_else(StartTime::usual));
+        Test { start_time, user: Some(self.user.unwrap_or_else(User::usual)), ..self }
+    }
+
+    /// Returns this test with the paths of its user's files that another one has.
+    pub(super) fn with_paths_of(self, other: &Test) -> Test {
+        let Test { system_file, maelstrom, commands, binaries, upgrade_to, .. } = other.clone();
+        let printed = self.printed();
+        let mut test = Test { system_file, maelstrom, commands, binaries, upgrade_to, ..self };
+        test.set_printed(printed);
+        test
+    }
+
     /// Returns this test with the fields of another one that say where and why it runs.
     pub(super) fn placed_as(self, other: &Test) -> Test {
-        let Test { out, program, program_version, reproduce, replay_of, host, .. } = other.clone();
-        Test { out, program, program_version, reproduce, replay_of, host, ..self }
+        let Test { out, program, program_version, reproduce, replay_of, host, packing, .. } = other.clone();
+        Test { out, program, program_version, reproduce, replay_of, host, packing, ..self }
     }
 }
 

@@ -5,17 +5,21 @@
 //! program [inside], and runs the test as usual. Its checkers count steps and not time, so they can work there, too.
 
 mod environment;
+mod host;
+mod inputs;
 mod inside;
 mod job;
 mod lack;
 mod outside;
+pub mod pack;
+mod project;
 mod record;
 mod stopped;
 mod supervisor;
 
 pub use inside::inside;
 pub use outside::{Simulated, run, run_with_rules};
-pub use record::Record;
+pub use record::{Record, have_same_history};
 pub use simulator::START_NS;
 pub use stopped::StoppedNode;
 pub use supervisor::supervise;
@@ -32,6 +36,8 @@ const FOLDER: &str = "/tmp/.whitewater";
 const PROGRAM: &str = "/tmp/.whitewater/whitewater";
 const JOB: &str = "/tmp/.whitewater/job.json";
 const RUNS: &str = "/tmp/.whitewater/runs";
+/// Each simulation gets these folders from the kernel.
+const OF_KERNEL: [&str; 3] = ["/proc", "/sys", "/dev"];
 
 /// A line on the standard output of the second or the third process.
 #[derive(Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Starts the simulation of a test, follows it, and completes the run's folder.
 
-use super::{COMMAND, Message, Record, StoppedNode, lack, stopped};
+use super::{COMMAND, Message, Record, StoppedNode, lack, project::Project, stopped};
 use crate::{
     checker::Results,
     exit::{Exit, Failure},
@@ -61,7 +61,8 @@ pub async fn run_with_rules(
     let run = simulated.run.clone();
     if let Ok(mut observed) = read_json::<Test>(&run.test()) {
         observed.time_limit_ms = observed.time_limit_ms.max(simulated.test.time_limit_ms);
-        save_json(&run.test(), &observed.placed_as(&simulated.test)).map_err(|error| unsaved(&run, &error))?;
+        let observed = observed.placed_as(&simulated.test).with_paths_of(&simulated.test);
+        save_json(&run.test(), &observed).map_err(|error| unsaved(&run, &error))?;
     }
     if let Err(failure) = followed {
         simulated.salvage(failure, rules)?;
@@ -94,9 +95,10 @@ impl Simulated {
     /// # Errors
     /// If the run's folder cannot be written, or the program cannot be started.
     pub fn start(test: Test, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
+        let test = test.completed();
+        let record = Record::new(&test, faults).map_err(Failure::bad_input)?;
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
-        let saved =
-            save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &Record::new(&test, faults)));
+        let saved = save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &record));
         let system = test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text));
         saved.and(system).map_err(|error| unsaved(&run, &error))?;
         let mut command = Command::from(program::command(&test.program));
@@ -180,7 +182,8 @@ impl Simulated {
     }
 
     fn with_real_paths(&self, text: &str, escape: fn(&str) -> String) -> String {
-        let Some(inside) = &self.inside else { return text.to_owned() };
+        let text = Project::of(&self.test).map_or(text.to_owned(), |project| project.with_real_paths(text, escape));
+        let Some(inside) = &self.inside else { return text };
         text.replace(&escape(&inside.to_string_lossy()), &escape(&self.run.path().to_string_lossy()))
     }
 

@@ -1,14 +1,18 @@
 //! The inputs and the fingerprint of a deterministic run, and the comparison of two such runs.
 
-use super::{PROGRAM, environment::Environment, job::Job};
+use super::{PROGRAM, environment::Environment, job::Job, pack::Manifest, project::Project};
 use crate::{
     nemesis::PlannedFault,
     store::{RunDir, read_json},
-    test::Test,
+    test::{Packing, Test, User},
 };
 use serde::{Deserialize, Serialize};
 use simulator::Fingerprint;
-use std::fs;
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    path::PathBuf,
+};
 
 /// So many changes are named.
 const NAMED_MAX: usize = 6;
@@ -21,21 +25,44 @@ pub struct Record {
     /// `None` until the simulation has ended.
     pub fingerprint: Option<Fingerprint>,
     pub(super) is_stopped: bool,
-    /// The kernel, the processor and the user.
+    /// The kernel and the processor. In earlier versions, it also has the user.
     machine: String,
     pub(super) environment: Environment,
     pub(super) job: Job,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) pack_step: Option<PackStep>,
+}
+
+/// The work of the supervisor with packed files.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum PackStep {
+    Collect,
+    /// It unpacks the files of the run in this folder, and then starts the packed supervisor.
+    Unpack(PathBuf),
+    Unpacked,
 }
 
 impl Record {
-    pub(super) fn new(test: &Test, faults: &[PlannedFault]) -> Record {
+    /// # Errors
+    /// If the test needs packed files, and their list cannot be read.
+    pub(super) fn new(test: &Test, faults: &[PlannedFault]) -> Result<Record, String> {
         let earlier = test.replay_of.as_ref().and_then(|folder| Record::read(&RunDir::new(folder)).ok());
-        let environment = Environment::new(earlier.as_ref().map(|earlier| &earlier.environment));
-        let [kernel, processors] =
-            ["/proc/sys/kernel/osrelease", "/proc/cpuinfo"].map(|file| fs::read_to_string(file).unwrap_or_default());
-        let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: ")).unwrap_or_default();
-        let machine = format!("Linux {}, {processor}, user {}", kernel.trim(), nix::unistd::getuid());
-        Record { version: 1, fingerprint: None, is_stopped: false, machine, environment, job: Job::new(test, faults) }
+        let mut environment = Environment::new(earlier.as_ref().map(|it| &it.environment), Project::of(test).as_ref());
+        let mut test = test.clone();
+        let pack_step = match (test.packing, test.replay_of.clone()) {
+            (Packing::Uses, Some(folder)) => {
+                let paths = Manifest::read(&RunDir::new(&folder))?.paths;
+                test.change_paths(|path| paths.get(path).map_or(path, PathBuf::as_path).to_owned());
+                Some(PackStep::Unpack(folder))
+            }
+            (packing, _) => {
+                environment.find_missing(earlier.iter().flat_map(|it| &it.fingerprint).flat_map(|it| it.inputs.keys()));
+                (packing == Packing::Collects).then_some(PackStep::Collect)
+            }
+        };
+        let job = Job::new(&test, faults);
+        Ok(Record { version: 1, fingerprint: None, is_stopped: false, machine: machine(), environment, job, pack_step })
     }
 
     /// # Errors
@@ -44,12 +71,18 @@ impl Record {
         read_json(&run.simulation())
     }
 
-    /// Returns the test and the faults that repeat the run exactly. `place` has the folder and the program to use.
+    pub(super) fn user(&self) -> User {
+        self.job.test.user.unwrap_or_else(User::usual)
+    }
+
+    /// Returns the test and the faults that repeat the run exactly. `place` has the folder, the program and the project to use.
     ///
     /// # Errors
     /// If this program does not know one of the faults.
     pub fn test(&self, place: &Test) -> Result<(Test, Vec<PlannedFault>), String> {
-        self.job.open().map(|(test, faults)| (test.placed_as(place), faults))
+        let (test, faults) = self.job.open()?;
+        let start_time = test.start_time.or(place.start_time);
+        Ok((Test { start_time, ..test.placed_as(place).with_paths_of(place) }, faults))
     }
 
     /// Returns the fingerprint that this run shares with an earlier one.
@@ -109,6 +142,31 @@ impl Record {
                  variable, on whether a file outside of its data folder exists, or on its time. Or it uses the instruction `rdrand` {rdrand}"
             ));
         }
-        sentences.join(". ")
+        let text = sentences.join(". ");
+        Project::of(&self.job.test).map_or(text.clone(), |project| project.with_real_paths(&text, str::to_owned))
     }
+}
+
+fn machine() -> String {
+    let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let processors = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
+    let processor = processors.lines().find_map(|line| line.strip_prefix("model name\t: ")).unwrap_or_default();
+    format!("Linux {}, {processor}", kernel.trim())
+}
+
+/// Returns whether two runs have the same operations with the same results in the same order. Their times may differ, and
+/// so may the evidence of their faults.
+pub fn have_same_history(one: &RunDir, other: &RunDir) -> bool {
+    let events = |run: &RunDir| -> Option<Vec<serde_json::Value>> {
+        let event = |line: std::io::Result<String>| {
+            let mut event: serde_json::Map<String, serde_json::Value> = serde_json::from_str(&line.ok()?).ok()?;
+            event.remove("time");
+            if event.get("process")? == "nemesis" {
+                event.remove("value");
+            }
+            Some(event.into())
+        };
+        BufReader::new(fs::File::open(run.history()).ok()?).lines().map(event).collect()
+    };
+    events(one).is_some_and(|events_of_one| !events_of_one.is_empty() && Some(events_of_one) == events(other))
 }

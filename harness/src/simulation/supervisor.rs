@@ -1,26 +1,32 @@
 //! The process that runs the simulator.
 
-use super::{COMMAND, FOLDER, JOB, Message, PROGRAM, RUNS, Record, job::Job};
+use super::{
+    COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, project::Project, record::PackStep,
+};
 use crate::{
     copy::{copy_file, copy_folder},
     machine::Mend,
-    nemesis::Cue,
-    program, seed,
+    mounts,
     store::{RunDir, save_json},
     world::sandbox::{self, Obstacle},
 };
 use nix::{
+    fcntl::{FcntlArg, FdFlag, fcntl},
+    mount::MsFlags,
+    sched::{CloneFlags, unshare},
     sys::{prctl::set_pdeathsig, signal::Signal},
     unistd::{getppid, pause},
 };
-use simulator::{End, PRIVATE_FOLDERS, Simulation};
+use simulator::{End, Simulation, UsedFiles};
 use std::{
-    collections::BTreeSet,
+    collections::BTreeMap,
+    convert::Infallible,
     env,
-    fs::{self, File},
+    fs::File,
     io,
-    os::fd::AsRawFd,
+    os::unix::process::CommandExt,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 /// The variable that asks for a log of all system calls, and the name of that file in the run's folder.
@@ -35,26 +41,35 @@ pub fn supervise(run: &RunDir, stop_at_ns: Option<i64>) {
 
 fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     let unsaved = |error: io::Error| format!("{}: {}", run.path().display(), Mend(&error));
-    let (mut record, caller) = (Record::read(run)?, getppid());
-    let log = env::var_os(CALLS[0]).map(|_| run.path().join(CALLS[1]));
-    let simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
+    let mut record = Record::read(run)?;
     // The simulation may hide the path of the folder.
     let folder = File::open(run.path()).map_err(unsaved)?;
-    let reachable = RunDir::new(format!("/proc/self/fd/{}", folder.as_raw_fd()));
-    sandbox::enter_user_namespace().map_err(|obstacle| obstacle.to_string())?;
-    if set_pdeathsig(Signal::SIGKILL).is_err() || getppid() != caller {
-        return Err("the caller has ended".to_owned());
+    let reachable = RunDir::new(mounts::path_of(&folder));
+    if let Some(PackStep::Unpack(packed)) = record.pack_step.clone() {
+        enter_namespaces(&record)?;
+        record.pack_step = Some(PackStep::Unpacked);
+        save_json(&run.simulation(), &record).map_err(unsaved)?;
+        let Err(error) = continue_unpacked(&RunDir::new(packed), &folder, stop_at_ns);
+        return Err(format!("the packed files cannot be used: {error}"));
     }
-    let outcome = simulation.run().map_err(|error| match error.raw_os_error() {
-        Some(_) => Obstacle::of_simulation(error).to_string(),
-        None => format!("--deterministic: {error}"),
-    })?;
-    (record.fingerprint, record.is_stopped) = (Some(outcome.fingerprint), outcome.end == End::Stopped);
+
+    let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
+    let simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
+    let paths = paths_inside(&record);
+    enter_namespaces(&record)?;
+    show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
+    let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
+    let outcome = simulation.run_noting(used.as_mut()).map_err(|error| Obstacle::of_simulation(error).to_string())?;
+    record.fingerprint = Some(outcome.fingerprint);
+    record.is_stopped = outcome.end == End::Stopped;
     save_json(&reachable.simulation(), &record).map_err(unsaved)?;
     if record.is_stopped {
         Message::Stopped.send();
         pause();
         return Ok(());
+    }
+    if let Some(used) = used {
+        pack_files(used, paths, &reachable).map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
     }
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
@@ -67,51 +82,47 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     }
 }
 
-fn simulation_of(record: &Record) -> io::Result<Simulation> {
-    let (test, faults) = record.job.open().map_err(io::Error::other)?;
-    let (job, (cues, cue_file)) = match test.is_cued() {
-        true => (Job::before_cues(&test, &faults), Cue::all(&test, &faults)?),
-        false => (record.job.clone(), Default::default()),
-    };
-    let (job, environment) = (serde_json::to_string(&job)?, record.environment.variables());
-    let system = test.system_file.as_ref().and_then(|file| file.path.parent());
-    let paths = test.binaries.values().chain(test.upgrade_to.values()).map(PathBuf::as_path).chain(system);
-    let values =
-        paths.filter_map(|path| Some(path.canonicalize().ok()?.into_os_string())).chain(environment.values().cloned());
-    let texts = values.fold(job.clone(), |texts, value| format!("{texts} {} ", value.display()));
-    let named = named_entries(&texts, system).into_iter().map(|path| (path.clone(), path));
-    Ok(Simulation {
-        seed: seed::derive(test.seed, "simulation"),
-        command: vec![PROGRAM.into(), COMMAND.into()],
-        environment,
-        folder: FOLDER.into(),
-        mounts: named.chain([(program::path()?, PROGRAM.into())]).collect(),
-        files: vec![(JOB.into(), job.into_bytes()), (Cue::FILE.into(), cue_file)],
-        cues,
-        first_never_spins: true,
-        appended: Some(crate::assertions::SUFFIX),
-        ..Simulation::default()
-    })
+/// Gives this process the user of the simulation, and mounts of its own. It ends with its caller from then on.
+fn enter_namespaces(record: &Record) -> Result<(), String> {
+    let caller = getppid();
+    sandbox::enter_user_namespace(host::id(record.user())).map_err(|obstacle| obstacle.to_string())?;
+    if set_pdeathsig(Signal::SIGKILL).is_err() || getppid() != caller {
+        return Err("the caller has ended".to_owned());
+    }
+    let created = unshare(CloneFlags::CLONE_NEWNS).map_err(io::Error::from);
+    let separated = created.and_then(|()| mounts::set_propagation(MsFlags::MS_PRIVATE));
+    separated.map_err(|error| Obstacle::new("create namespaces", error).to_string())
 }
 
-/// Returns the entries of the machine's temporary folders that a text names, by their path or from the system's folder.
-fn named_entries(text: &str, system: Option<&Path>) -> BTreeSet<PathBuf> {
-    let is_named = |name: &str| {
-        let goes_on = |c: char| c.is_alphanumeric() || "._-".contains(c);
-        text.match_indices(name)
-            .any(|(at, _)| !text[at + name.len()..].starts_with(goes_on) && !text[..at].ends_with(goes_on))
-    };
-    let entries = PRIVATE_FOLDERS.into_iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten();
-    let named = entries.filter(|entry| {
-        let (path, name) = (entry.path(), entry.file_name());
-        let relative = match system {
-            Some(system) if Some(system) == path.parent() => is_named(&name.to_string_lossy()),
-            _ => {
-                system.is_some_and(|it| path.parent().is_some_and(|top| it.starts_with(top)))
-                    && is_named(&format!("../{}", name.display()))
-            }
-        };
-        (relative || is_named(&path.to_string_lossy())) && path != Path::new(FOLDER) && path.exists()
-    });
-    named.map(|entry| entry.path()).collect()
+fn show_host(record: &Record) -> io::Result<()> {
+    if let Some(home) = record.environment.first_home().filter(|_| record.pack_step != Some(PackStep::Unpacked)) {
+        // The folder above it may be closed, too. The run then differs, and its replay says so.
+        let _closed = host::show_home_at(&home);
+    }
+    host::show_files(record.user())
+}
+
+/// Returns the paths of a test, each with the one that it has in the simulation.
+fn paths_inside(record: &Record) -> BTreeMap<PathBuf, PathBuf> {
+    let mut paths = BTreeMap::new();
+    if let Some(project) = Project::of(&record.job.test)
+        && let Ok((mut test, _)) = record.job.open()
+    {
+        test.change_paths(|path| paths.entry(path.to_owned()).or_insert(project.inside(path)).clone());
+    }
+    paths
+}
+
+fn pack_files(mut used: UsedFiles, paths: BTreeMap<PathBuf, PathBuf>, run: &RunDir) -> io::Result<()> {
+    used.paths.insert(PROGRAM.into(), true);
+    pack::collect(&used, &[], paths, run)
+}
+
+/// Replaces this process with the packed program, among the packed files. Its simulator is the one that made the run.
+fn continue_unpacked(packed: &RunDir, folder: &File, stop_at_ns: Option<i64>) -> io::Result<Infallible> {
+    pack::enter(packed)?;
+    fcntl(folder, FcntlArg::F_SETFD(FdFlag::empty()))?;
+    let mut command = Command::new(PROGRAM);
+    command.arg(COMMAND).arg(mounts::path_of(folder)).args(stop_at_ns.map(|time| time.to_string()));
+    Err(command.env("HOME", host::HOME).exec())
 }

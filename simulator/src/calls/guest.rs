@@ -3,7 +3,7 @@
 use super::{error, map::WHOLE};
 use crate::{
     Clock, Relation,
-    clock::{Clocks, NEVER},
+    clock::NEVER,
     guest::*,
     kernel::{Kernel, Kind, Reply},
     net::Way,
@@ -45,7 +45,9 @@ impl Kernel {
             }
             READ_CLOCK => {
                 let clock = if b == Clock::Wall as u64 { Clock::Wall } else { Clock::Monotonic };
-                return Ok(self.hosts[host?].clocks.read(clock, self.now) - Clocks::RIGHT.read(clock, self.now) + NEVER);
+                return Ok(
+                    self.hosts[host?].clocks.read(clock, self.now) - self.right_clocks.read(clock, self.now) + NEVER
+                );
             }
             WATCH => {
                 let (_, Kind::Private((device, _))) = self.find(a)? else { return error(EINVAL) };

@@ -22,6 +22,7 @@ mod appended;
 pub mod argument;
 mod copy;
 mod descriptor;
+mod directory;
 mod disk;
 mod epoll;
 mod futex;
@@ -44,6 +45,7 @@ mod time;
 mod timeout;
 mod timer;
 mod transfer;
+mod used;
 
 pub use appended::Appended;
 pub use disk::Disks;
@@ -87,6 +89,9 @@ impl Kernel {
     }
 
     fn dispatch(&mut self) -> Reply {
+        if self.used_paths.is_some() {
+            self.note_path();
+        }
         let ([a, b, c, d, e, f], memory) = (self.call.arguments, self.memory);
         let here = |path| Place(AT_FDCWD as u64, path);
         let single = || Transfer::new(a.into(), Buffers::single(Pointer::new(b), c as usize));
@@ -149,6 +154,7 @@ impl Kernel {
             SYS_open => self.open(here(a), b as i32, c),
             SYS_creat => self.open(here(a), O_CREAT | O_WRONLY | O_TRUNC, b),
             SYS_openat => self.open(Place(a, b), c as i32, d),
+            SYS_getdents64 => self.handle(Self::sys_getdents64),
             SYS_mkdir | SYS_mknod => self.make(here(a), None),
             SYS_mkdirat | SYS_mknodat => self.make(Place(a, b), None),
             SYS_symlink => self.make(here(b), Some(a)),

@@ -31,6 +31,9 @@ impl Kernel {
     }
 
     fn open_path(&mut self, place: Place, path: &[u8], flags: i32, mode: u64) -> Reply {
+        if flags & O_ACCMODE == O_RDONLY && (self.is_hidden)(path) {
+            return error(ENOENT);
+        }
         if self.appended.has_suffix(path) {
             let flags = flags & !O_TRUNC | O_APPEND;
             let number = self.open_watched(place, flags, mode)?;

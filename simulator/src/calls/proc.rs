@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     Clock, MEMORY_BYTES_MAX,
-    clock::{SECOND, WALL_LEAD},
+    clock::SECOND,
     kernel::{Kernel, Kind, Reply, machine::PROCESSORS, real_status},
     linux::Tid,
 };
@@ -132,7 +132,11 @@ impl Kernel {
                     format!("cpu{name} 0 0 0 {} 0 0 0 0 0 0\n", count * (uptime / JIFFY) as u64)
                 };
                 let processors = each_processor(&|number| line(number.to_string(), 1));
-                format!("{}{processors}ctxt 0\nbtime {}\n", line(" ".to_owned(), PROCESSORS), WALL_LEAD / SECOND)
+                format!(
+                    "{}{processors}ctxt 0\nbtime {}\n",
+                    line(" ".to_owned(), PROCESSORS),
+                    self.right_clocks.wall_lead / SECOND
+                )
             }
             ["vmstat"] => zeroed(&fs::read_to_string("/proc/vmstat")?),
             ["diskstats"] => String::new(),

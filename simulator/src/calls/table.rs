@@ -16,7 +16,7 @@ macro_rules! calls {
 /// These calls never wait, and tell nothing about the real machine. They cause no stop.
 const UNSEEN: Calls = calls!(
     SYS_munmap SYS_mremap SYS_madvise SYS_brk SYS_rt_sigaction SYS_rt_sigprocmask SYS_rt_sigreturn SYS_sigaltstack
-    SYS_getpid SYS_gettid SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_lseek SYS_getdents64 SYS_arch_prctl
+    SYS_getpid SYS_gettid SYS_getuid SYS_geteuid SYS_getgid SYS_getegid SYS_lseek SYS_arch_prctl
     SYS_set_robust_list SYS_set_tid_address SYS_getpgid SYS_fadvise64 SYS_membarrier SYS_clock_getres
 );
 
@@ -74,7 +74,7 @@ const OTHERS: Calls = calls!(
     SYS_rt_sigtimedwait SYS_signalfd SYS_signalfd4 SYS_clone SYS_unshare SYS_setns SYS_exit SYS_exit_group SYS_wait4
     SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
     SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
-    SYS_preadv2 SYS_pwritev2 SYS_fchmod
+    SYS_preadv2 SYS_pwritev2 SYS_fchmod SYS_getdents64
 
     SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib SYS_io_setup

@@ -43,7 +43,7 @@ pub struct Inodes {
     times: FxHashMap<Inode, [i64; 3]>,
     /// The links, the mode and the owners that a program has seen last. `chmod` and `chown` bypass the simulator.
     attributes: FxHashMap<Inode, [i64; 3]>,
-    inputs: FxHashSet<Inode>,
+    pub(super) inputs: FxHashSet<Inode>,
 }
 
 impl Inodes {

@@ -15,7 +15,10 @@ impl Kernel {
         match self.memory.bytes(r.rip, 3).ok()?[..] {
             [0x0f, 0xa2, _] => {
                 let question = [r.rax as u32, r.rcx as u32];
-                let answer = self.processor.entry(question).or_insert_with(|| describe_processor(question));
+                let answer = self
+                    .processor
+                    .entry(question)
+                    .or_insert_with(|| super::processor::describe(question[0], question[1], processor::cpuid));
                 ([r.rax, r.rbx, r.rcx, r.rdx], r.rip) = (answer.map(u64::from), r.rip + 2);
             }
             // rdtsc, and rdtscp, which also tells the number of the processor.
@@ -31,19 +34,5 @@ impl Kernel {
         }
         self.thread().tracee.store(r);
         Some(pause)
-    }
-}
-
-/// Returns the answer of `cpuid` without the number of the processor, and without instructions whose results vary.
-fn describe_processor([leaf, subleaf]: [u32; 2]) -> [u32; 4] {
-    let [a, b, c, d] = processor::cpuid(leaf, subleaf);
-    match (leaf, subleaf) {
-        // rdrand.
-        (1, _) => [a, b & 0x00ff_ffff, c & !(1 << 30), d],
-        // Transactional memory and rdseed; the timed pauses and rdpid.
-        (7, 0) => [a, b & !(1 << 4 | 1 << 11 | 1 << 18), c & !(1 << 5 | 1 << 22), d],
-        (0xb | 0x1f | 0x8000_0026, _) => [a, b, c, 0],
-        (0x8000_001e, _) => [0, b & !0xff, 0, d],
-        _ => [a, b, c, d],
     }
 }

@@ -5,6 +5,7 @@ use crate::{
     linux::{descriptor, process},
 };
 use nix::{
+    errno::Errno,
     libc::O_PATH,
     mount::{MsFlags, mount},
     sched::{CloneFlags, CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity, unshare},
@@ -90,16 +91,22 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
     let none = None::<&str>;
     mount(none, "/", none, MsFlags::MS_PRIVATE | MsFlags::MS_REC, none)?;
     let open = |path: &Path| File::options().read(true).custom_flags(O_PATH).open(path);
-    let sources: Vec<File> = simulation.mounts.iter().map(|(source, _)| open(source)).collect::<io::Result<_>>()?;
+    let sources = simulation.mounts.iter().filter_map(|(source, target)| Some((open(source).ok()?, target)));
+    let sources = Vec::from_iter(sources);
     mount(Some("proc"), "/proc", Some("proc"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC, none)?;
     let options = format!("size={FILE_BYTES_MAX},nr_inodes=1m,mode=1777");
     for folder in PRIVATE_FOLDERS.into_iter().chain(["/sys"]).filter(|folder| Path::new(folder).is_dir()) {
         mount(Some("tmpfs"), folder, Some("tmpfs"), MsFlags::MS_NOSUID | MsFlags::MS_NODEV, Some(options.as_str()))?;
     }
-    for (source, (_, target)) in sources.iter().zip(&simulation.mounts) {
+    simulation.folders.iter().try_for_each(fs::create_dir_all)?;
+    for (source, target) in sources {
         if source.metadata()?.is_dir() { fs::create_dir_all(target) } else { create(target, &[]) }?;
         let source = format!("/proc/self/fd/{}", source.as_raw_fd());
-        mount(Some(source.as_str()), target, none, MsFlags::MS_BIND | MsFlags::MS_REC, none)?;
+        match mount(Some(source.as_str()), target, none, MsFlags::MS_BIND | MsFlags::MS_REC, none) {
+            // Another program has deleted the file just now.
+            Err(Errno::ENOENT) => {}
+            mounted => mounted?,
+        }
     }
     for name in ["online", "possible", "present"] {
         create(&Path::new("/sys/devices/system/cpu").join(name), format!("0-{}\n", PROCESSORS - 1).as_bytes())?;

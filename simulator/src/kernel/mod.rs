@@ -8,6 +8,7 @@ mod inode;
 mod instruction;
 pub mod machine;
 mod process;
+pub mod processor;
 mod schedule;
 mod spin;
 mod thread;
@@ -21,11 +22,11 @@ pub use schedule::{Alarm, AlarmKey};
 pub use thread::{Reply, Restart, Stop};
 
 use crate::{
-    End, Outcome, START_NS, Simulation,
+    DEFAULT_START_S, End, Outcome, START_NS, Simulation, UsedFiles,
     calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
     fingerprint::Recorder,
-    linux::{self, Event, Memory, Tid, processor, vdso::Vdso},
+    linux::{self, Event, Memory, Tid, vdso::Vdso},
     net::Network,
 };
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
@@ -34,6 +35,7 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, BufWriter},
+    path::PathBuf,
     process::Command,
     time::Duration,
 };
@@ -45,6 +47,8 @@ const TICK: Duration = Duration::from_millis(20);
 pub struct Kernel {
     /// The true time, in ns.
     pub now: i64,
+    /// The clocks of a host without faults.
+    pub right_clocks: Clocks,
     /// The thread that has its turn, with its call and its memory.
     pub current: Tid,
     pub call: Call,
@@ -53,6 +57,7 @@ pub struct Kernel {
     pub processes: BTreeMap<Tid, process::Process>,
     first: Tid,
     first_never_spins: bool,
+    pub is_hidden: fn(&[u8]) -> bool,
     pub appended: Appended,
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
@@ -71,6 +76,8 @@ pub struct Kernel {
     /// Gives programs their random bytes.
     pub entropy: Xoshiro256PlusPlus,
     pub recorder: Recorder,
+    /// See [`UsedFiles::paths`]; `None` if the caller does not ask for them.
+    pub used_paths: Option<BTreeMap<PathBuf, bool>>,
     log: Option<BufWriter<File>>,
     vdso: Vdso,
     /// The answers to `cpuid` so far.
@@ -85,12 +92,13 @@ pub struct Host {
     namespace: (u64, File),
 }
 
-pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
+pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
     let mut kernel = Kernel {
         now: START_NS,
+        right_clocks: Clocks::starting_at(simulation.start_s.unwrap_or(DEFAULT_START_S)),
         current: 0,
         call: Call::default(),
         memory: Memory(0),
@@ -98,6 +106,7 @@ pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
         processes: BTreeMap::new(),
         first: 0,
         first_never_spins: simulation.first_never_spins,
+        is_hidden: simulation.is_hidden.unwrap_or(|_| false),
         appended: Appended::new(simulation.appended),
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
@@ -112,6 +121,7 @@ pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
         rng,
         recorder: Recorder::new(),
+        used_paths: used.is_some().then(BTreeMap::new),
         log,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
         processor: FxHashMap::default(),
@@ -119,16 +129,20 @@ pub fn run(simulation: &Simulation) -> io::Result<Outcome> {
         end: None,
     };
     kernel.start(simulation)?;
-    processor::trap_rdtsc(linux::vdso::bypass().is_ok());
+    linux::processor::trap_rdtsc(linux::vdso::bypass().is_ok());
     linux::process::tick(TICK);
     let end = kernel.simulate();
     linux::process::tick(Duration::ZERO);
-    processor::trap_cpuid(false);
-    processor::trap_rdtsc(false);
+    linux::processor::trap_cpuid(false);
+    linux::processor::trap_rdtsc(false);
     if end == End::Stopped {
         kernel.detach_all()
     } else {
         kernel.kill_all()
+    }
+    if let Some(used) = used {
+        used.paths = kernel.used_paths.unwrap_or_default();
+        used.read = kernel.inodes.inputs.into_iter().collect();
     }
     Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
 }
@@ -148,7 +162,7 @@ impl Kernel {
                 _ => tracee.resume(0),
             }
         }
-        self.recorder.so_far.hides_rdrand = processor::trap_cpuid(true);
+        self.recorder.so_far.hides_rdrand = linux::processor::trap_cpuid(true);
         (self.first, self.current, self.memory) = (tracee.tid, tracee.tid, Memory(tracee.tid));
         let host = self.find_host()?;
         self.add_process(tracee.tid, None)?;

@@ -3,7 +3,7 @@
 use super::{FileId, Host, Kernel, machine::SHARED_MEMORY, turn::CALL_TIME};
 use crate::{
     End,
-    clock::{Clocks, NEVER},
+    clock::NEVER,
     linux::{self, Event, Memory, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
     net::HostId,
 };
@@ -61,7 +61,7 @@ impl Kernel {
         let file = File::open(format!("/proc/{}/ns/net", self.current))?;
         let inode = file.metadata()?.ino();
         Ok(self.hosts.iter().position(|host| host.namespace.0 == inode).unwrap_or_else(|| {
-            self.hosts.push(Host { clocks: Clocks::RIGHT, namespace: (inode, file) });
+            self.hosts.push(Host { clocks: self.right_clocks, namespace: (inode, file) });
             self.network.hosts.push(Default::default());
             self.hosts.len() - 1
         }))

@@ -1,5 +1,6 @@
 //! `whitewater replay`: repeats a run with the same plan and schedule, and counts how often the verdict is the same.
 
+pub mod pack;
 mod stop;
 
 use super::{
@@ -18,9 +19,9 @@ use harness::{
     series::{Keep, Outcome, Proposal, Series},
     shell::quote,
     shrink::RECOVERY,
-    simulation::Record,
+    simulation::{Record, have_same_history, pack::Manifest},
     store::RunDir,
-    test::Test,
+    test::{Packing, Test},
     verdict::{Accusation, Evidence},
 };
 use plan::recorded::Recorded;
@@ -34,6 +35,9 @@ const OTHER_SEEDS: u64 = 10;
 /// again.
 pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     let (test, plan, recorded) = recorded(options).map_err(Failure::bad_input)?;
+    if options.pack {
+        return pack::pack(&recorded, &recorded.folder).map(|()| Exit::Valid);
+    }
     writable(&test)?;
     if let Some(time) = options.stop_at {
         return stop::run((test, plan), &recorded, time);
@@ -48,33 +52,51 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     let (mut number, mut times, mut has_diverged) = (0, 0, false);
     let before = recorded.results().map(|results| Expected::of(&RunDir::new(&recorded.folder), results));
     let proposal = Proposal::new("replay", (test, plan));
-    let outcomes =
-        series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
-            let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
-            number += 1;
-            print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+    let outcomes = series.run_all(vec![proposal.clone(); options.times as usize], &mut |outcome| {
+        let (results, folder) = (outcome.judged()?, outcome.folder.clone().unwrap_or_default());
+        number += 1;
+        print(&format!("{number} of {}: {}", options.times, reports::verdict_line(results, &folder)));
+        if !options.packed {
             remember_violation(outcome.exit);
-            if let Some(earlier) = &earlier {
-                let record = Record::read(&RunDir::new(folder)).map_err(Failure::trouble)?;
-                let compared = record.repeats(earlier, recorded.results().ok().map(|before| before.epoch));
-                has_diverged |= compared.is_err();
-                print(&compared.map_or_else(
-                    |why| beside("NOT EXACT: ", &why),
-                    |hash| format!("exact: the same fingerprint, {hash}"),
-                ));
-            }
-            times += usize::from(before.as_ref().is_ok_and(|before| before.is_shown_by(outcome, results)));
-            Ok::<_, Failure>(())
-        })?;
+        }
+        if let Some(earlier) = &earlier {
+            has_diverged |= !compare(&RunDir::new(folder), earlier, &recorded)?;
+        }
+        times += usize::from(before.as_ref().is_ok_and(|before| before.is_shown_by(outcome, results)));
+        Ok::<_, Failure>(())
+    })?;
     print(&match before.as_ref().map(Expected::phrase) {
         Ok(verdict) => format!("the recorded verdict, {verdict}, came back in {times} of {} runs", outcomes.len()),
         Err(missing) => format!("there is no recorded verdict to compare with: {missing}"),
     });
     let mut exit = outcomes.iter().map(|outcome| outcome.exit).max().unwrap_or(Exit::Trouble);
+    if options.packed && has_diverged && times == 0 {
+        print(
+            "this replay proves nothing: it went another way, where programs may have missed files that are not packed",
+        );
+        return Ok(exit_of(Exit::Nothing));
+    }
+    if has_diverged && !options.packed && Manifest::exists(&RunDir::new(&recorded.folder)) {
+        print("with --packed, the replay uses the programs and files of the first run");
+    }
     if let Some(before) = before.as_ref().ok().filter(|before| has_diverged && times == 0 && !before.bugs.is_empty()) {
         exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
     }
     Ok(exit_of(exit))
+}
+
+/// Prints how well a replay repeats the run. Returns whether it is exact.
+fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<bool, Failure> {
+    let record = Record::read(replay).map_err(Failure::trouble)?;
+    let compared = record.repeats(earlier, recorded.results().ok().map(|before| before.epoch));
+    print(&match &compared {
+        Ok(hash) => format!("exact: the same fingerprint, {hash}"),
+        Err(why) if have_same_history(replay, &RunDir::new(&recorded.folder)) => {
+            beside("NOT EXACT, but the same history: ", why)
+        }
+        Err(why) => beside("NOT EXACT: ", why),
+    });
+    Ok(compared.is_ok())
 }
 
 /// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
@@ -97,10 +119,25 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
 
 /// Returns the test and the faults to replay, and the recorded run.
 fn recorded(options: &ReplayOptions) -> Result<(Test, Vec<PlannedFault>, Recorded), String> {
-    let recorded = Recorded::read(&options.run, options.out.as_deref())?;
+    let mut recorded = Recorded::read(&options.run, options.out.as_deref())?;
+    let is_packed = Manifest::exists(&RunDir::new(&recorded.folder));
+    if options.packed {
+        let files = Manifest::read(&RunDir::new(&recorded.folder))?.contents().count();
+        eprintln!("system: the {files} files that are packed in the run. Their programs run with your rights");
+        recorded.test.packing = Packing::Uses;
+    } else {
+        let hint = if is_packed { ". Or add --packed, which runs the programs that are packed in the run" } else { "" };
+        if let Some(project) = recorded.use_project(options.system.as_deref()).map_err(|error| error + hint)? {
+            eprintln!("{project}");
+        }
+    }
     let targets = Targets::from(options.targets);
     let (mut test, plan) = recorded.again(targets)?;
     test.reproduce = format!("{} replay {}", plan::start_command(), quote(&recorded.folder));
+    test.reproduce.extend(options.system.as_ref().map(|file| format!(" --system {}", quote(file))));
+    if options.packed {
+        test.reproduce.push_str(" --packed");
+    }
     if targets == Targets::Anew {
         test.reproduce.push_str(" --targets anew");
     }

@@ -20,7 +20,7 @@ mod users;
 pub use crate::test::PEER_PORT;
 pub use obstacle::Obstacle;
 pub use round_trip::measure_round_trips;
-pub(crate) use users::enter as enter_user_namespace;
+pub(crate) use users::enter_as as enter_user_namespace;
 
 use super::{
     WorldError,

@@ -20,17 +20,28 @@ pub(crate) fn enter() -> Result<(), Obstacle> {
     let created = if user.is_root() { with_all_ids(create) } else { create() };
     created.map_err(|error| Obstacle::new("create namespaces", error))?;
     let step = if user.is_root() { KEEP_ROOT } else { "keep its user in a namespace" };
-    keep_own_ids(user.as_raw(), group.as_raw()).map_err(|error| Obstacle::new(step, error))
+    map_own_ids(user.as_raw(), group.as_raw(), None).map_err(|error| Obstacle::new(step, error))
 }
 
-fn keep_own_ids(user: u32, group: u32) -> io::Result<()> {
+/// As [`enter`], but the user and the group have this ID in the namespace, whoever has started the process.
+pub(crate) fn enter_as(id: u32) -> Result<(), Obstacle> {
+    let (user, group) = (getuid(), getgid());
+    if user.is_root() && id == 0 {
+        return enter();
+    }
+    unshare(CloneFlags::CLONE_NEWUSER).map_err(|error| Obstacle::new("create namespaces", error.into()))?;
+    let step = if user.is_root() { KEEP_ROOT } else { "keep its user in a namespace" };
+    map_own_ids(user.as_raw(), group.as_raw(), Some(id)).map_err(|error| Obstacle::new(step, error))
+}
+
+fn map_own_ids(user: u32, group: u32, inside: Option<u32>) -> io::Result<()> {
     if fs::read("/proc/self/uid_map")?.is_empty() {
-        fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+        fs::write("/proc/self/uid_map", format!("{} {user} 1", inside.unwrap_or(user)))?;
     }
     if fs::read("/proc/self/gid_map")?.is_empty() {
         // Without permission to change its groups, a process may map its own one.
         fs::write("/proc/self/setgroups", "deny")?;
-        fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
+        fs::write("/proc/self/gid_map", format!("{} {group} 1", inside.unwrap_or(group)))?;
     }
     Ok(())
 }

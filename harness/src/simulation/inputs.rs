@@ -1,0 +1,75 @@
+//! Turns the record of a run into the inputs of the simulator.
+
+use super::{
+    COMMAND, FOLDER, JOB, PROGRAM, Record, host,
+    job::Job,
+    project::{self, Project},
+    record::PackStep,
+};
+use crate::{nemesis::Cue, program, seed, test::StartTime};
+use simulator::{PRIVATE_FOLDERS, Simulation};
+use std::{collections::BTreeSet, fs, io, path::Path};
+
+pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
+    let (mut test, faults) = record.job.open().map_err(io::Error::other)?;
+    let environment = record.environment.variables(record.user());
+    let system = test.project().map(Path::to_owned);
+    let paths = test.binaries.values().chain(test.upgrade_to.values()).chain(&system);
+    let values =
+        paths.filter_map(|path| Some(path.canonicalize().ok()?.into_os_string())).chain(environment.values().cloned());
+    let texts =
+        values.fold(serde_json::to_string(&record.job)?, |texts, value| format!("{texts} {} ", value.display()));
+    let is_unpacked = record.pack_step == Some(PackStep::Unpacked);
+    let is_named = |entry: &Path| is_unpacked || names(&texts, system.as_deref(), entry);
+
+    let entries = PRIVATE_FOLDERS.into_iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten();
+    let named = entries.map(|entry| entry.path()).filter(|entry| is_named(entry) && !is_own(entry));
+    let mut mounts = Vec::from_iter(BTreeSet::from_iter(named).into_iter().map(|path| (path.clone(), path)));
+    mounts.push((program::path()?, PROGRAM.into()));
+    mounts.extend(host::real_home().map(|home| (home, host::HOME.into())));
+    if let Some(project) = Project::of(&test) {
+        mounts.extend(project.mounts(is_named));
+        test.change_paths(|path| project.inside(path));
+    }
+
+    let (job, (cues, cue_file)) = match test.is_cued() {
+        true => (Job::before_cues(&test, &faults), Cue::all(&test, &faults)?),
+        false => (Job::new(&test, &faults), Default::default()),
+    };
+    Ok(Simulation {
+        seed: seed::derive(test.seed, "simulation"),
+        start_s: test.start_time.map(StartTime::seconds),
+        command: vec![PROGRAM.into(), COMMAND.into()],
+        environment,
+        folder: FOLDER.into(),
+        folders: vec![host::HOME.into()],
+        mounts,
+        files: vec![(JOB.into(), serde_json::to_vec(&job)?), (Cue::FILE.into(), cue_file)],
+        is_hidden: Some(project::is_cache),
+        cues,
+        first_never_spins: true,
+        appended: Some(crate::assertions::SUFFIX),
+        ..Simulation::default()
+    })
+}
+
+/// Returns whether a simulation needs this entry of a temporary folder for itself.
+fn is_own(entry: &Path) -> bool {
+    [FOLDER, host::HOME, project::PROJECT].iter().any(|own| Path::new(own).starts_with(entry))
+}
+
+/// Returns whether a text names the entry of a folder, by its path or from the system's folder.
+fn names(text: &str, system: Option<&Path>, entry: &Path) -> bool {
+    let has = |name: &str| {
+        let goes_on = |c: char| c.is_alphanumeric() || "._-".contains(c);
+        text.match_indices(name)
+            .any(|(at, _)| !text[at + name.len()..].starts_with(goes_on) && !text[..at].ends_with(goes_on))
+    };
+    let (Some(folder), Some(name)) = (entry.parent(), entry.file_name()) else { return false };
+    let is_relative = match system {
+        Some(system) if system == folder => has(&name.to_string_lossy()),
+        Some(system) => system.starts_with(folder) && has(&format!("../{}", name.display())),
+        None => false,
+    };
+    is_relative || has(&entry.to_string_lossy())
+}

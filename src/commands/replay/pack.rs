@@ -1,0 +1,72 @@
+//! `--pack`: repeats a deterministic run, and gives it the files that the replay has read.
+
+use crate::{Failure, commands::carry_out::interruptible, interrupt::is_interrupted};
+use harness::{
+    nemesis::Targets,
+    shell::{from_here, quote},
+    simulation::{Record, Simulated, pack},
+    store::RunDir,
+    test::{Packing, Test},
+    words::count,
+};
+use plan::recorded::Recorded;
+use reports::wrap::beside;
+use std::path::Path;
+
+pub const NOT_DETERMINISTIC: &str =
+    "only a run of `test --deterministic` can be packed, because no other run repeats exactly";
+
+/// Packs a run that has just ended. A failure is only a warning, because it must not change the verdict.
+pub fn pack_or_warn(run: &Path, holder: &Path) {
+    if is_interrupted() {
+        return eprintln!("{} was not packed; `replay --pack` does that", from_here(run).display());
+    }
+    let recorded = Recorded::read(run, None).map_err(Failure::bad_input);
+    if let Err(failure) = recorded.and_then(|recorded| pack(&recorded, holder)) {
+        eprint!("{}", beside("warning: ", &format!("{} was not packed: {}", from_here(run).display(), failure.text)));
+    }
+}
+
+/// `holder` gets the contents of the files. It is the run's folder, or one above it.
+pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
+    if !recorded.test.deterministic {
+        return Err(Failure::bad_input(NOT_DETERMINISTIC));
+    }
+    let run = RunDir::new(&recorded.folder);
+    let earlier = Record::read(&run).map_err(Failure::bad_input)?;
+    let (test, faults) = recorded.again(Targets::Recorded).map_err(Failure::bad_input)?;
+    let out = tempfile::Builder::new().prefix(".packing").tempdir_in(holder).map_err(Failure::machine)?;
+    let test = Test { out: out.path().to_owned(), packing: Packing::Collects, ..test };
+    let replay = interruptible(async |interrupt| {
+        let mut simulated = Simulated::start(test, &faults, None)?;
+        let followed = simulated.follow(&[], interrupt).await;
+        // The failure of a run can be replayed, too.
+        if pack::Manifest::exists(&simulated.run) {
+            Ok(simulated.run.clone())
+        } else {
+            followed.map(|_| simulated.run.clone())
+        }
+    })?;
+    if is_interrupted() {
+        return Err(Failure::trouble("the replay was interrupted"));
+    }
+    let epoch = recorded.results().ok().map(|results| results.epoch);
+    if let Err(why) = Record::read(&replay).map_err(Failure::trouble)?.repeats(&earlier, epoch) {
+        if earlier.fingerprint.as_ref().is_some_and(|run| run.inexact.is_none()) {
+            return Err(Failure::trouble(format!("the files of this machine do not repeat the run: {why}")));
+        }
+        eprint!("{}", beside("warning: ", &format!("the packed files are those of a replay that differs: {why}")));
+    }
+    let manifest = pack::Manifest::read(&replay).map_err(Failure::trouble)?;
+    pack::hand_over(&replay, &run, holder).map_err(Failure::machine)?;
+    let files = count(manifest.contents().count() as u64);
+    let megabytes = manifest.contents().map(|(_, length)| length).sum::<u64>().div_ceil(1_000_000);
+    eprintln!(
+        "packed {files} files with {megabytes} MB. Some may be private, so read this list before you share the run:\n  {}\n\
+         to replay it without these files installed, run\n  {} replay {} --packed",
+        from_here(&run.path().join(pack::LIST)).display(),
+        plan::start_command(),
+        quote(from_here(run.path()))
+    );
+    Ok(())
+}
