@@ -51,6 +51,7 @@ macro_rules! flag_arguments {
 pub(crate) use flag_arguments;
 
 flag_arguments!(nix::fcntl::AtFlags, nix::fcntl::FallocateFlags, nix::fcntl::OFlag);
+flag_arguments!(nix::sched::CloneFlags);
 
 /// Defines a type of flags that `nix` lacks, from constants of `libc`.
 macro_rules! flags {

@@ -1,10 +1,14 @@
 //! The calls that create, duplicate, change and close descriptors.
 
-use super::has;
-use crate::kernel::{Kernel, Kind, Reply, Stop};
-use nix::libc::*;
+use super::{argument::registers, interface};
+use crate::{
+    kernel::{Descriptor, Kernel, Kind, Reply, Stop},
+    linux::Pointer,
+};
+use nix::{errno::Errno, libc::*};
 
 impl Kernel {
+    /// Lets the real kernel make a call that returns the placeholder for a new file.
     pub(super) fn create(&mut self, kind: Kind, count: u32) -> Reply {
         let descriptor = self.perform()?;
         let file = self.adopt(descriptor, kind)?;
@@ -12,45 +16,66 @@ impl Kernel {
         Ok(descriptor)
     }
 
-    pub(super) fn close(&mut self, descriptor: u64) -> Reply {
-        self.assign(descriptor as i32, None);
+    pub(super) fn sys_eventfd(&mut self, count: u32) -> Reply {
+        self.sys_eventfd2(count, 0)
+    }
+
+    pub(super) fn sys_eventfd2(&mut self, count: u32, flags: i32) -> Reply {
+        self.create(Kind::Counter { is_semaphore: flags & EFD_SEMAPHORE != 0 }, count)
+    }
+
+    pub(super) fn sys_close(&mut self, descriptor: Descriptor) -> Reply {
+        self.assign(descriptor, None);
         Err(Stop::Pass)
     }
 
-    pub(super) fn close_range(&mut self, first: u64, last: u64) -> Reply {
+    pub(super) fn sys_close_range(&mut self, first: u32, last: u32) -> Reply {
         self.perform()?;
-        let [first, last] = [first, last].map(|number| i32::try_from(number as u32).unwrap_or(i32::MAX));
+        let [first, last] = [first, last].map(|number| i32::try_from(number).unwrap_or(i32::MAX));
         self.forget_closed(first..=last);
         self.files.are_streams_touched = true;
         Ok(0)
     }
 
-    pub(super) fn duplicate(&mut self, old: u64) -> Reply {
-        let (new, file) = (self.perform()?, self.process().descriptors.get(&(old as i32)).copied());
-        self.assign(new as i32, file);
+    pub(super) fn sys_dup(&mut self, old: Descriptor) -> Reply {
+        let new = self.perform()?;
+        let file = self.process().descriptors.get(&old.0).copied();
+        self.assign(new, file);
         Ok(new)
     }
 
-    pub(super) fn control_descriptor(&mut self, descriptor: u64, command: i32, argument: u64) -> Reply {
+    /// Also serves the other calls that duplicate a descriptor at or above a given number.
+    pub(super) fn sys_dup2(&mut self, old: Descriptor, new: u32) -> Reply {
+        if self.is_beyond_machine(new.into()) {
+            return Err(Stop::Exhausted(Errno::EMFILE));
+        }
+        self.sys_dup(old)
+    }
+
+    pub(super) fn sys_fcntl(&mut self, descriptor: Descriptor, command: i32, argument: u64) -> Reply {
         match command {
-            F_DUPFD | F_DUPFD_CLOEXEC => self.duplicate(descriptor),
-            F_SETLKW => self.lock_range(descriptor.into(), crate::linux::Pointer::new(argument)),
-            F_OFD_SETLKW => self.retry(&[descriptor, F_OFD_SETLK as u64, argument], EAGAIN),
+            F_DUPFD | F_DUPFD_CLOEXEC => self.sys_dup2(descriptor, argument as u32),
+            F_SETLKW => self.lock_range(descriptor, Pointer::new(argument)),
+            F_OFD_SETLKW => self.retry(registers![descriptor, F_OFD_SETLK, argument], EAGAIN),
             F_SETLEASE | F_NOTIFY => Err(Stop::Unsupported("with F_SETLEASE or F_NOTIFY")),
-            F_SETFL if has(argument, O_ASYNC) => Err(Stop::Unsupported("with O_ASYNC")),
+            F_SETFL if argument as i32 & O_ASYNC != 0 => Err(Stop::Unsupported("with O_ASYNC")),
             F_SETPIPE_SZ => self.pass(),
             _ => Err(Stop::Pass),
         }
     }
 
-    pub(super) fn control_device(&mut self, descriptor: u64, request: u64, address: u64) -> Reply {
-        let count = match (u64::from(request as u32), self.find(descriptor)?.1) {
+    pub(super) fn sys_ioctl(&mut self, descriptor: Descriptor, request: u32, argument: Pointer<i32>) -> Reply {
+        let count = match (u64::from(request), self.find(descriptor)?.1) {
             (FIONREAD, Kind::Socket(socket)) => self.network().socket(socket).unread(),
             (TIOCOUTQ, Kind::Socket(socket)) => self.network().socket(socket).unacknowledged(),
             (FIOASYNC, _) => return Err(Stop::Unsupported("with FIOASYNC")),
+            // The C library asks through a Unix socket.
+            (request, Kind::Socket(_) | Kind::Stream) if interface::REQUESTS.contains(&request) => {
+                return self.control_interface(request, argument.cast());
+            }
             _ => return Err(Stop::Pass),
         };
-        self.memory.put_int(address, count as i32)?;
+        self.memory.write(argument, &(count as i32))?;
         Ok(0)
     }
 }

@@ -24,6 +24,7 @@ impl Kernel {
                 let descriptor = self.execute(SYS_eventfd2, &[0, (EFD_CLOEXEC | EFD_NONBLOCK) as u64])?;
                 let host = self.thread().host;
                 self.network().hosts[host].device = Some((addresses[0], self.adopt(descriptor, Kind::Device(host))?));
+                crate::kernel::sysfs::add_interface(crate::net::DEVICE)?;
                 return Ok(descriptor);
             }
             SET_DIRECT if c == Direct::Nothing as u64 => {

@@ -1,11 +1,11 @@
-//! The calls that would tell about the real machine: random bytes, processors, memory and load.
+//! The calls that would tell about the real machine: random bytes, the kernel's version, CPUs, memory and load.
 
-use super::{error, time::Unit};
+use super::error;
 use crate::{
     Clock, MEMORY_BYTES_MAX,
-    clock::{MILLISECOND, SECOND},
+    clock::{MICROSECOND, MILLISECOND, SECOND},
     kernel::{Kernel, Reply, machine::PROCESSORS},
-    linux::Buffers,
+    linux::{Buffers, Plain, Pointer, Tid, field},
 };
 use nix::libc::*;
 use rand::RngExt;
@@ -14,6 +14,19 @@ use rand::RngExt;
 pub const JIFFY: i64 = 10 * MILLISECOND;
 /// The memory that each process seems to use, in KiB.
 pub const RESIDENT_KIB: i64 = 64 << 10;
+/// The memory that seems to be free.
+pub const FREE_BYTES: u64 = MEMORY_BYTES_MAX / 4 * 3;
+/// Programs choose their calls by the version, so it is near the oldest one on which the simulator runs.
+pub const RELEASE: &str = "5.10.0-whitewater";
+pub const VERSION: &str = "#1 SMP";
+pub const DOMAIN_NAME: &str = "(none)";
+/// The most that one call of getrandom(2) returns.
+const RANDOM_BYTES_MAX: usize = 32 << 20;
+const PAGE_BYTES: usize = 4096;
+
+fn to_timeval(ns: i64) -> timeval {
+    timeval { tv_sec: ns.div_euclid(SECOND), tv_usec: ns.rem_euclid(SECOND) / MICROSECOND }
+}
 
 impl Kernel {
     pub fn random_bytes(&mut self, count: usize) -> Vec<u8> {
@@ -23,49 +36,99 @@ impl Kernel {
     }
 
     pub(super) fn fill_randomly(&mut self, buffers: &Buffers) -> Reply {
-        let bytes = self.random_bytes(buffers.length().min(32 << 20));
+        let bytes = self.random_bytes(buffers.length().min(RANDOM_BYTES_MAX));
         self.memory.scatter(buffers, &bytes)?;
         Ok(bytes.len() as i64)
     }
 
-    pub(super) fn describe_machine(&mut self, uptime: i64) -> Reply {
-        let ([a, b, c, ..], memory, total) = (self.call.arguments, self.memory, MEMORY_BYTES_MAX as i64);
-        match self.call.number {
-            SYS_sched_getaffinity if (b as u32) < 8 => return error(EINVAL),
-            SYS_sched_getaffinity => return Ok(memory.put_words(c, &[(1 << PROCESSORS) - 1]).map(|()| 8)?),
-            SYS_getcpu => memory.put_int(a, 0).and(memory.put_int(b, 0))?,
-            SYS_sysinfo => {
-                memory.put_words(a, &[uptime / SECOND, 0, 0, 0, total, total / 4 * 3, 0, 0, 0, 0, 1, 0, 0, 1])?
-            }
-            SYS_times => {
-                return Ok(memory.put_words(a, &[self.process().used / JIFFY, 0, 0, 0]).map(|()| uptime / JIFFY)?);
-            }
-            SYS_getrusage => {
-                let used = match a as i32 {
-                    RUSAGE_SELF => self.process().used,
-                    RUSAGE_THREAD => self.thread().used,
-                    RUSAGE_CHILDREN => 0,
-                    _ => return error(EINVAL),
-                };
-                memory.put_words(b, &[&Unit::Microsecond.split(used)[..], &[0, 0, RESIDENT_KIB], &[0; 13]].concat())?;
-            }
-            SYS_mincore => {
-                self.perform()?;
-                memory.put(c, &vec![1; b.div_ceil(4096) as usize])?;
-            }
-            // A `struct timex` of a clock that is synchronised.
-            number => {
-                let address = if number == SYS_adjtimex { a } else { b };
-                if memory.int(address)? != 0 {
-                    return error(EPERM);
-                }
-                let time = Unit::Microsecond.split(self.time(Clock::Wall));
-                memory.put_words(
-                    address,
-                    &[&[0, 0, 0, 1000, 100, 0, 2, 1, 500 << 16], &time[..], &[10_000], &[0; 14]].concat(),
-                )?;
-            }
+    pub(super) fn sys_getrandom(&mut self, start: Pointer<u8>, length: usize) -> Reply {
+        self.fill_randomly(&Buffers::single(start, length))
+    }
+
+    /// The real kernel gives the name of the host, which each node has for itself.
+    pub(super) fn sys_uname(&mut self, names: Pointer<utsname>) -> Reply {
+        self.perform()?;
+        let fixed = [
+            (field!(names, utsname.release), RELEASE),
+            (field!(names, utsname.version), VERSION),
+            (field!(names, utsname.domainname), DOMAIN_NAME),
+        ];
+        for (place, text) in fixed {
+            let padded = std::array::from_fn(|index| text.as_bytes().get(index).copied().unwrap_or(0));
+            self.memory.write::<[u8; 65]>(place.cast(), &padded)?;
         }
         Ok(0)
+    }
+
+    pub(super) fn sys_sched_getaffinity(&mut self, _: Tid, size: u32, mask: Pointer<u64>) -> Reply {
+        if (size as usize) < size_of::<u64>() {
+            return error(EINVAL);
+        }
+        self.memory.write(mask, &((1 << PROCESSORS) - 1))?;
+        Ok(size_of::<u64>() as i64)
+    }
+
+    pub(super) fn sys_getcpu(&mut self, cpu: Option<Pointer<u32>>, node: Option<Pointer<u32>>) -> Reply {
+        self.memory.write_optional(cpu, &0)?;
+        self.memory.write_optional(node, &0)?;
+        Ok(0)
+    }
+
+    pub(super) fn sys_sysinfo(&mut self, place: Pointer<sysinfo>) -> Reply {
+        self.memory.write_with(place, |info| {
+            info.uptime = self.time(Clock::Monotonic) / SECOND;
+            info.totalram = MEMORY_BYTES_MAX;
+            info.freeram = FREE_BYTES;
+            info.procs = self.threads.len() as u16;
+            info.mem_unit = 1;
+        })?;
+        Ok(0)
+    }
+
+    pub(super) fn sys_times(&mut self, place: Option<Pointer<tms>>) -> Reply {
+        let times = tms { tms_utime: self.process().used / JIFFY, ..Plain::zeroed() };
+        self.memory.write_optional(place, &times)?;
+        Ok(self.time(Clock::Monotonic) / JIFFY)
+    }
+
+    pub(super) fn sys_getrusage(&mut self, who: i32, place: Pointer<rusage>) -> Reply {
+        let used = match who {
+            RUSAGE_SELF => self.process().used,
+            RUSAGE_THREAD => self.thread().used,
+            RUSAGE_CHILDREN => 0,
+            _ => return error(EINVAL),
+        };
+        self.memory.write(place, &rusage { ru_utime: to_timeval(used), ru_maxrss: RESIDENT_KIB, ..Plain::zeroed() })?;
+        Ok(0)
+    }
+
+    /// All pages seem to be in memory.
+    pub(super) fn sys_mincore(&mut self, _: Pointer<u8>, length: usize, pages: Pointer<u8>) -> Reply {
+        self.perform()?;
+        self.memory.write_array(pages, &vec![1; length.div_ceil(PAGE_BYTES)])?;
+        Ok(0)
+    }
+
+    pub(super) fn sys_clock_adjtime(&mut self, _: clockid_t, place: Pointer<timex>) -> Reply {
+        self.sys_adjtimex(place)
+    }
+
+    /// Describes a clock that is synchronized, and that no program may change.
+    pub(super) fn sys_adjtimex(&mut self, place: Pointer<timex>) -> Reply {
+        if self.memory.read(place)?.modes != 0 {
+            return error(EPERM);
+        }
+        self.memory.write_with(place, |clock| {
+            // The errors and the precision are in µs.
+            clock.maxerror = 1000;
+            clock.esterror = 100;
+            clock.precision = 1;
+            clock.constant = 2;
+            // 500 ppm, with 16 bits of fraction.
+            clock.tolerance = 500 << 16;
+            clock.time = to_timeval(self.time(Clock::Wall));
+            clock.tick = JIFFY / MICROSECOND;
+        })?;
+        Ok(TIME_OK.into())
     }
 }

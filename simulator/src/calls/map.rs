@@ -1,12 +1,12 @@
 //! Files that programs write through their memory. The simulator cannot see such writes, so it compares the file with a copy
 //! before each sync, and reports the differences to the watcher.
 
-use super::has;
+use super::argument::flags;
 use crate::{
     Change, Moment,
     clock::SECOND,
-    kernel::{Alarm, Inode, Kernel, Kind, Reply, Stop},
-    linux::{Tid, descriptor},
+    kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
+    linux::{Pointer, Tid, descriptor},
 };
 use bytes::Bytes;
 use nix::{
@@ -17,8 +17,15 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     ops::Range,
-    os::{fd::AsRawFd, unix::fs::FileExt},
+    os::{
+        fd::AsRawFd,
+        unix::fs::{FileExt, MetadataExt},
+    },
 };
+
+flags! { pub struct ProtFlags: i32 { PROT_WRITE } }
+flags! { pub struct MapFlags: i32 { MAP_ANONYMOUS } }
+flags! { pub struct MsFlags: i32 { MS_SYNC } }
 
 pub const WHOLE: Range<u64> = 0..u64::MAX;
 const PAGE_BYTES: usize = 4096;
@@ -71,13 +78,15 @@ impl MappedFile {
     pub fn follow(&mut self, change: &Change) {
         match (change, &mut self.known) {
             (Change::Write { offset, bytes, .. }, Some(known)) => {
-                let (mut offset, mut rest) = (*offset, &bytes[..]);
+                let mut offset = *offset;
+                let mut rest = &bytes[..];
                 while !rest.is_empty() {
                     let start = offset as usize % PAGE_BYTES;
                     let (part, later) = rest.split_at(rest.len().min(PAGE_BYTES - start));
                     let page = known.entry(offset - start as u64).or_insert_with(|| vec![0; PAGE_BYTES]);
                     page[start..][..part.len()].copy_from_slice(part);
-                    (offset, rest) = (offset + part.len() as u64, later);
+                    offset += part.len() as u64;
+                    rest = later;
                 }
             }
             // All writes before such a change were reported.
@@ -92,7 +101,9 @@ impl MappedFile {
     /// Returns the pages in a range that differ from the copy, each with its offset, and updates the copy.
     fn take_writes(&mut self, range: Range<u64>) -> Vec<(u64, Bytes)> {
         let Some(known) = &mut self.known else { return Vec::new() };
-        let (mut writes, mut block, mut next) = (Vec::new(), vec![0; 32 * PAGE_BYTES], range.start as i64);
+        let mut writes = Vec::new();
+        let mut block = vec![0; 32 * PAGE_BYTES];
+        let mut next = range.start as i64;
         while let Ok(start) = lseek(&self.file, next, Whence::SeekData)
             && range.contains(&(start as u64))
             && let Ok(count @ 1..) = self.file.read_at(&mut block, start as u64)
@@ -110,10 +121,21 @@ impl MappedFile {
 }
 
 impl Kernel {
-    pub(super) fn map(&mut self, length: u64, rights: u64, flags: u64, descriptor: u64) -> Reply {
-        let found = if has(flags, MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
+    /// Only shared maps come here.
+    pub(super) fn sys_mmap(
+        &mut self,
+        _: Pointer<u8>,
+        length: u64,
+        rights: ProtFlags,
+        flags: MapFlags,
+        descriptor: Descriptor,
+    ) -> Reply {
+        let found = if flags.contains(MapFlags::MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
         let Some((id, Kind::Private((device, number)))) = found else { return Err(Stop::Pass) };
-        if !self.disks.has(device) || descriptor::flags(&self.file(id).duplicate) & O_ACCMODE != O_RDWR {
+        let mode = descriptor::flags(&self.file(id).duplicate);
+        // A file from O_TMPFILE may still get a name.
+        let is_deleted = mode & O_TMPFILE != O_TMPFILE && self.file(id).duplicate.metadata()?.nlink() == 0;
+        if !self.disks.has(device) || mode & O_ACCMODE != O_RDWR || is_deleted {
             return Err(Stop::Pass);
         }
         let file = File::open(format!("/proc/self/fd/{}", self.file(id).duplicate.as_raw_fd()))?;
@@ -127,7 +149,7 @@ impl Kernel {
             disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
         }
         let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, readable: Vec::new(), known: None });
-        if has(rights, PROT_WRITE) {
+        if rights.contains(ProtFlags::PROT_WRITE) {
             mapped.make_writable()
         } else {
             mapped.readable.push(address as u64..address as u64 + length)
@@ -135,8 +157,18 @@ impl Kernel {
         Ok(address)
     }
 
+    /// Closes a mapped file that has lost its last name, and drops its copy. No program can count on its later writes after a
+    /// power failure. The real kernel frees the space when the last map ends.
+    pub(super) fn forget_if_deleted(&mut self, (device, number): Inode) {
+        if let Some(disk) = self.disks.0.get_mut(&device)
+            && disk.mapped.get(&number).is_some_and(|it| it.file.metadata().is_ok_and(|status| status.nlink() == 0))
+        {
+            disk.mapped.remove(&number);
+        }
+    }
+
     /// Reports the last writes to the files that no process has mapped any more, and closes them. munmap(2) causes no stop,
-    /// so they would otherwise keep a descriptor and, even if they are deleted, their space.
+    /// so they would otherwise keep a descriptor and their copy.
     fn forget_unmapped(&mut self, device: u64) {
         let threads = self.processes.values().filter_map(|process| process.threads.first());
         let in_use = BTreeSet::from_iter(threads.flat_map(|thread| maps(*thread)).map(|map| map.inode));
@@ -164,12 +196,12 @@ impl Kernel {
         }
     }
 
-    pub(super) fn sync_map(&mut self, address: u64, length: u64, flags: u64) -> Reply {
+    pub(super) fn sys_msync(&mut self, address: u64, length: u64, flags: MsFlags) -> Reply {
         self.perform()?;
         let is_hit = |map: &Map| map.addresses.start < address + length && address < map.addresses.end;
         let hit =
             Vec::from_iter(maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.0)));
-        let Some(first) = hit.first().filter(|_| has(flags, MS_SYNC)) else { return Ok(0) };
+        let Some(first) = hit.first().filter(|_| flags.contains(MsFlags::MS_SYNC)) else { return Ok(0) };
         if hit.iter().any(|map| map.inode != first.inode) {
             return Err(Stop::Unsupported("for several files"));
         }

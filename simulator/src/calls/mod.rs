@@ -27,6 +27,8 @@ mod disk;
 mod epoll;
 mod futex;
 mod guest;
+mod interface;
+mod limit;
 mod lock;
 mod machine;
 mod map;
@@ -51,11 +53,11 @@ pub use appended::Appended;
 pub use disk::Disks;
 pub use epoll::Epoll;
 pub use futex::Waiter;
+pub use limit::Limits;
 pub use table::{name, unseen};
 pub use timer::{TimerId, Timers};
 
 use crate::{
-    Clock,
     kernel::{Kernel, Kind, Question, Reply, Stop},
     linux::{Buffers, Pointer},
 };
@@ -115,9 +117,9 @@ impl Kernel {
             SYS_recvfrom => self.handle(Self::sys_recvfrom),
             SYS_sendto => self.handle(Self::sys_sendto),
 
-            SYS_recvmsg => self.receive_message(a, b, c),
-            SYS_sendmsg => self.send_message(a, b, c),
-            SYS_recvmmsg | SYS_sendmmsg => self.transfer_first_message(a, b, c, d),
+            SYS_recvmsg => self.handle(Self::sys_recvmsg),
+            SYS_sendmsg => self.handle(Self::sys_sendmsg),
+            SYS_recvmmsg | SYS_sendmmsg => self.handle(Self::sys_sendmmsg),
 
             SYS_poll => self.handle(Self::sys_poll),
             SYS_ppoll => self.handle(Self::sys_ppoll),
@@ -129,21 +131,32 @@ impl Kernel {
             SYS_epoll_pwait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d as i32), e),
             SYS_epoll_pwait2 => self.epoll_wait(a, b, c, Timeout::Timespec(Pointer::new(d).non_null()), e),
 
-            SYS_socket => self.socket(a as i32, b as i32),
-            SYS_accept => self.accept(a, [b, c], 0),
-            SYS_accept4 => self.accept(a, [b, c], d),
-            SYS_connect => self.connect(a, [b, c]),
-            SYS_bind | SYS_listen | SYS_shutdown | SYS_getsockname | SYS_getpeername => self.manage_socket(a, [b, c]),
-            SYS_setsockopt => self.set_option(a, (b as i32, c as i32), d),
-            SYS_getsockopt => self.option(a, (b as i32, c as i32), [d, e]),
+            SYS_socket => self.handle(Self::sys_socket),
+            SYS_accept => self.handle(Self::sys_accept),
+            SYS_accept4 => self.handle(Self::sys_accept4),
+            SYS_connect => self.handle(Self::sys_connect),
+            SYS_bind => self.handle(Self::sys_bind),
+            SYS_listen => self.handle(Self::sys_listen),
+            SYS_shutdown => self.handle(Self::sys_shutdown),
+            SYS_getsockname => self.handle(Self::sys_getsockname),
+            SYS_getpeername => self.handle(Self::sys_getpeername),
+            SYS_setsockopt => self.handle(Self::sys_setsockopt),
+            SYS_getsockopt => self.handle(Self::sys_getsockopt),
 
-            SYS_close => self.close(a),
-            SYS_close_range => self.close_range(a, b),
-            SYS_dup | SYS_dup2 | SYS_dup3 => self.duplicate(a),
-            SYS_fcntl => self.control_descriptor(a, b as i32, c),
-            SYS_ioctl => self.control_device(a, b, c),
-            SYS_eventfd => self.create(Kind::Counter { is_semaphore: false }, a as u32),
-            SYS_eventfd2 => self.create(Kind::Counter { is_semaphore: has(b, EFD_SEMAPHORE) }, a as u32),
+            SYS_close => self.handle(Self::sys_close),
+            SYS_close_range => self.handle(Self::sys_close_range),
+            SYS_dup => self.handle(Self::sys_dup),
+            SYS_dup2 | SYS_dup3 => self.handle(Self::sys_dup2),
+            SYS_fcntl => self.handle(Self::sys_fcntl),
+            SYS_ioctl => self.handle(Self::sys_ioctl),
+            SYS_eventfd => self.handle(Self::sys_eventfd),
+            SYS_eventfd2 => self.handle(Self::sys_eventfd2),
+            // The simulator has to see whether these fail for want of a descriptor.
+            SYS_pipe | SYS_pipe2 | SYS_socketpair | SYS_memfd_create | SYS_inotify_init | SYS_inotify_init1 => {
+                self.perform()
+            }
+            SYS_readlink => self.handle(Self::sys_readlink),
+            SYS_readlinkat => self.handle(Self::sys_readlinkat),
 
             SYS_flock => self.retry_without_waiting(1, LOCK_NB, EAGAIN),
             SYS_msgsnd => self.retry_without_waiting(3, IPC_NOWAIT, EAGAIN),
@@ -173,8 +186,8 @@ impl Kernel {
             SYS_fsync | SYS_fdatasync | SYS_syncfs => self.sync_descriptor(a),
             SYS_sync => self.sync_host(),
 
-            SYS_mmap => self.map(b, c, d, e),
-            SYS_msync => self.sync_map(a, b, c),
+            SYS_mmap => self.handle(Self::sys_mmap),
+            SYS_msync => self.handle(Self::sys_msync),
 
             SYS_stat | SYS_lstat | SYS_fstat => self.status(b),
             SYS_newfstatat => self.status(c),
@@ -211,22 +224,29 @@ impl Kernel {
 
             SYS_prctl if a as i32 == crate::guest::OPTION => self.serve_guest(b, [c, d, e]),
 
-            SYS_clone => self.check_clone(a),
-            SYS_unshare => self.change_namespaces(a),
-            SYS_setns => self.change_namespaces(b),
-            SYS_exit | SYS_exit_group => self.exit(a as i32),
-            SYS_wait4 | SYS_waitid => self.await_child(),
-            SYS_prctl => self.control_process(a as i32, b),
+            SYS_clone => self.handle(Self::sys_clone),
+            SYS_unshare => self.handle(Self::sys_unshare),
+            SYS_setns => self.handle(Self::sys_setns),
+            SYS_exit => self.handle(Self::sys_exit),
+            SYS_exit_group => self.handle(Self::sys_exit_group),
+            SYS_wait4 => self.handle(Self::sys_wait4),
+            SYS_waitid => self.handle(Self::sys_waitid),
+            SYS_prctl => self.handle(Self::sys_prctl),
+            SYS_ptrace => self.handle(Self::sys_ptrace),
+            SYS_getrlimit => self.handle(Self::sys_getrlimit),
+            SYS_setrlimit => self.handle(Self::sys_setrlimit),
+            SYS_prlimit64 => self.handle(Self::sys_prlimit64),
 
-            SYS_getrandom => self.fill_randomly(&Buffers::single(Pointer::new(a), b as usize)),
-            SYS_sched_getaffinity
-            | SYS_getcpu
-            | SYS_sysinfo
-            | SYS_getrusage
-            | SYS_times
-            | SYS_adjtimex
-            | SYS_clock_adjtime
-            | SYS_mincore => self.describe_machine(self.time(Clock::Monotonic)),
+            SYS_getrandom => self.handle(Self::sys_getrandom),
+            SYS_uname => self.handle(Self::sys_uname),
+            SYS_sched_getaffinity => self.handle(Self::sys_sched_getaffinity),
+            SYS_getcpu => self.handle(Self::sys_getcpu),
+            SYS_sysinfo => self.handle(Self::sys_sysinfo),
+            SYS_getrusage => self.handle(Self::sys_getrusage),
+            SYS_times => self.handle(Self::sys_times),
+            SYS_adjtimex => self.handle(Self::sys_adjtimex),
+            SYS_clock_adjtime => self.handle(Self::sys_clock_adjtime),
+            SYS_mincore => self.handle(Self::sys_mincore),
 
             number => {
                 self.files.are_streams_touched = true;

@@ -81,22 +81,30 @@ impl Kernel {
     }
 
     pub(super) fn remove(&mut self, place: Place) -> Reply {
-        self.look_up(place, AT_SYMLINK_NOFOLLOW)?;
+        let removed = self.look_up(place, AT_SYMLINK_NOFOLLOW)?.inode;
         let (device, name) = self.split(place)?;
         if self.appended.has_suffix(&name.1) {
             return Ok(0);
         }
-        self.change(device, Change::Remove(name), &mut |kernel, _| kernel.perform())
+        self.change(device, Change::Remove(name), &mut |kernel, _| kernel.perform_removal(Some(removed)))
     }
 
     pub(super) fn rename(&mut self, from: Place, to: Place, flags: u64) -> Reply {
         // Linux does nothing if both names are those of one file.
         let moved = self.look_up(from, AT_SYMLINK_NOFOLLOW)?.inode;
-        if self.look_up(to, AT_SYMLINK_NOFOLLOW).is_ok_and(|replaced| replaced.inode == moved) {
+        let replaced = self.look_up(to, AT_SYMLINK_NOFOLLOW).ok().map(|found| found.inode);
+        if replaced == Some(moved) {
             return self.pass();
         }
         let ((_, from), (device, to)) = (self.split(from)?, self.split(to)?);
         let change = Change::Rename { from, to, is_exchange: has(flags, RENAME_EXCHANGE as i32) };
-        self.change(device, change, &mut |kernel, _| kernel.perform())
+        self.change(device, change, &mut |kernel, _| kernel.perform_removal(replaced))
+    }
+
+    /// Makes a call that may take the last name of a file.
+    fn perform_removal(&mut self, file: Option<Inode>) -> Reply {
+        self.perform()?;
+        file.into_iter().for_each(|file| self.forget_if_deleted(file));
+        Ok(0)
     }
 }

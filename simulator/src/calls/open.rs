@@ -39,8 +39,8 @@ impl Kernel {
             let number = self.open_watched(place, flags, mode)?;
             return self.add_opening(number as u64, flags).map(|()| number);
         }
-        if flags & (O_ACCMODE | O_DIRECTORY | O_PATH) == O_RDONLY
-            && let Some(text) = self.made_up_file(place.0, path)?
+        if flags & (O_ACCMODE | O_PATH) == O_RDONLY
+            && let Some(text) = self.made_up_file(place.0.into(), path, flags & O_DIRECTORY != 0)?
         {
             fs::write(MADE_UP, text)?;
             let reply = self.execute(SYS_open, &[self.lend_path(MADE_UP.as_bytes())?, flags as u64]);

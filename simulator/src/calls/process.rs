@@ -1,26 +1,42 @@
 //! The calls that start, change, end and await processes.
 
-use super::{error, has};
-use crate::kernel::{Kernel, Reply, Restart, Stop};
-use nix::libc::*;
+use super::{argument::registers, error};
+use crate::{
+    kernel::{Descriptor, Kernel, Reply, Restart, Stop},
+    linux::{Plain, Pointer, Tid, field, vdso::SCRATCH},
+};
+use nix::{libc::*, sched::CloneFlags};
 
 /// The simulator knows each thread by one ID, and each process has one table of descriptors.
 const OWN_NUMBERS: Stop = Stop::Unsupported("with a namespace of processes or of time");
 const OWN_DESCRIPTORS: Stop = Stop::Unsupported("for descriptors that are not those of one whole process");
+const SIGNAL_MAX: u64 = 64;
 
 impl Kernel {
-    pub(super) fn check_clone(&self, flags: u64) -> Reply {
-        match flags {
-            _ if has(flags, CLONE_NEWPID | CLONE_NEWNET | CLONE_UNTRACED) => Err(Stop::Unsupported("for a container")),
-            _ if has(flags, CLONE_THREAD) != has(flags, CLONE_FILES) => Err(OWN_DESCRIPTORS),
-            _ => Err(Stop::Pass),
+    pub(super) fn sys_clone(&mut self, flags: CloneFlags) -> Reply {
+        if flags.intersects(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET) {
+            return Err(Stop::Unsupported("for a container"));
         }
+        let is_thread = flags.contains(CloneFlags::CLONE_THREAD);
+        if is_thread != flags.contains(CloneFlags::CLONE_FILES) && !self.starts_inspector() {
+            return Err(OWN_DESCRIPTORS);
+        }
+        if flags.contains(CloneFlags::CLONE_UNTRACED) {
+            // No thread may run outside of its turn.
+            let tracee = &self.thread().tracee;
+            tracee.store(user_regs_struct { rdi: tracee.registers.rdi & !(CLONE_UNTRACED as u64), ..tracee.registers });
+        }
+        Err(Stop::Pass)
     }
 
-    pub(super) fn change_namespaces(&mut self, flags: u64) -> Reply {
-        if has(flags, CLONE_NEWPID | CLONE_NEWTIME) {
+    pub(super) fn sys_setns(&mut self, _: Descriptor, flags: CloneFlags) -> Reply {
+        self.sys_unshare(flags)
+    }
+
+    pub(super) fn sys_unshare(&mut self, flags: CloneFlags) -> Reply {
+        if flags.bits() & (CLONE_NEWPID | CLONE_NEWTIME) != 0 {
             return Err(OWN_NUMBERS);
-        } else if has(flags, CLONE_FILES) && self.process().threads.len() > 1 {
+        } else if flags.contains(CloneFlags::CLONE_FILES) && self.process().threads.len() > 1 {
             return Err(OWN_DESCRIPTORS);
         }
         self.perform()?;
@@ -28,51 +44,81 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn exit(&mut self, code: i32) -> Reply {
-        let (pid, is_last) =
-            (self.thread().pid, self.call.number == SYS_exit_group || self.process().threads.len() == 1);
-        // The real kernel would report the end of the first thread only after that of all others.
-        if !is_last && self.current == pid {
-            return Err(Stop::Park);
-        }
+    pub(super) fn sys_exit_group(&mut self, code: i32) -> Reply {
+        let pid = self.thread().pid;
         self.thread().tracee.resume(0);
-        if is_last {
-            self.reap(pid, code & 0xff);
-        } else {
-            self.thread().tracee.wait();
-            self.remove_thread(self.current);
-            self.wake(pid);
-        }
+        self.reap(pid, code & 0xff);
         Err(Stop::Gone)
     }
 
-    /// The end of a child wakes all threads of its parent.
-    pub(super) fn await_child(&mut self) -> Reply {
-        let (mut arguments, is_wait4) = (self.call.arguments, self.call.number == SYS_wait4);
-        let position = if is_wait4 { 2 } else { 3 };
-        let (options, usage) = (arguments[position], std::mem::take(&mut arguments[position + 1]));
-        arguments[position] |= WNOHANG as u64;
-        if !is_wait4 && arguments[2] == 0 {
-            arguments[2] = crate::linux::vdso::SCRATCH;
+    pub(super) fn sys_exit(&mut self, code: i32) -> Reply {
+        let pid = self.thread().pid;
+        if self.process().threads.len() == 1 {
+            return self.sys_exit_group(code);
         }
-        // Most calls ask for a child that lives, which needs no help of the real kernel.
-        let creator = self.processes.get(&(arguments[0] as i32)).and_then(|child| self.threads.get(&child.creator?));
-        let is_alive = is_wait4 && creator.map(|creator| creator.pid) == Some(self.thread().pid);
-        let result = if is_alive { 0 } else { self.execute(self.call.number, &arguments)? };
-        // waitid(2) returns the child in `si_pid`.
-        if result != 0 || !is_wait4 && self.memory.int(arguments[2] + 16)? != 0 {
-            self.memory.put_words(usage, &[0; 18])?;
-        } else if !has(options, WNOHANG) {
-            self.wait(Restart::IfAsked)?;
+        // The real kernel would report the end of the first thread only after that of all others.
+        if self.current == pid {
+            return Err(Stop::Park);
         }
-        Ok(result)
+        self.thread().tracee.resume(0);
+        self.thread().tracee.wait();
+        self.remove_thread(self.current);
+        self.wake(pid);
+        Err(Stop::Gone)
     }
 
-    pub(super) fn control_process(&mut self, option: i32, value: u64) -> Reply {
+    pub(super) fn sys_wait4(
+        &mut self,
+        pid: Tid,
+        status: Option<Pointer<i32>>,
+        options: i32,
+        usage: Option<Pointer<rusage>>,
+    ) -> Reply {
+        if self.take_stop_of_inspected(pid) {
+            self.memory.write_optional(status, &W_STOPCODE(SIGSTOP))?;
+            return Ok(pid.into());
+        }
+        // Most calls ask for a child that lives, which needs no help of the real kernel.
+        let creator = self.processes.get(&pid).and_then(|child| self.threads.get(&child.creator?));
+        let is_alive = creator.map(|creator| creator.pid) == Some(self.thread().pid);
+        let child = if is_alive { 0 } else { self.execute(SYS_wait4, registers![pid, status, options | WNOHANG])? };
+        self.end_wait(child != 0, options, usage)?;
+        Ok(child)
+    }
+
+    pub(super) fn sys_waitid(
+        &mut self,
+        kind: idtype_t,
+        id: id_t,
+        info: Option<Pointer<siginfo_t>>,
+        options: i32,
+        usage: Option<Pointer<rusage>>,
+    ) -> Reply {
+        let info = info.unwrap_or(Pointer::new(SCRATCH));
+        self.execute(SYS_waitid, registers![kind, id, info, options | WNOHANG])?;
+        let has_child = self.memory.read(field!(info, siginfo_t.si_signo))? == SIGCHLD;
+        self.end_wait(has_child, options, usage)?;
+        Ok(0)
+    }
+
+    /// Waits if no child has news. The end of a child wakes all threads of its parent.
+    fn end_wait(&mut self, has_child: bool, options: i32, usage: Option<Pointer<rusage>>) -> Reply<()> {
+        if has_child {
+            self.memory.write_optional(usage, &rusage::zeroed())?;
+        } else if options & WNOHANG == 0 {
+            self.wait(Restart::IfAsked)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn sys_prctl(&mut self, option: i32, value: u64) -> Reply {
         match option {
             // The real kernel would kill a process outside of its turn.
-            PR_SET_PDEATHSIG if value <= 64 => self.process().death_signal = value as i32,
-            PR_GET_PDEATHSIG => { self.memory }.put_int(value, self.process().death_signal)?,
+            PR_SET_PDEATHSIG if value <= SIGNAL_MAX => self.process().death_signal = value as i32,
+            PR_GET_PDEATHSIG => {
+                let signal = self.process().death_signal;
+                self.memory.write(Pointer::new(value), &signal)?;
+            }
             // This is the answer of a kernel without seccomp.
             PR_SET_SECCOMP | PR_GET_SECCOMP => return error(EINVAL),
             PR_SET_TSC => return Err(Stop::Unsupported("with PR_SET_TSC")),

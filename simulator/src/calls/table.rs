@@ -22,24 +22,25 @@ const UNSEEN: Calls = calls!(
 
 /// The same holds for these, but a thread may call them in a loop, or they may make a stream ready.
 const PASSED: Calls = calls!(
-    SYS_access SYS_faccessat SYS_faccessat2 SYS_readlink SYS_readlinkat SYS_getdents SYS_getcwd SYS_chdir SYS_fchdir
+    SYS_access SYS_faccessat SYS_faccessat2 SYS_getdents SYS_getcwd SYS_chdir SYS_fchdir
     SYS_chmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr
     SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr
-    SYS_readahead SYS_sync_file_range SYS_mount SYS_umount2 SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create
-    SYS_inotify_init SYS_inotify_init1 SYS_inotify_add_watch SYS_inotify_rm_watch SYS_shmget SYS_shmat SYS_shmdt
-    SYS_shmctl SYS_semget SYS_semctl SYS_msgget SYS_msgctl SYS_fork SYS_vfork SYS_execve SYS_execveat SYS_uname
+    SYS_readahead SYS_sync_file_range SYS_mount SYS_umount2
+    SYS_inotify_add_watch SYS_inotify_rm_watch SYS_shmget SYS_shmat SYS_shmdt
+    SYS_shmctl SYS_semget SYS_semctl SYS_msgget SYS_msgctl SYS_fork SYS_vfork SYS_execve SYS_execveat
     SYS_sethostname SYS_setdomainname SYS_getppid SYS_getpgrp SYS_setpgid SYS_getsid SYS_setsid SYS_setuid SYS_setgid
     SYS_setreuid SYS_setregid SYS_setresuid SYS_setresgid SYS_getresuid SYS_getresgid SYS_setfsuid SYS_setfsgid
-    SYS_getgroups SYS_setgroups SYS_capget SYS_capset SYS_getrlimit SYS_setrlimit SYS_prlimit64 SYS_rt_sigpending
+    SYS_getgroups SYS_setgroups SYS_capget SYS_capset SYS_rt_sigpending
     SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
-    SYS_sched_rr_get_interval SYS_ioprio_get SYS_mlock SYS_mlock2 SYS_munlock SYS_mlockall SYS_munlockall
+    SYS_sched_rr_get_interval SYS_ioprio_get
     SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality
     SYS_pkey_alloc SYS_pkey_free SYS_pkey_mprotect
 );
 
-/// These only advise the real scheduler, and succeed without an effect.
+/// These only advise the real kernel on scheduling and paging, and succeed without an effect.
 const IGNORED: Calls = calls!(
     SYS_sched_setaffinity SYS_sched_setparam SYS_sched_setscheduler SYS_sched_setattr SYS_setpriority SYS_ioprio_set
+    SYS_mlock SYS_mlock2 SYS_munlock SYS_mlockall SYS_munlockall
 );
 
 /// An ordinary user may not make these.
@@ -75,6 +76,8 @@ const OTHERS: Calls = calls!(
     SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
     SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
     SYS_preadv2 SYS_pwritev2 SYS_fchmod SYS_getdents64
+    SYS_readlink SYS_readlinkat SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create SYS_inotify_init SYS_inotify_init1
+    SYS_uname SYS_getrlimit SYS_setrlimit SYS_prlimit64
 
     SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib SYS_io_setup

@@ -4,7 +4,7 @@ use super::{argument::flags, error, has, time::Unit};
 use crate::{
     kernel::{Descriptor, FileId, Kernel, Kind, Progress, Reply, Restart, Stop},
     linux::{Buffer, Buffers, Pointer, ResultBuffer, descriptor},
-    net::SocketId,
+    net::{Family, SocketId},
 };
 use nix::{errno::Errno, libc::*};
 use std::io::{Read, Write};
@@ -185,7 +185,8 @@ impl Kernel {
         if transfer.has(MSG_OOB | MSG_ERRQUEUE) {
             return error(if transfer.has(MSG_OOB) { EINVAL } else { EAGAIN });
         }
-        let (room, is_v6) = (transfer.buffers.length(), self.network().socket(socket).is_v6);
+        let room = transfer.buffers.length();
+        let family = self.network().socket(socket).family;
         let (bytes, peer) = self.network().receive(socket, room, transfer.has(MSG_PEEK))?;
         let count = room.min(bytes.len());
         // A stream discards its bytes with this flag, and a datagram tells its whole length.
@@ -193,7 +194,7 @@ impl Kernel {
             self.memory.scatter(&transfer.buffers, &bytes[..count])?;
         }
         if let Some(source) = transfer.source {
-            self.put_address([source.start.address(), source.length.address()], peer, is_v6)?;
+            self.write_peer(source, peer, family)?;
         }
         self.memory.write_optional(transfer.result_flags, &if count < bytes.len() { MSG_TRUNC } else { 0 })?;
         Ok(if transfer.has(MSG_TRUNC) { bytes.len() } else { count } as i64)
@@ -261,9 +262,13 @@ impl Kernel {
             return error(EOPNOTSUPP);
         }
         let socket = self.network().socket(id);
-        let (count, is_v6) = (socket.room(transfer.buffers.length())?, socket.is_v6);
+        let count = socket.room(transfer.buffers.length())?;
+        let family = socket.family;
+        if let Family::Netlink(netlink) = family {
+            return self.send_netlink(id, netlink, &self.outgoing(transfer, count)?);
+        }
         let peer = match transfer.destination {
-            Some(to) if !socket.is_stream() => self.address([to.start.address(), to.length as u64], is_v6)?,
+            Some(to) if !socket.is_stream() => self.read_address(to, family)?,
             _ => None,
         };
         let bytes = self.outgoing(transfer, count)?;

@@ -74,7 +74,7 @@ impl Inodes {
         self.attributes.retain(|inode, _| inode.0 != device);
     }
 
-    fn number(&mut self, inode: Inode) -> i64 {
+    pub fn number(&mut self, inode: Inode) -> i64 {
         *self.numbers.entry(inode).or_insert_with(|| {
             self.numbered += 1;
             self.numbered

@@ -1,4 +1,4 @@
-//! The machine that programs see: the same process IDs and limits in each run, empty temporary folders, and no real network.
+//! The machine that programs see: the same process IDs in each run, empty temporary folders, and no real network.
 
 use crate::{
     FILE_BYTES_MAX, PRIVATE_FOLDERS, Simulation,
@@ -33,14 +33,6 @@ use std::{
 pub const PROCESSORS: u64 = 2;
 /// The file with the memory that all processes share with the simulator. The path has less than 16 bytes.
 pub const SHARED_MEMORY: &str = "/sys/.clock";
-/// The limits of each process, unless the real ones are lower.
-const OPEN_FILES: u64 = 16384;
-const LIMITS: [(Resource, u64); 4] = [
-    (Resource::RLIMIT_STACK, 8 << 20),
-    (Resource::RLIMIT_CORE, 0),
-    (Resource::RLIMIT_SIGPENDING, 16384),
-    (Resource::RLIMIT_MEMLOCK, 8 << 20),
-];
 
 /// Returns in the first process of new namespaces, with the claim to the processor on which it stays.
 pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>> {
@@ -51,24 +43,11 @@ pub(super) fn enter(simulation: &Simulation) -> io::Result<Option<UnixDatagram>>
     process::set_host_name("localhost")?;
     descriptor::start_loopback()?;
     umask(Mode::from_bits_truncate(0o022));
-    for (resource, wanted) in LIMITS {
-        let hard = getrlimit(resource)?.1;
-        setrlimit(
-            resource,
-            wanted.min(hard),
-            if resource == Resource::RLIMIT_STACK { hard } else { wanted.min(hard) },
-        )?;
-    }
     // The simulator has a duplicate of the files of all processes, so it needs more than one of them.
     let most = getrlimit(Resource::RLIMIT_NOFILE)?.1;
     setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
     mount_folders(simulation)?;
     Ok(claim)
-}
-
-/// Returns how many files each program may have open.
-pub(super) fn open_files() -> io::Result<u64> {
-    Ok(getrlimit(Resource::RLIMIT_NOFILE)?.1.min(OPEN_FILES))
 }
 
 /// Binds this process and its children to one processor, because a call is then much faster. Simulations that run at the
@@ -107,9 +86,6 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
             Err(Errno::ENOENT) => {}
             mounted => mounted?,
         }
-    }
-    for name in ["online", "possible", "present"] {
-        create(&Path::new("/sys/devices/system/cpu").join(name), format!("0-{}\n", PROCESSORS - 1).as_bytes())?;
     }
     // A node that root has started may become another user.
     create(Path::new(SHARED_MEMORY), &[])?;

@@ -5,19 +5,21 @@ mod cue;
 mod file;
 mod hold;
 mod inode;
+mod inspector;
 mod instruction;
 pub mod machine;
 mod process;
 pub mod processor;
 mod schedule;
 mod spin;
+pub mod sysfs;
 mod thread;
 mod turn;
 
 pub use call::{Call, Progress, Question};
 pub use file::{Descriptor, FileId, Kind};
 pub use inode::Inode;
-pub use process::real_status;
+pub use process::{Missed, real_status};
 pub use schedule::{Alarm, AlarmKey};
 pub use thread::{Reply, Restart, Stop};
 
@@ -95,6 +97,7 @@ pub struct Host {
 pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
+    sysfs::create()?;
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
     let mut kernel = Kernel {
         now: START_NS,
@@ -154,7 +157,8 @@ impl Kernel {
         command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
-        let tracee = linux::process::start(&mut command, &calls::unseen(), machine::open_files()?)?;
+        let tracee = linux::process::start(&mut command, &calls::unseen())?;
+        calls::Limits::default().enforce_all(tracee.tid)?;
         loop {
             match tracee.wait() {
                 Event::Executed => break,

@@ -1,8 +1,9 @@
 //! The beginning and the end of processes and threads.
 
-use super::{FileId, Host, Kernel, machine::SHARED_MEMORY, turn::CALL_TIME};
+use super::{FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, turn::CALL_TIME};
 use crate::{
     End,
+    calls::Limits,
     clock::NEVER,
     linux::{self, Event, Memory, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
     net::HostId,
@@ -33,8 +34,17 @@ pub struct Process {
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
-    /// The last file or call of the machine that it has missed, and its CPU time and the time of the simulation by then.
-    pub missed: Option<(String, i64, i64)>,
+    pub missed: Option<Missed>,
+    pub limits: Limits,
+    pub(super) inspection: Option<Inspection>,
+}
+
+/// The last file or call of the machine that a process has missed.
+pub struct Missed {
+    pub name: String,
+    /// The CPU time of the process, and the true time by then.
+    pub used: i64,
+    pub time: i64,
 }
 
 /// Returns the fields of `/proc/TID/stat`, with their numbers in proc(5) as indices.
@@ -68,26 +78,35 @@ impl Kernel {
     }
 
     pub(super) fn add_process(&mut self, pid: Tid, creator: Option<Tid>) -> io::Result<()> {
-        let descriptors = creator.map(|_| self.process().descriptors.clone()).unwrap_or_default();
-        descriptors.values().for_each(|file| self.retain(*file));
-        let (handle, (threads, is_paused, next, death_signal, used)) =
-            (descriptor::of_process(pid)?, Default::default());
-        self.keep_spare_descriptors(&handle);
-        let mut lineage = creator.map(|_| self.process().lineage.clone()).unwrap_or_default();
-        lineage.push(pid);
-        let process = Process {
-            handle,
-            threads,
-            descriptors,
-            is_paused,
-            next,
+        let mut process = Process {
+            handle: descriptor::of_process(pid)?,
+            threads: Vec::new(),
+            descriptors: BTreeMap::new(),
+            is_paused: false,
+            next: None,
             creator,
-            death_signal,
-            lineage,
+            death_signal: 0,
+            lineage: Vec::new(),
             started: self.now,
-            used,
+            used: 0,
             missed: None,
+            limits: Limits::default(),
+            inspection: None,
         };
+        self.keep_spare_descriptors(&process.handle);
+        if creator.is_some() {
+            process.lineage.clone_from(&self.process().lineage);
+            process.limits = self.process().limits;
+            // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
+            if self.starts_inspector() {
+                process.inspection = Some(Inspection::of(self.thread().pid));
+            } else {
+                process.descriptors.clone_from(&self.process().descriptors);
+            }
+        }
+        process.lineage.push(pid);
+        process.descriptors.values().for_each(|file| self.retain(*file));
+        assert!(!self.processes.contains_key(&pid), "the real kernel has given a second process the ID {pid}");
         self.processes.insert(pid, process);
         Ok(())
     }
@@ -99,7 +118,8 @@ impl Kernel {
         let child = Tracee::new(parent.tracee.child());
         child.wait();
         parent.borrower = is_vfork.then_some(child.tid);
-        let (pid, host) = (if is_thread { parent.pid } else { child.tid }, parent.host);
+        let pid = if is_thread { parent.pid } else { child.tid };
+        let host = parent.host;
         if !is_thread && let Err(error) = self.add_process(pid, Some(self.current)) {
             self.fail(format!("the simulator cannot follow a new process: {error}"));
         }
@@ -109,7 +129,8 @@ impl Kernel {
 
     /// Prepares a process that has just loaded a program.
     pub(super) fn begin_program(&mut self) {
-        let (pid, old) = (self.thread().pid, self.current);
+        let pid = self.thread().pid;
+        let old = self.current;
         for other in self.process().threads.clone().into_iter().filter(|other| *other != old) {
             self.remove_thread(other);
         }
@@ -118,7 +139,8 @@ impl Kernel {
             thread.tracee.tid = pid;
             self.threads.insert(pid, thread);
         }
-        (self.current, self.memory) = (pid, Memory(pid));
+        self.current = pid;
+        self.memory = Memory(pid);
         self.process().threads = vec![pid];
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
@@ -158,10 +180,7 @@ impl Kernel {
     fn leave_program(&mut self, pid: Tid, has_ended: bool) {
         self.timers.remove_of(pid, has_ended);
         self.files.are_streams_touched = true;
-        let creator = self.processes[&pid].creator.unwrap_or_default();
-        if self.threads.get_mut(&creator).is_some_and(|thread| thread.borrower.take_if(|it| *it == pid).is_some()) {
-            self.wake(creator);
-        }
+        self.lenders_of(pid).into_iter().for_each(|tid| self.give_back(tid, pid));
     }
 
     /// Forgets a thread that the real kernel has ended.
@@ -205,9 +224,8 @@ impl Kernel {
         self.leave_program(pid, true);
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code) && process.lineage.len() == 2;
-        let is_recent =
-            |(_, used, time): &(String, i64, i64)| process.used - used < LAST_STEPS && self.now - time < LAST_WAIT;
-        if let Some((name, ..)) = process.missed.filter(|missed| has_failed && is_recent(missed)) {
+        let is_recent = |missed: &Missed| process.used - missed.used < LAST_STEPS && self.now - missed.time < LAST_WAIT;
+        if let Some(Missed { name, .. }) = process.missed.filter(|missed| has_failed && is_recent(missed)) {
             self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
             self.recorder.so_far.failed_after.insert(pid as u32, name);
         }

@@ -32,7 +32,7 @@ const LAST_OF_NAME: u32 = 0x8000_0004;
 const SECOND_CACHE: u32 = 0x8000_0006;
 const ADDRESS_BITS: u32 = 0x8000_0008;
 
-const LINE_BYTES: u32 = 64;
+pub const LINE_BYTES: u32 = 64;
 const CORES: u32 = PROCESSORS as u32;
 
 /// The features in one register of one leaf: the bit of each, and its name in `/proc/cpuinfo`.
@@ -57,16 +57,16 @@ const FEATURES: [Features; 5] = [
     Features { leaf: MORE_FEATURES, register: EBX, bits: &[(3, "bmi1"), (5, "avx2"), (8, "bmi2")] },
 ];
 
-struct Cache {
+pub struct Cache {
     /// 1 for data, 2 for instructions, and 3 for both.
-    kind: u32,
-    level: u32,
-    bytes: u32,
-    ways: u32,
-    sharing_cores: u32,
+    pub kind: u32,
+    pub level: u32,
+    pub bytes: u32,
+    pub ways: u32,
+    pub sharing_cores: u32,
 }
 
-const CACHE_LEVELS: [Cache; 4] = [
+pub const CACHE_LEVELS: [Cache; 4] = [
     Cache { kind: 1, level: 1, bytes: 32 << 10, ways: 8, sharing_cores: 1 },
     Cache { kind: 2, level: 1, bytes: 32 << 10, ways: 8, sharing_cores: 1 },
     Cache { kind: 3, level: 2, bytes: 256 << 10, ways: 8, sharing_cores: 1 },

@@ -28,7 +28,7 @@ pub struct Thread {
     pub call: Option<Call>,
     pub(super) is_parked: bool,
     pub(super) alarm: Option<AlarmKey>,
-    /// The child that uses this thread's memory after vfork.
+    /// The child that uses this thread's memory, after vfork or as an inspector. The thread gets no turn meanwhile.
     pub(super) borrower: Option<Tid>,
     /// Whether a signal may be pending.
     pub is_signalled: bool,
@@ -133,7 +133,7 @@ impl Kernel {
                 Err(Stop::Gone)
             }
             Some(code @ -516..=-512) => Err(Stop::Signal(-code)),
-            Some(error @ -4095..0) => Err(Stop::Error(Errno::from_raw(-error as i32))),
+            Some(error @ -4095..0) => Err(self.real_error(Errno::from_raw(-error as i32))),
             Some(result) => Ok(result),
         }
     }

@@ -3,6 +3,7 @@
 #![allow(unsafe_code)]
 
 pub mod descriptor;
+pub mod limit;
 mod memory;
 mod plain;
 mod pointer;

@@ -1,5 +1,6 @@
 //! The types that can be copied from and to the memory of another process.
 
+use linux_raw_sys::netlink;
 use nix::libc::*;
 use std::{mem, ptr, slice};
 
@@ -83,9 +84,19 @@ layouts!(Plain:
 // Sockets.
 layouts!(Unpadded:
     cmsghdr = 16,
+    ip_mreq = 8,
     linger = 8,
+    sockaddr = 16,
     sockaddr_in = 16,
     sockaddr_in6 = 28,
+    netlink::ifaddrmsg = 8,
+    netlink::ifinfomsg = 16,
+    netlink::nlmsgerr = 20,
+    netlink::nlmsghdr = 16,
+    netlink::rtattr = 4,
+    netlink::rtmsg = 12,
+    netlink::rtnl_link_stats = 96,
+    netlink::sockaddr_nl = 12,
 );
 layouts!(Plain:
     ifreq = 40,
@@ -98,6 +109,7 @@ layouts!(Unpadded:
     rlimit = 16,
     rusage = 144,
     tms = 32,
+    user_regs_struct = 216,
 );
 layouts!(Plain:
     siginfo_t = 128,

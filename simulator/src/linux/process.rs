@@ -132,8 +132,8 @@ fn filter(unseen: &[Unseen]) -> Vec<sock_filter> {
 }
 
 /// Starts a traced program with the same addresses and signal actions in each run. A filter stops all of its calls but
-/// these. It may have so many open files. This process must have a single thread.
-pub fn start(command: &mut Command, unseen: &[Unseen], open_files: u64) -> io::Result<Tracee> {
+/// these. This process must have a single thread.
+pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
     let (mut steps, (mut is_traced, tracing)) = (filter(unseen), io::pipe()?);
     // SAFETY: with a single thread, no other one can hold a lock. The kernel only reads the structures that it gets.
     unsafe {
@@ -149,7 +149,6 @@ pub fn start(command: &mut Command, unseen: &[Unseen], open_files: u64) -> io::R
         let program = sock_fprog { len: steps.len() as u16, filter: steps.as_mut_ptr() };
         let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
-            && setrlimit(RLIMIT_NOFILE, &rlimit { rlim_cur: open_files, rlim_max: open_files }) == 0
             && personality(ADDR_NO_RANDOMIZE as u64) >= 0
             && prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0
             && syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program) == 0;

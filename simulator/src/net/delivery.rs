@@ -1,7 +1,7 @@
 //! The way of a packet from one socket to another.
 
 use super::{
-    Event, HostId, Network, SocketId,
+    DATAGRAM_BUFFER_BYTES, DEVICE, Event, HostId, LOOPBACK, Network, SocketId,
     packet::{ACK, Header, Packet, RST, SYN},
     socket::{Socket, State},
     tcp::{Connection, Phase},
@@ -16,8 +16,7 @@ use std::{mem, net::SocketAddr, ops::Range};
 
 /// The time of a packet between two hosts, as in one data centre.
 const LATENCY: Range<i64> = 30 * MICROSECOND..300 * MICROSECOND;
-/// Linux's `rmem_default`, and the least part of it that a datagram takes besides its data.
-const RECEIVE_BYTES: usize = 212_992;
+/// The least part of a buffer that a datagram takes besides its data.
 const DATAGRAM_OVERHEAD: usize = 576;
 /// A device that has so many unread packets drops further ones.
 const UNREAD_MAX: usize = 4096;
@@ -45,7 +44,9 @@ impl Network {
         if let Some(waiting) = self.held.get_mut(&[packet.from, packet.to]) {
             return waiting.push((from, packet));
         }
-        let (host, ip) = (&mut self.hosts[from], packet.to.ip());
+        let host = &mut self.hosts[from];
+        let ip = packet.to.ip();
+        host.traffic_with(ip).sent.add(packet.length());
         if host.owns(ip) {
             return self.schedule(self.now, Event::Arrival(from, packet));
         }
@@ -77,8 +78,10 @@ impl Network {
     }
 
     pub(super) fn arrive(&mut self, host: HostId, packet: Packet) {
+        self.hosts[host].traffic_with(packet.from.ip()).received.add(packet.length());
         let Some(header) = packet.header else { return self.deliver_datagram(host, &packet) };
-        let (Packet { from, to, data, .. }, now) = (packet, self.now);
+        let Packet { from, to, data, .. } = packet;
+        let now = self.now;
         if let Some(&id) = self.hosts[host].connections.get(&[to, from]) {
             self.drive(id, |connection| connection.receive(header, data, now));
             return;
@@ -87,7 +90,8 @@ impl Network {
         if header.flags == SYN && !listeners.is_empty() {
             self.admit(listeners[usize::from(from.port()) % listeners.len()], [to, from], header);
         } else if !header.has(RST) {
-            let (sequence, acknowledged) = (header.acknowledged, header.sequence.wrapping_add(1));
+            let sequence = header.acknowledged;
+            let acknowledged = header.sequence.wrapping_add(1);
             let header = Some(Header { flags: RST | ACK, sequence, acknowledged, window: 0 });
             self.transmit(host, Packet { from: to, to: from, header, data: Vec::new() });
         }
@@ -95,19 +99,26 @@ impl Network {
 
     fn receivers(&self, host: HostId, to: SocketAddr, is_fit: &dyn Fn(&Socket) -> bool) -> Vec<SocketId> {
         let bound = self.hosts[host].ports.get(&to.port()).into_iter().flatten().copied();
-        bound.filter(|id| self.sockets[id].covers(to.ip()) && is_fit(&self.sockets[id])).collect()
+        let interface = if to.ip().is_loopback() { LOOPBACK } else { DEVICE };
+        let is_reached =
+            |socket: &Socket| socket.covers(to.ip()) && socket.options.interface.is_none_or(|only| only == interface);
+        bound.filter(|id| is_reached(&self.sockets[id]) && is_fit(&self.sockets[id])).collect()
     }
 
     /// Answers a SYN, unless the listener's queue is full.
     fn admit(&mut self, listener: SocketId, ends @ [local, peer]: [SocketAddr; 2], syn: Header) {
-        let Socket { host, is_v6, ref options, ref state, .. } = self.sockets[&listener];
+        let Socket { host, family, ref options, ref state, .. } = self.sockets[&listener];
         if matches!(state, State::Listening { backlog, queue } if queue.len() > *backlog) {
             return;
         }
-        let (options, connection) = (options.clone(), Connection::open(self.rng.random(), Some(syn), self.now));
-        let id = self.open(host, true, is_v6);
+        let options = options.clone();
+        let connection = Connection::open(self.rng.random(), Some(syn), self.now);
+        let id = self.open(host, true, family);
         let socket = self.socket(id);
-        (socket.local, socket.peer, socket.options, socket.listener) = (local, Some(peer), options, Some(listener));
+        socket.local = local;
+        socket.peer = Some(peer);
+        socket.options = options;
+        socket.listener = Some(listener);
         socket.state = State::Connected(Box::new(connection));
         self.hosts[host].connections.insert(ends, id);
         self.drive(id, |_| ());
@@ -131,7 +142,7 @@ impl Network {
         for id in receivers {
             if let Socket { state: State::Datagrams(queue), options, .. } = self.socket(id)
                 && queue.iter().map(|(_, data)| DATAGRAM_OVERHEAD + data.len()).sum::<usize>()
-                    < options.receive_bytes.unwrap_or(RECEIVE_BYTES)
+                    < options.receive_bytes.unwrap_or(DATAGRAM_BUFFER_BYTES)
             {
                 queue.push_back((from, data.clone()));
                 self.announce(id, POLLIN);
@@ -146,7 +157,8 @@ impl Network {
     pub(super) fn expire(&mut self, id: SocketId, time: i64) {
         if let Some(socket) = self.sockets.get_mut(&id).filter(|socket| socket.timer == time) {
             socket.timer = NEVER;
-            let (options, now) = (socket.options.clone(), self.now);
+            let options = socket.options.clone();
+            let now = self.now;
             self.drive(id, |connection| connection.expire(&options, now));
         }
     }
@@ -165,10 +177,12 @@ impl Network {
         let socket = self.socket(id);
         let news = socket.events() & !events | if socket.unread() > unread { POLLIN } else { 0 };
         let (State::Connected(connection), Some(to)) = (&mut socket.state, socket.peer) else { return };
-        let (output, due, phase) =
-            (mem::take(&mut connection.output), connection.due(&socket.options), connection.phase);
+        let output = mem::take(&mut connection.output);
+        let due = connection.due(&socket.options);
+        let phase = connection.phase;
         let listener = socket.listener.take_if(|_| phase == Phase::Open);
-        let (host, from, is_unowned) = (socket.host, socket.local, connection.is_orphan || socket.listener.is_some());
+        let is_unowned = connection.is_orphan || socket.listener.is_some();
+        let Socket { host, local: from, .. } = *socket;
         // A timer that comes too early does no harm, so most changes need no new one.
         if due < socket.timer {
             socket.timer = due;

@@ -4,11 +4,17 @@
 //! host directly or appears on the sender's device. IPv6 has only the address `::1`.
 
 mod delivery;
+mod interface;
+mod list;
+mod netlink;
 mod packet;
 mod socket;
 mod tcp;
 
-pub use socket::Options;
+pub use interface::{Address, DEVICE, Interface, LOOPBACK, Traffic};
+pub use list::Listed;
+pub use netlink::{Netlink, Refused};
+pub use socket::{BACKLOG_MAX, EPHEMERAL_PORTS, Family, KeepAlive, Options};
 
 use crate::clock::NEVER;
 use packet::Packet;
@@ -19,6 +25,13 @@ use std::{
     collections::{BTreeMap, VecDeque},
     net::{IpAddr, Ipv4Addr, SocketAddr},
 };
+
+/// The sizes of buffers that a socket reports by default, and the most that a program may ask for. Only the size of the
+/// buffer for received datagrams has an effect.
+pub const DATAGRAM_BUFFER_BYTES: usize = 212_992;
+pub const STREAM_RECEIVE_BYTES: usize = 131_072;
+pub const STREAM_SEND_BYTES: usize = 16_384;
+pub const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 pub type HostId = usize;
 pub type SocketId = u64;
@@ -48,6 +61,8 @@ pub struct Host {
     /// The hosts that this one reaches without its device.
     pub direct: BTreeMap<IpAddr, Way>,
     pub checksum_errors: u64,
+    loopback_traffic: Traffic,
+    device_traffic: Traffic,
     /// The sockets that are bound to each port.
     ports: BTreeMap<u16, Vec<SocketId>>,
     ports_drawn: u32,
@@ -106,8 +121,16 @@ impl Host {
 
 impl Network {
     pub fn new(rng: Xoshiro256PlusPlus) -> Network {
-        let (hosts, news, sockets, events, held) = Default::default();
-        Network { now: 0, hosts, news, sockets, events, serial: 0, rng, held }
+        Network {
+            now: 0,
+            hosts: Vec::new(),
+            news: Vec::new(),
+            sockets: FxHashMap::default(),
+            events: BTreeMap::new(),
+            serial: 0,
+            rng,
+            held: BTreeMap::new(),
+        }
     }
 
     pub fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {

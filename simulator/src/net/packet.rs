@@ -39,6 +39,11 @@ impl Header {
 }
 
 impl Packet {
+    /// Returns the length with the headers of IPv4 and of TCP or UDP.
+    pub fn length(&self) -> usize {
+        IP_BYTES + if self.header.is_some() { 20 } else { 8 } + self.data.len()
+    }
+
     pub fn encode(&self) -> Vec<u8> {
         let mut body = [self.from.port().to_be_bytes(), self.to.port().to_be_bytes()].concat();
         let (protocol, checksum_at) = match self.header {

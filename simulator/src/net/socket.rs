@@ -1,7 +1,7 @@
 //! The operations of a program on its sockets, with the errors of Linux. None of them waits.
 
 use super::{
-    Event, HostId, Network, SocketId,
+    Event, HostId, Interface, Netlink, Network, Refused, SocketId,
     packet::Packet,
     tcp::{Connection, Phase},
 };
@@ -18,14 +18,28 @@ use std::{
     ops::Range,
 };
 
-const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
+pub const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
 const DATAGRAM_BYTES_MAX: usize = 65507;
-const BACKLOG_MAX: usize = 4096;
+pub const BACKLOG_MAX: usize = 4096;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Family {
+    V4,
+    V6,
+    /// A socket for datagrams from the kernel. It has no IP address.
+    Netlink(Netlink),
+}
+
+impl Family {
+    pub fn unspecified(self) -> IpAddr {
+        if self == Family::V6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
+    }
+}
 
 pub struct Socket {
     /// The number under which [`Network::news`] reports the socket.
     pub owner: Option<u64>,
-    pub is_v6: bool,
+    pub family: Family,
     /// The port is 0 until the socket is bound. An address of IPv4 is never in its form for IPv6.
     pub local: SocketAddr,
     /// The local address without a connection.
@@ -52,13 +66,21 @@ pub struct Options {
     pub may_broadcast: bool,
     pub resets_on_close: bool,
     pub skips_own_host: bool,
-    /// The idle time and the interval in seconds, and the number of probes.
-    pub keep_alive: Option<[i64; 3]>,
+    pub keep_alive: Option<KeepAlive>,
     /// In ns.
     pub user_timeout: Option<i64>,
-    /// The size of the buffer for datagrams.
     pub receive_bytes: Option<usize>,
+    pub send_bytes: Option<usize>,
     pub groups: Vec<IpAddr>,
+    /// The only interface from which the socket takes datagrams and connections.
+    pub interface: Option<Interface>,
+}
+
+#[derive(Clone, Copy)]
+pub struct KeepAlive {
+    pub idle_seconds: i64,
+    pub interval_seconds: i64,
+    pub probes: i64,
 }
 
 pub(super) enum State {
@@ -138,26 +160,22 @@ impl Socket {
 }
 
 impl Network {
-    pub fn open(&mut self, host: HostId, is_stream: bool, is_v6: bool) -> SocketId {
-        let local: SocketAddr =
-            if is_v6 { (Ipv6Addr::UNSPECIFIED, 0).into() } else { (Ipv4Addr::UNSPECIFIED, 0).into() };
-        let state = if is_stream { State::Unconnected } else { State::Datagrams(VecDeque::new()) };
-        let (owner, peer, options, error, is_shut, listener) = Default::default();
-        self.serial += 1;
+    pub fn open(&mut self, host: HostId, is_stream: bool, family: Family) -> SocketId {
         let socket = Socket {
-            owner,
-            is_v6,
-            local,
-            bound: local.ip(),
-            options,
-            peer,
+            owner: None,
+            family,
+            local: SocketAddr::new(family.unspecified(), 0),
+            bound: family.unspecified(),
+            options: Options::default(),
+            peer: None,
             host,
-            state,
-            error,
-            is_shut,
-            listener,
+            state: if is_stream { State::Unconnected } else { State::Datagrams(VecDeque::new()) },
+            error: None,
+            is_shut: false,
+            listener: None,
             timer: NEVER,
         };
+        self.serial += 1;
         self.sockets.insert(self.serial, socket);
         self.serial
     }
@@ -168,8 +186,8 @@ impl Network {
     }
 
     pub fn bind(&mut self, id: SocketId, address: SocketAddr) -> Result<(), Errno> {
-        let (Socket { host, local: unbound, .. }, ip) = (&self.sockets[&id], address.ip());
-        let (host, unbound) = (*host, *unbound);
+        let Socket { host, local: unbound, .. } = self.sockets[&id];
+        let ip = address.ip();
         if !ip.is_unspecified() && !self.hosts[host].owns(ip) && !self.hosts[host].is_group(ip) {
             return Err(EADDRNOTAVAIL);
         } else if unbound.port() != 0 {
@@ -241,7 +259,8 @@ impl Network {
     /// Returns the addresses of a packet from this socket.
     fn route(&mut self, id: SocketId, mut to: SocketAddr) -> Result<[SocketAddr; 2], Errno> {
         let socket = &self.sockets[&id];
-        let (host, bound) = (&self.hosts[socket.host], Some(socket.local.ip()).filter(|ip| !ip.is_unspecified()));
+        let host = &self.hosts[socket.host];
+        let bound = Some(socket.local.ip()).filter(|ip| !ip.is_unspecified());
         if to.ip().is_unspecified() {
             to.set_ip(bound.unwrap_or(if to.is_ipv6() {
                 Ipv6Addr::LOCALHOST.into()
@@ -280,12 +299,14 @@ impl Network {
             }
             State::Unconnected | State::Datagrams(_) => {}
         }
-        let (ends @ [local, peer], host) = (self.route(id, to)?, self.socket(id).host);
+        let ends @ [local, peer] = self.route(id, to)?;
+        let host = self.socket(id).host;
         if self.socket(id).is_stream() && (local == peer || self.hosts[host].connections.contains_key(&ends)) {
             return Err(if local == peer { ECONNREFUSED } else { EADDRNOTAVAIL });
         }
         let socket = self.socket(id);
-        (socket.local, socket.peer) = (local, Some(peer));
+        socket.local = local;
+        socket.peer = Some(peer);
         if !socket.is_stream() {
             return Ok(());
         }
@@ -317,11 +338,22 @@ impl Network {
         }
         let to = to.or(self.socket(id).peer).ok_or(EDESTADDRREQ)?;
         let [from, to] = self.route(id, Some(to).filter(|to| to.port() != 0).ok_or(EINVAL)?)?;
-        let (packet, host) = (Packet { from, to, header: None, data }, self.socket(id).host);
+        let packet = Packet { from, to, header: None, data };
+        let host = self.socket(id).host;
         if self.hosts[host].is_broadcast(to.ip()) || to.ip().is_multicast() && !self.socket(id).options.skips_own_host {
             self.schedule(now, Event::Arrival(host, packet.clone()));
         }
         self.transmit(host, packet);
+        Ok(())
+    }
+
+    /// Gives a netlink socket the answers to its requests.
+    pub fn ask_kernel(&mut self, id: SocketId, netlink: Netlink, requests: &[u8]) -> Result<(), Refused> {
+        let Socket { host, local, .. } = self.sockets[&id];
+        let answers = netlink.answer(&self.hosts[host], requests)?;
+        let State::Datagrams(queue) = &mut self.socket(id).state else { unreachable!("netlink has no streams") };
+        queue.extend(answers.into_iter().map(|answer| (local, answer)));
+        self.announce(id, POLLIN);
         Ok(())
     }
 
@@ -346,7 +378,8 @@ impl Network {
     }
 
     pub fn shut_down(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Errno> {
-        let (now, socket) = (self.now, self.socket(id));
+        let now = self.now;
+        let socket = self.socket(id);
         match socket.state {
             State::Listening { .. } if reading => self.disconnect(id),
             State::Listening { .. } => {}
@@ -372,8 +405,11 @@ impl Network {
     }
 
     pub fn close(&mut self, id: SocketId) {
-        let (now, socket) = (self.now, self.socket(id));
-        let (host, port, resets) = (socket.host, socket.local.port(), socket.options.resets_on_close);
+        let now = self.now;
+        let socket = self.socket(id);
+        let host = socket.host;
+        let port = socket.local.port();
+        let resets = socket.options.resets_on_close;
         socket.owner = None;
         if let Some(bound) = self.hosts[host].ports.get_mut(&port) {
             bound.retain(|other| *other != id);

@@ -3,7 +3,7 @@
 //! It has no congestion control, no Nagle's algorithm, no delayed acknowledgements, no urgent data and no TIME-WAIT.
 
 use super::{
-    Options,
+    KeepAlive, Options,
     packet::{ACK, FIN, Header, RST, SYN},
 };
 use crate::clock::{MILLISECOND, NEVER, SECOND};
@@ -54,7 +54,7 @@ pub struct Connection {
     doubtful: usize,
     peer_window: usize,
     pub is_write_shut: bool,
-    is_fin_acknowledged: bool,
+    pub is_fin_acknowledged: bool,
 
     pub incoming: VecDeque<u8>,
     expected: u32,
@@ -62,7 +62,7 @@ pub struct Connection {
     early: Vec<Segment>,
     announced_window: usize,
     pub is_read_shut: bool,
-    has_fin: bool,
+    pub has_fin: bool,
 
     /// The times of the last segment from the peer, of the beginning of the wait for an answer, and of the last attempt.
     heard: i64,
@@ -92,7 +92,8 @@ impl Connection {
         let mut connection =
             Connection { oldest: first, sent: 1, heard: now, waiting_since: now, tried: now, ..Connection::default() };
         if let Some(syn) = syn {
-            (connection.phase, connection.expected) = (Phase::SynReceived, syn.sequence.wrapping_add(1));
+            connection.phase = Phase::SynReceived;
+            connection.expected = syn.sequence.wrapping_add(1);
             connection.is_reported = true;
         }
         connection.resend();
@@ -155,7 +156,10 @@ impl Connection {
     }
 
     fn end(&mut self, error: Option<Errno>) {
-        (self.phase, self.error, self.is_read_shut, self.is_write_shut) = (Phase::Closed, error, true, true);
+        self.phase = Phase::Closed;
+        self.error = error;
+        self.is_read_shut = true;
+        self.is_write_shut = true;
         self.outgoing = VecDeque::new();
     }
 
@@ -180,7 +184,9 @@ impl Connection {
             Phase::Open if header.has(SYN) || !is_near => return self.emit(ACK, self.sent, Vec::new()),
             Phase::SynReceived | Phase::Open => {}
         }
-        (self.phase, self.was_open, self.heard) = (Phase::Open, true, now);
+        self.phase = Phase::Open;
+        self.was_open = true;
+        self.heard = now;
         let needs_answer = !data.is_empty() || header.has(SYN | FIN);
         self.note_acknowledgement(header, needs_answer, now);
         if self.is_orphan && distance(self.expected, header.sequence) + data.len() as i64 > 0 && !data.is_empty() {
@@ -293,9 +299,9 @@ impl Connection {
             _ if self.is_opening() => [self.tried + TIMEOUT_MAX, give_up(OPENING_PATIENCE)],
             _ if self.is_waiting() => [self.tried + timeout, give_up(PATIENCE)],
             _ if self.is_orphan => [NEVER, silent_since + ORPHAN_PATIENCE],
-            Some([idle, interval, count]) => {
-                let probe = |number: i64| silent_since + (idle + interval * number) * SECOND;
-                [probe(self.attempts.into()), give_up(probe(count) - silent_since).max(probe(1))]
+            Some(KeepAlive { idle_seconds, interval_seconds, probes }) => {
+                let probe = |number: i64| silent_since + (idle_seconds + interval_seconds * number) * SECOND;
+                [probe(self.attempts.into()), give_up(probe(probes) - silent_since).max(probe(1))]
             }
             None => [NEVER; 2],
         }
@@ -369,7 +375,8 @@ mod tests {
 
     #[test]
     fn keep_alive_ends_a_connection_only_when_the_peer_is_silent() {
-        let options = Options { keep_alive: Some([10, 2, 3]), ..Options::default() };
+        let keep_alive = Some(KeepAlive { idle_seconds: 10, interval_seconds: 2, probes: 3 });
+        let options = Options { keep_alive, ..Options::default() };
         let mut client = Connection::open(1, None, 0);
         let (mut server, mut now) = (Connection::open(9, Some(client.output.remove(0).0), 0), 0);
         while client.phase != Phase::Closed {

@@ -29,8 +29,6 @@ const SETTINGS: [(&str, &str); 5] = [
 /// device passes long packets whole and without checksums. Reading from it does not block.
 pub(super) fn open(name: &str, address: Ipv4Addr) -> io::Result<File> {
     if guest::is_inside() {
-        // The real kernel carries no packet, but programs ask it for their addresses.
-        set_address("lo:0", address, MASK)?;
         return guest::open_device(address);
     }
     for (setting, value) in SETTINGS {

@@ -1,0 +1,97 @@
+//! The files of `/proc` that describe a process or a thread.
+
+use super::SIMULATOR;
+use crate::{
+    calls::{
+        Limits,
+        machine::{JIFFY, RESIDENT_KIB},
+    },
+    kernel::{Kernel, Kind, machine::PROCESSORS, real_status},
+    linux::Tid,
+};
+use std::{fs, path::Path};
+
+/// The lines of `status` that are the same in each run.
+const OF_STATUS: [&str; 14] = [
+    "Name", "Umask", "Tgid", "Pid", "PPid", "Uid", "Gid", "Groups", "Threads", "SigPnd", "ShdPnd", "SigBlk", "SigIgn",
+    "SigCgt",
+];
+const IO_COUNTERS: [&str; 7] =
+    ["rchar", "wchar", "syscr", "syscw", "read_bytes", "write_bytes", "cancelled_write_bytes"];
+const RESIDENT_PAGES: i64 = RESIDENT_KIB / 4;
+
+/// The numbers of the fields of `stat` in proc(5).
+mod field {
+    pub const PID: usize = 1;
+    pub const NAME: usize = 2;
+    pub const STATE: usize = 3;
+    pub const PARENT: usize = 4;
+    pub const GROUP: usize = 5;
+    pub const SESSION: usize = 6;
+    pub const USER_TIME: usize = 14;
+    pub const PRIORITY: usize = 18;
+    pub const THREADS: usize = 20;
+    pub const START_TIME: usize = 22;
+    pub const VIRTUAL_BYTES: usize = 23;
+    pub const RESIDENT_PAGES: usize = 24;
+    pub const STACK_BOTTOM: usize = 28;
+}
+
+impl Kernel {
+    pub(super) fn file_of_thread(&mut self, tid: Tid, name: &str) -> Option<String> {
+        let process = self.threads.get(&tid).map(|thread| &self.processes[&thread.pid]);
+        let state = match process {
+            Some(process) if process.is_paused => "T",
+            Some(_) if tid == self.current => "R",
+            None if tid != SIMULATOR => Path::new(&format!("/proc/{tid}")).exists().then_some("Z")?,
+            _ => "S",
+        };
+        Some(match name {
+            "stat" => {
+                let show = |(number, real): (usize, String)| match number {
+                    field::PID | field::PARENT | field::GROUP | field::SESSION | field::THREADS => real,
+                    field::STACK_BOTTOM if tid != SIMULATOR => real,
+                    field::NAME => format!("({real})"),
+                    field::STATE => state.to_owned(),
+                    field::PRIORITY => "20".to_owned(),
+                    field::USER_TIME => process.map_or(0, |process| process.used / JIFFY).to_string(),
+                    field::START_TIME => process.map_or(0, |process| process.started / JIFFY).to_string(),
+                    field::VIRTUAL_BYTES => (RESIDENT_KIB << 10).to_string(),
+                    field::RESIDENT_PAGES => RESIDENT_PAGES.to_string(),
+                    _ => "0".to_owned(),
+                };
+                Vec::from_iter(real_status(tid)?.into_iter().enumerate().skip(1).map(show)).join(" ") + "\n"
+            }
+            "status" => status(tid, state)?,
+            "statm" => format!("{RESIDENT_PAGES} {RESIDENT_PAGES} 0 0 0 {RESIDENT_PAGES} 0\n"),
+            "limits" => process.map_or_else(Limits::default, |process| process.limits).table(),
+            "io" => IO_COUNTERS.map(|name| format!("{name}: 0\n")).concat(),
+            "cgroup" => "0::/\n".to_owned(),
+            "oom_score_adj" => "0\n".to_owned(),
+            "mounts" => self.mount_table(tid)?,
+            "mountinfo" => self.mount_info(tid)?,
+            "peers" => self.peers(tid),
+            _ => return None,
+        })
+    }
+
+    /// See [`crate::guest::peers`].
+    fn peers(&mut self, pid: Tid) -> String {
+        let files = self.processes.get(&pid).map(|process| process.descriptors.clone()).unwrap_or_default();
+        let line = |file| {
+            let Kind::Socket(socket) = self.file(file).kind else { return None };
+            Some(format!("{}\n", self.network().socket(socket).peer().ok()?))
+        };
+        files.into_values().filter_map(line).collect()
+    }
+}
+
+fn status(tid: Tid, state: &str) -> Option<String> {
+    let real = fs::read_to_string(format!("/proc/{tid}/status")).ok()?;
+    let is_kept = |line: &&str| line.split_once(':').is_some_and(|(name, _)| OF_STATUS.contains(&name));
+    let mut text = String::from_iter(real.split_inclusive('\n').filter(is_kept));
+    text += &format!("State:\t{state}\nTracerPid:\t0\n");
+    text.extend(["VmSize", "VmHWM", "VmRSS"].map(|name| format!("{name}:\t{RESIDENT_KIB} kB\n")));
+    text += &format!("Cpus_allowed:\t{:x}\nCpus_allowed_list:\t0-{}\n", (1 << PROCESSORS) - 1, PROCESSORS - 1);
+    Some(text)
+}

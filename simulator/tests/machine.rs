@@ -1,0 +1,77 @@
+//! Tests what programs learn about the machine, and that sanitizers work.
+
+use std::{path::Path, process::Command};
+
+const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
+const SIMULATOR: &str = concat!(env!("CARGO_BIN_EXE_simulator"), " 1");
+
+/// Returns the standard output and error of a line of the shell, in new namespaces.
+fn shell(line: &str) -> [String; 2] {
+    let mut command = Command::new("unshare");
+    command.args(["--map-root-user", "--net", "sh", "-c", line]).current_dir(TESTS);
+    command.env("PATH", "/usr/bin:/usr/sbin:/bin:/sbin").env_remove("ASAN_OPTIONS").env_remove("LSAN_OPTIONS");
+    let output = command.output().expect("unshare is installed");
+    [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned())
+}
+
+fn simulate(prelude: &str, function: &str) -> [String; 2] {
+    shell(&format!("{prelude} {SIMULATOR} python3 -uB machine.py {function}"))
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and iproute2"]
+fn interfaces_sockets_and_limits_are_those_of_the_real_kernel() {
+    for function in ["interfaces", "sockets", "limits"] {
+        let [real, errors] = shell(&format!("python3 -uB machine.py {function}"));
+        assert!(errors.is_empty() && !real.is_empty(), "{function}: {errors}");
+        let simulated = simulate("", function);
+        assert!(simulated[1].starts_with("Exited(0)"), "{function}: {simulated:?}");
+        assert_eq!(simulated[0], real, "{function}");
+        assert_eq!(simulated, simulate("", function), "{function}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and iproute2"]
+fn a_node_has_an_interface_with_its_address_and_a_route() {
+    let [output, end] = simulate("", "node");
+    let output = Vec::from_iter(output.split_whitespace()).join(" ");
+    let start =
+        "[(1, 'lo'), (2, 'eth0')] 10.1.0.1 eth0 UNKNOWN 10.1.0.1/16 10.1.0.0/16 dev eth0 proto kernel scope link";
+    assert!(output.starts_with(start) && output.ends_with(" 1500"), "{output} {end}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_real_limits_change_nothing_until_they_are_reached() {
+    let lower = "ulimit -n 200; ulimit -l 64; ulimit -S -s 4096;";
+    let usual = simulate("", "fixed");
+    assert_eq!(usual[0], "65536\n5.10.0-whitewater\n1048576\n2\n2\n\n");
+    assert_eq!(simulate(lower, "fixed"), usual);
+    let [output, end] = simulate(lower, "exhausted");
+    assert!(output.is_empty() && end.contains("a limit of this machine"), "{output} {end}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and the sanitizers of the C compiler"]
+fn sanitizers_report_mistakes_and_nothing_else() {
+    let reports = [
+        ("address", "overflow", "heap-buffer-overflow"),
+        ("address", "leak", "leaked in 10 allocation(s)"),
+        ("leak", "leak", "detected memory leaks"),
+        ("thread", "race", "data race"),
+        ("undefined", "shift", "shift exponent 40"),
+    ];
+    for (sanitizer, mistake, report) in reports {
+        let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("sanitized-{sanitizer}"));
+        let mut compiler = Command::new("cc");
+        compiler.arg(format!("-fsanitize={sanitizer}")).args(["-pthread", "sanitized.c", "-o"]).arg(&program);
+        assert!(compiler.current_dir(TESTS).status().expect("a C compiler").success());
+        let directory = env!("CARGO_TARGET_TMPDIR");
+        let run = |word| shell(&format!("cd '{directory}' && {SIMULATOR} ./sanitized-{sanitizer} {word}")).concat();
+        assert!(run("none").starts_with("Exited(0)"), "{sanitizer}: {}", run("none"));
+        let found = run(mistake);
+        assert!(found.contains(report) && !found.contains("not exact"), "{sanitizer}: {found}");
+        assert_eq!(found, run(mistake), "{sanitizer}");
+    }
+}
