@@ -6,9 +6,40 @@ use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Notice {
+    /// The thread, or the number of an asynchronous request. The answer has to name it.
     pub thread: u32,
     pub moment: Moment,
     pub change: Change,
+}
+
+/// A [`Notice`] with all that the simulator knows.
+#[doc(hidden)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// The number that the answer has to name. A thread may have several asynchronous requests, each with its own.
+    pub ticket: u32,
+    pub thread: u32,
+    pub moment: Moment,
+    pub subject: Subject,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Subject {
+    Change(Change),
+    /// An extended attribute is set, or without a value removed.
+    Attribute {
+        file: u64,
+        name: Bytes,
+        value: Option<Bytes>,
+    },
+}
+
+impl From<Change> for Subject {
+    fn from(change: Change) -> Subject {
+        Subject::Change(change)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -29,7 +29,7 @@ mod net;
 mod opening;
 mod simulation;
 
-pub use change::{Change, Moment, Name, Notice};
+pub use change::{Change, Moment, Name, Notice, Report, Subject};
 pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, digest};
 pub use opening::{Opening, Unflushed};

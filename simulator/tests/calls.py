@@ -314,6 +314,145 @@ def locks():
     print(call(66, semaphores, 0, 0), call(71, queue, 0, 0))
 
 
+def require(function, *arguments):
+    """Ends with the code that says that this machine lacks a call."""
+    try:
+        function(*arguments)
+    except OSError as error:
+        if error.errno not in [errno.ENOSYS, errno.EOPNOTSUPP, errno.EPERM]:
+            raise
+        print(f"{sys._getframe(1).f_code.co_name}: {error}", file=sys.stderr)
+        sys.exit(77)
+
+
+def requests():
+    setup, destroy, get_events, submit, cancel, get_events_with_mask = 206, 207, 208, 209, 210, 333
+    read, write, sync, sync_data, read_vectors, write_vectors = 0, 1, 2, 3, 7, 8
+    context, results, kept = ctypes.c_long(), (ctypes.c_long * 64)(), []
+
+    def request(command, file, buffer=None, length=0, offset=0, flags=0, counter=None):
+        address = ctypes.addressof(buffer) if buffer else 0
+        fields = [len(kept), 0, flags, command, 0, file, address, length, offset, 0, counter is not None, counter or 0]
+        kept.append(ctypes.create_string_buffer(struct.pack("QIIHhIQQqQII", *fields)))
+        return ctypes.addressof(kept[-1])
+
+    def start(*addresses):
+        return call(submit, context, len(addresses), (ctypes.c_long * len(addresses))(*addresses))
+
+    def collect(least, timeout=0):
+        found = [results[4 * at : 4 * at + 4] for at in range(call(get_events, context, least, 16, results, timeout))]
+        return sorted((data, address == ctypes.addressof(kept[data]), *rest) for data, address, *rest in found)
+
+    require(call, setup, 8, ctypes.byref(context))
+    show(call, setup, 8, ctypes.byref(context))
+    show(call, setup, 0, ctypes.byref(ctypes.c_long()))
+    file, counter = os.open("a", os.O_RDWR | os.O_CREAT), os.eventfd(0)
+    text, room = ctypes.create_string_buffer(b"abcdef"), ctypes.create_string_buffer(16)
+    show(start, request(write, file, text, 6, 2), request(sync, file), request(sync_data, file, counter=counter))
+    print(os.eventfd_read(counter), collect(3), os.lseek(file, 0, os.SEEK_CUR))
+    parts = (ctypes.c_long * 4)(ctypes.addressof(text), 1, ctypes.addressof(text) + 4, 2)
+    for flags in [os.RWF_DSYNC, os.RWF_SYNC, os.RWF_APPEND]:
+        print(start(request(write_vectors, file, parts, 2, flags=flags)), collect(1))
+    print(start(request(read, file, room, 16, 1), request(read, file, room, 16, 99)), collect(2), room.raw)
+    print(start(request(read_vectors, file, parts, 2, 3)), collect(1), text.value)
+    for wrong in [
+        request(99, file),
+        request(read, 999, room, 1),
+        request(write, os.open("a", os.O_RDONLY), text, 1),
+        request(read, os.open("a", os.O_WRONLY), room, 1),
+        request(write, file, text, 1, -1),
+        request(write, file, text, 1, flags=1 << 20),
+        request(write, file, text, 1, counter=file),
+        request(sync, file, offset=1),
+        request(sync, os.pipe()[0]),
+        8,
+    ]:
+        show(start, wrong)
+        print(start(request(write, file, text, 1), wrong), collect(1))
+    show(call, submit, context, -1, 0)
+    show(call, submit, 0, 0, 0)
+    show(call, cancel, context, request(sync, file), results)
+    show(call, get_events, context, 2, 1, results, 0)
+    print(collect(0), collect(1, MILLISECOND), start(request(read, file, room, 1)), collect(2, MILLISECOND))
+    soon(start, request(sync, file))
+    print(collect(1))
+    os.waitpid(child(lambda: show(collect, 0)), 0)
+    signal.signal(signal.SIGUSR1, lambda *_: None)
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+    soon(signal.pthread_kill, threading.get_ident(), signal.SIGUSR1)
+    no_signals = ctypes.c_long()
+    mask = (ctypes.c_long * 2)(ctypes.addressof(no_signals), 8)
+    show(call, get_events_with_mask, context, 1, 1, results, 0, mask)
+    closer = soon(call, destroy, context)
+    show(collect, 1)
+    closer.join()
+    show(call, destroy, context)
+
+
+def attributes():
+    file = os.open("a", os.O_RDONLY | os.O_CREAT)
+    os.mkdir("d")
+    os.symlink("a", "s")
+    os.link("a", "b")
+    require(os.setxattr, "a", "user.first", b"")
+
+    def names(target, **options):
+        return sorted(name for name in os.listxattr(target, **options) if name.startswith("user."))
+
+    for target in ["s", "d", file, "missing", os.open("a", os.O_PATH), os.pipe()[0]]:
+        show(os.getxattr, target, "user.x")
+        for value, flags in [(b"1", os.XATTR_REPLACE), (b"2", os.XATTR_CREATE), (b"3", os.XATTR_CREATE), (b"45", 0)]:
+            show(os.setxattr, target, "user.x", value, flags)
+            show(os.getxattr, target, "user.x")
+        show(names, target)
+        show(os.removexattr, target, "user.x")
+        show(os.removexattr, target, "user.x")
+    show(lambda: os.setxattr("s", "user.x", b"", follow_symlinks=False))
+    show(lambda: os.getxattr("s", "user.first", follow_symlinks=False))
+    show(lambda: names("s", follow_symlinks=False))
+    for arguments in [("", b""), ("user.", b""), ("user." + "x" * 251, b""), ("user.x", bytes(65537)), ("user.x", b"", 4)]:
+        show(os.setxattr, "a", *arguments)
+    os.setxattr("b", "user.long", b"abc")
+    for room in [0, 2, 3]:
+        show(call, 191, b"a", b"user.long", ctypes.create_string_buffer(3), room)
+    show(call, 194, b"a", ctypes.create_string_buffer(3), 3)
+    os.rename("a", "c")
+    print(names("c"), os.unlink("b"), os.unlink("c"), names(file), names(os.open("c", os.O_CREAT)))
+    # The simulator frees the attributes of deleted files from time to time, but not those of open ones.
+    for _ in range(4100):
+        os.mkdir("e")
+        os.rmdir("e")
+    show(os.getxattr, file, "user.long")
+
+
+def pipes():
+    (source, feed), (drain, target) = os.pipe(), os.pipe()
+    text = ctypes.create_string_buffer(b"abcdef")
+    parts = (ctypes.c_long * 4)(ctypes.addressof(text), 2, ctypes.addressof(text) + 3, 3)
+    tee, vmsplice, file = 276, 278, os.open("a", os.O_RDWR | os.O_CREAT)
+    show(call, tee, source, target, 9, os.SPLICE_F_NONBLOCK)
+    show(call, vmsplice, source, parts, 2, os.SPLICE_F_NONBLOCK)
+    for arguments in [(tee, source, feed, 1, 0), (tee, file, target, 1, 0), (vmsplice, file, parts, 2, 0)]:
+        show(call, *arguments)
+    show(call, vmsplice, feed, parts, 0, 0)
+    soon(call, vmsplice, feed, parts, 2, 0)
+    print(call(tee, source, target, 4, 0), os.read(drain, 9), os.read(source, 9))
+    soon(os.write, feed, b"xyz")
+    print(call(vmsplice, source, parts, 2, 0), text.value)
+    os.write(feed, b"a")
+    size = fcntl.fcntl(target, fcntl.F_GETPIPE_SZ)
+    for arguments in [(tee, source, target, 1), (vmsplice, target, parts, 2)]:
+        os.write(target, bytes(size))
+        show(call, *arguments, os.SPLICE_F_NONBLOCK)
+        reader = soon(os.read, drain, size)
+        print(call(*arguments, 0), reader.join(), os.read(drain, 9))
+    os.close(drain)
+    show(call, tee, source, target, 1, 0)
+    show(call, vmsplice, target, parts, 2, 0)
+    os.close(feed)
+    print(os.read(source, 9), call(tee, source, os.pipe()[1], 1, 0), call(vmsplice, source, parts, 2, 0))
+
+
 def deadlocks():
     file, (one, two) = os.open("lock", os.O_WRONLY | os.O_CREAT), socket.socketpair()
 

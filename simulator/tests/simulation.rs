@@ -67,6 +67,6 @@ fn loops_that_spin_or_poll_end_and_repeat() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_call_that_cannot_be_served_ends_the_simulation_with_its_name() {
-    let [output, end] = python(Some(1), &["-c", "import ctypes; ctypes.CDLL(None).tee(0, 1, 1, 0); print('on')"]);
-    assert!(output.is_empty() && end.contains("`python3` made the call tee, which"), "{output} {end}");
+    let [output, end] = python(Some(1), &["-c", "import ctypes; ctypes.CDLL(None).chroot(b'/'); print('on')"]);
+    assert!(output.is_empty() && end.contains("`python3` made the call chroot, which"), "{output} {end}");
 }

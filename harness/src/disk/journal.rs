@@ -1,4 +1,4 @@
-//! The changes of names and lengths that are not stored, and which of them can only be stored together.
+//! The changes of names, lengths and extended attributes that are not stored, and which of them can only be stored together.
 
 use std::{
     collections::BTreeSet,
@@ -21,6 +21,13 @@ pub(super) struct Entry {
     pub names: Vec<ChangedName>,
     /// A file, and the number of a sync of its content that ends when this entry is stored.
     pub content: Option<(u64, u64)>,
+    attribute: Option<ChangedAttribute>,
+}
+
+pub(super) struct ChangedAttribute {
+    pub file: u64,
+    pub name: OsString,
+    pub before: Option<Vec<u8>>,
 }
 
 pub(super) struct ChangedName {
@@ -35,7 +42,9 @@ pub(super) type Selection = BTreeSet<u64>;
 
 impl Entry {
     fn changes(&self, file: u64) -> bool {
-        self.names.iter().any(|name| name.directory == file) || self.content.is_some_and(|(own, _)| own == file)
+        self.names.iter().any(|name| name.directory == file)
+            || self.content.is_some_and(|(own, _)| own == file)
+            || self.attribute.as_ref().is_some_and(|it| it.file == file)
     }
 
     fn concerns(&self, file: u64) -> bool {
@@ -45,8 +54,20 @@ impl Entry {
 
 impl Journal {
     pub fn add(&mut self, names: Vec<ChangedName>, content: Option<(u64, u64)>) {
-        self.entries.push(Entry { number: self.next, made: Instant::now(), names, content });
+        self.push(names, content, None);
+    }
+
+    pub fn add_attribute(&mut self, attribute: ChangedAttribute) {
+        self.push(Vec::new(), None, Some(attribute));
+    }
+
+    fn push(&mut self, names: Vec<ChangedName>, content: Option<(u64, u64)>, attribute: Option<ChangedAttribute>) {
+        self.entries.push(Entry { number: self.next, made: Instant::now(), names, content, attribute });
         self.next += 1;
+    }
+
+    pub fn attributes(&self) -> impl DoubleEndedIterator<Item = &ChangedAttribute> {
+        self.entries.iter().filter_map(|entry| entry.attribute.as_ref())
     }
 
     pub fn len(&self) -> usize {
@@ -69,25 +90,30 @@ impl Journal {
         self.first(self.entries.partition_point(|entry| entry.made + age < now))
     }
 
-    /// Selects all up to the last entry that concerns a file. Renames do not matter for reading its data.
+    /// Selects all up to the last entry that concerns a file. Renames and attributes do not matter for reading its data.
     pub fn up_to_last_of(&self, file: u64, is_data_only: bool) -> Selection {
-        let matters = |entry: &Entry| entry.concerns(file) && !(is_data_only && entry.names.len() > 1);
+        let is_for_data = |entry: &Entry| entry.names.len() <= 1 && entry.attribute.is_none();
+        let matters = |entry: &Entry| entry.concerns(file) && (!is_data_only || is_for_data(entry));
         self.first(self.entries.iter().rposition(matters).map_or(0, |last| last + 1))
     }
 
     /// Selects the changes in a file or directory, but not those of its own name.
-    pub fn inside(&self, file: u64) -> Selection {
-        self.with_causes(|place| self.entries[place].changes(file))
+    pub fn inside(&self, file: u64, is_data_only: bool) -> Selection {
+        let matters = |entry: &Entry| entry.changes(file) && !(is_data_only && entry.attribute.is_some());
+        self.with_causes(|place| matters(&self.entries[place]))
     }
 
-    /// Selects the entries at some places, and those that they build on: earlier changes of the same name, and those that
-    /// have emptied a directory that they remove.
+    /// Selects the entries at some places, and those that they build on: earlier changes of the same name or attribute, and
+    /// those that have emptied a directory that they remove.
     pub fn with_causes(&self, is_chosen: impl Fn(usize) -> bool) -> Selection {
         let (mut selection, mut names, mut removed) = (Selection::new(), BTreeSet::new(), BTreeSet::new());
+        let mut attributes = BTreeSet::new();
         for (place, entry) in self.entries.iter().enumerate().rev() {
+            let attribute = entry.attribute.as_ref().map(|it| (it.file, &it.name));
             let mut own = entry.names.iter();
             let is_cause = own.any(|it| names.contains(&(it.directory, &it.name)) || removed.contains(&it.directory));
-            if is_cause || is_chosen(place) {
+            if is_cause || attribute.is_some_and(|it| attributes.contains(&it)) || is_chosen(place) {
+                attributes.extend(attribute);
                 selection.insert(entry.number);
                 names.extend(entry.names.iter().map(|it| (it.directory, &it.name)));
                 let is_removed = |file: &u64| entry.names.iter().all(|it| it.after != Some(*file));

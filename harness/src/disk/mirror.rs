@@ -17,7 +17,7 @@ use nix::{
     sys::stat::{Mode, SFlag, mknod},
     unistd::{getgid, getuid},
 };
-use simulator::{Change, FILE_BYTES_MAX, Moment, Name, Notice, guest::Watch};
+use simulator::{Change, FILE_BYTES_MAX, Moment, Name, Report, Subject, guest::Watch};
 use std::{
     collections::BTreeMap,
     ffi::OsStr,
@@ -41,7 +41,7 @@ pub(super) struct Mirror {
 struct Shared {
     volume: Arc<Volume>,
     watch: Watch,
-    /// The traps that the call of each thread has reached before its change.
+    /// The traps that each call has reached before its change, by its ticket.
     reached: Mutex<BTreeMap<u32, Reached>>,
 }
 
@@ -64,7 +64,10 @@ impl Mirror {
         let mut server = Server { shared: Arc::clone(&shared), files };
         let server = thread::Builder::new().name("mirror".to_owned()).spawn(move || {
             let shared = Arc::clone(&server.shared);
-            shared.watch.read(&mut |notice| server.serve(notice)).inspect_err(|error| shared.volume.error.note(error))
+            shared
+                .watch
+                .read_reports(&mut |report| server.serve(report))
+                .inspect_err(|error| shared.volume.error.note(error))
         })?;
         Ok(Mirror { shared, path: path.to_owned(), server })
     }
@@ -77,7 +80,7 @@ impl Mirror {
     pub fn unmount(self) -> io::Result<()> {
         self.shared.watch.end()?;
         self.server.join().unwrap_or_else(|_| Err(io::Error::other("the server of the disk panicked")))?;
-        // Metadata survives power failures, so its changes need no notices.
+        // Modes, owners and times survive power failures, so their changes need no reports.
         for (file, path) in self.shared.volume.paths() {
             let real = fs::symlink_metadata(self.path.join(path))?;
             let latest = (real.mode(), real.uid(), real.gid(), real.modified()?);
@@ -105,35 +108,36 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
     if file.file_type() == libc::S_IFREG {
         File::open(path)?.set_modified(file.modified)?;
     }
+    volume.export_attributes(file.number, path)?;
     lchown(path, Some(file.user), Some(file.group))?;
     fs::set_permissions(path, Permissions::from_mode(file.mode & 0o7777))
 }
 
 impl Server {
-    fn serve(&mut self, Notice { thread, moment, change }: Notice) {
-        let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&thread)).flatten();
+    fn serve(&mut self, Report { ticket, thread, moment, subject, .. }: Report) {
+        let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&ticket)).flatten();
         if matches!(moment, Moment::After | Moment::Past) {
+            let applied = match &subject {
+                Subject::Change(change) => self.apply(change),
+                Subject::Attribute { file, name, value } => {
+                    self.shared.volume.set_attribute(self.file(*file), OsStr::from_bytes(name), value.as_deref(), 0)
+                }
+            };
             // The volume knows no sockets, and forgets a deleted file even while it is open.
-            if let Some(error) = self.apply(&change).err().filter(|error| *error != Errno::ENOENT) {
+            if let Some(error) = applied.err().filter(|error| *error != Errno::ENOENT) {
                 self.shared.volume.error.note(&error.into());
             }
         }
-        match (moment, change) {
-            (Moment::Before, Change::Sync { file, is_data_only }) => self.sync(thread, file, is_data_only),
-            (Moment::Before, Change::Rename { to, .. }) if self.shared.volume.is_killed_before(self.name(&to)) => {}
-            (Moment::Before, change) => {
-                let (admitted, reached) = (self.admit(&change), self.count(thread, &change));
-                self.answer(thread, reached.is_some(), move |shared| {
-                    if let Some(mut reached) = reached
-                        && reached.hold(false)
-                        && admitted.is_ok()
-                    {
-                        lock(&shared.reached).insert(thread, reached);
-                    }
-                    admitted
-                });
+        match (moment, subject) {
+            (Moment::Before, Subject::Change(change)) => self.decide(ticket, thread, &change),
+            (Moment::Before, Subject::Attribute { file, name, value }) => {
+                let volume = &self.shared.volume;
+                let file = self.file(file);
+                let admit =
+                    |value| volume.check_space(file, volume.grows_attribute(file, OsStr::from_bytes(&name), value));
+                self.shared.watch.answer(ticket, value.as_deref().map_or(Ok(()), admit));
             }
-            (Moment::After, _) => self.answer(thread, reached.is_some(), |_| {
+            (Moment::After, _) => self.answer(ticket, reached.is_some(), |_| {
                 reached.into_iter().for_each(|mut reached| _ = reached.hold(true));
                 Ok(())
             }),
@@ -141,10 +145,31 @@ impl Server {
         }
     }
 
+    /// Answers the question whether a change may happen.
+    fn decide(&self, ticket: u32, thread: u32, change: &Change) {
+        match *change {
+            Change::Sync { file, is_data_only } => self.sync(ticket, thread, file, is_data_only),
+            Change::Rename { ref to, .. } if self.shared.volume.is_killed_before(self.name(to)) => {}
+            _ => {
+                let admitted = self.admit(change);
+                let reached = self.count(thread, change);
+                self.answer(ticket, reached.is_some(), move |shared| {
+                    if let Some(mut reached) = reached
+                        && reached.hold(false)
+                        && admitted.is_ok()
+                    {
+                        lock(&shared.reached).insert(ticket, reached);
+                    }
+                    admitted
+                });
+            }
+        }
+    }
+
     /// Answers with the result of some work. Slow work has a thread of its own, and delays no other call.
-    fn answer(&self, thread: u32, is_slow: bool, work: impl FnOnce(&Shared) -> Result<(), Errno> + Send + 'static) {
+    fn answer(&self, ticket: u32, is_slow: bool, work: impl FnOnce(&Shared) -> Result<(), Errno> + Send + 'static) {
         let shared = Arc::clone(&self.shared);
-        let answer: Box<dyn FnOnce() + Send> = Box::new(move || shared.watch.answer(thread, work(&shared)));
+        let answer: Box<dyn FnOnce() + Send> = Box::new(move || shared.watch.answer(ticket, work(&shared)));
         if is_slow { self.shared.volume.in_background(answer) } else { answer() }
     }
 
@@ -186,10 +211,10 @@ impl Server {
         volume.count(thread, action, self.file(file), name.map(Name::text))
     }
 
-    fn sync(&self, thread: u32, inode: Option<u64>, is_data_only: bool) {
+    fn sync(&self, ticket: u32, thread: u32, inode: Option<u64>, is_data_only: bool) {
         let (volume, file) = (&self.shared.volume, inode.map(|inode| self.file(inode)));
         let mut reached = file.and_then(|file| volume.count(thread, DiskAction::Sync, file, None));
-        self.answer(thread, reached.is_some() || volume.faults.are_syncs_slow(), move |Shared { volume, .. }| {
+        self.answer(ticket, reached.is_some() || volume.faults.are_syncs_slow(), move |Shared { volume, .. }| {
             let mut hold = |is_done| reached.as_mut().is_none_or(|reached| reached.hold(is_done));
             let sync = match file {
                 _ if !hold(false) => return Err(Errno::EIO),

@@ -378,7 +378,13 @@ impl Volume {
     pub fn move_to(&self, folder: &Path) -> io::Result<()> {
         let state = self.state();
         let (mut moved, mut left) = (BTreeMap::new(), vec![(ROOT, folder.to_owned())]);
+        let export_attributes = |inode: &Inode, path: &Path| {
+            if let Err(error) = inode.export_attributes(path) {
+                tracing::warn!("{}: the extended attributes cannot be moved here: {error}", path.display());
+            }
+        };
         while let Some((directory, folder)) = left.pop() {
+            export_attributes(&state.inodes[&directory], &folder);
             for (name, file) in state.names.list(directory) {
                 let (path, inode) = (folder.join(name), &state.inodes[&file]);
                 match &inode.data {
@@ -386,6 +392,7 @@ impl Volume {
                         Some(first) => fs::hard_link(first, &path)?,
                         None => {
                             fs::rename(self.backing.path(file), &path)?;
+                            export_attributes(inode, &path);
                             fs::set_permissions(&path, fs::Permissions::from_mode(inode.metadata.mode & 0o7777))?;
                             moved.insert(file, path);
                         }

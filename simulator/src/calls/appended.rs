@@ -3,9 +3,9 @@
 
 use crate::{
     Opening, Unflushed,
-    kernel::{FileId, Inode, Kernel, Kind, Reply, Stop},
+    kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, Stop},
 };
-use nix::libc::{O_ACCMODE, O_RDONLY};
+use nix::fcntl::OFlag;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::{collections::BTreeMap, fs::Permissions, os::unix::fs::PermissionsExt};
 
@@ -50,14 +50,14 @@ impl Appended {
 
 impl Kernel {
     /// Notes that the current thread has opened a file with the suffix.
-    pub(super) fn add_opening(&mut self, descriptor: u64, flags: i32) -> Reply<()> {
-        if flags & O_ACCMODE != O_RDONLY
+    pub(super) fn add_opening(&mut self, descriptor: Descriptor, flags: OFlag) -> Reply<()> {
+        if flags & OFlag::O_ACCMODE != OFlag::O_RDONLY
             && let (id, Kind::Private(file)) = self.find(descriptor)?
         {
             // The next process to write here may be another user.
             self.file(id).duplicate.set_permissions(Permissions::from_mode(0o666))?;
             self.appended.named.entry(file).or_default();
-            self.appended.openings.insert(id, (file, Opening::new(self.current as u32, flags, self.now)));
+            self.appended.openings.insert(id, (file, Opening::new(self.current as u32, flags.bits(), self.now)));
         }
         Ok(())
     }
@@ -82,8 +82,8 @@ impl Kernel {
         open.map(|(_, opening)| opening.unflushed(self.now)).fold(killed, Unflushed::max)
     }
 
-    /// Serves fchmod(2). An SDK gives up if it cannot set the mode of its file, which may belong to another user.
-    pub(super) fn change_mode(&mut self, descriptor: u64) -> Reply {
+    /// An SDK gives up if it cannot set the mode of its file, which may belong to another user.
+    pub(super) fn sys_fchmod(&mut self, descriptor: Descriptor) -> Reply {
         match self.find(descriptor)? {
             (_, Kind::Private(file)) if self.appended.is_named(file) => Ok(0),
             _ => Err(Stop::Pass),

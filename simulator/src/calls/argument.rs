@@ -109,8 +109,7 @@ macro_rules! handler {
             Method: FnOnce(&mut Kernel, $($parameter),*) -> Reply,
         {
             fn handle(self, kernel: &mut Kernel) -> Reply {
-                let _registers = kernel.call.arguments;
-                self(kernel, $($parameter::from_register(_registers[$position])),*)
+                self(kernel, $(kernel.call.argument::<$parameter>($position)),*)
             }
         }
     };

@@ -1,20 +1,24 @@
 //! epoll(7). The real instance has the streams of the real kernel, and the simulator has all other files.
 
-use super::{error, timeout::Timeout};
+use super::{error, signal::SignalSet, timeout::Timeout};
 use crate::{
-    kernel::{FileId, Kernel, Kind, Reply},
-    linux::descriptor::{self, EPOLL_EVENT_BYTES},
+    kernel::{Descriptor, FileId, Kernel, Kind, Reply, with_normal_events},
+    linux::{Pointer, descriptor},
 };
 use nix::libc::*;
 use std::collections::{BTreeMap, VecDeque};
 
 /// A file, and the descriptor with which it was added.
-type Key = (FileId, i32);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    file: FileId,
+    descriptor: Descriptor,
+}
 
 #[derive(Default)]
 pub struct Epoll {
     interests: BTreeMap<Key, Interest>,
-    /// The interests that may have events.
+    /// The interests that may have events. Each is in `interests`.
     candidates: VecDeque<Key>,
     pub has_streams: bool,
     /// The instances that this one has.
@@ -26,14 +30,16 @@ pub struct Epoll {
 #[derive(Clone, Copy)]
 struct Interest {
     events: i32,
-    data: i64,
+    data: u64,
 }
 
 impl Epoll {
     /// Notes that a file may have these events. Returns whether they are of interest.
     pub fn note(&mut self, file: FileId, events: i16) -> bool {
-        let (events, mut is_wanted) = (i32::from(events | (events & (POLLIN | POLLOUT)) << 6), false);
-        for (key, _) in self.interests.range((file, 0)..(file + 1, 0)).filter(|(_, it)| it.events & events != 0) {
+        let events = i32::from(with_normal_events(events));
+        let keys = Key { file, descriptor: Descriptor(0) }..=Key { file, descriptor: Descriptor(i32::MAX) };
+        let mut is_wanted = false;
+        for (key, _) in self.interests.range(keys).filter(|(_, it)| it.events & events != 0) {
             is_wanted = true;
             if !self.candidates.contains(key) {
                 self.candidates.push_back(*key);
@@ -43,50 +49,67 @@ impl Epoll {
     }
 
     pub fn remove_file(&mut self, file: FileId) {
-        self.remove(&|key| key.0 == file);
+        self.remove(&|key| key.file == file);
     }
 
     fn remove(&mut self, is_meant: &dyn Fn(&Key) -> bool) {
         self.interests.retain(|key, _| !is_meant(key));
         self.candidates.retain(|key| !is_meant(key));
-        self.inner.retain(|inner| self.interests.keys().any(|key| key.0 == *inner));
+        self.inner.retain(|inner| self.interests.keys().any(|key| key.file == *inner));
     }
 }
 
 impl Kernel {
-    pub(super) fn epoll_control(&mut self, instance: u64, operation: i32, descriptor: u64, event: u64) -> Reply {
-        let ((id, own_kind), (file, kind)) = (self.find(instance)?, self.find(descriptor)?);
-        if own_kind != Kind::Epoll
-            || id == file
-            || matches!(kind, Kind::Private(_) | Kind::Plain | Kind::Random | Kind::Stream)
-        {
+    pub(super) fn sys_epoll_ctl(
+        &mut self,
+        instance: Descriptor,
+        operation: i32,
+        descriptor: Descriptor,
+        event: Pointer<epoll_event>,
+    ) -> Reply {
+        let (id, own_kind) = self.find(instance)?;
+        let (file, kind) = self.find(descriptor)?;
+        // The real kernel has the streams, and refuses the others of these.
+        let is_real = matches!(kind, Kind::Private(_) | Kind::Plain | Kind::Random | Kind::Stream);
+        if own_kind != Kind::Epoll || id == file || is_real {
             self.file(id).epoll.has_streams |= own_kind == Kind::Epoll && kind == Kind::Stream;
             // A thread that waits already has to look at the streams, too.
             self.notify(id, 0);
             return self.pass();
         }
-        let key = (file, descriptor as i32);
+        let key = Key { file, descriptor };
         match (operation, self.file(id).epoll.interests.contains_key(&key)) {
             (EPOLL_CTL_ADD, true) => return error(EEXIST),
             (EPOLL_CTL_ADD, false) if self.contains(file, id) => return error(ELOOP),
             (EPOLL_CTL_MOD | EPOLL_CTL_DEL, false) => return error(ENOENT),
             (EPOLL_CTL_DEL, true) => self.file(id).epoll.remove(&|other| *other == key),
             (EPOLL_CTL_ADD | EPOLL_CTL_MOD, _) => {
-                let (events, [data]) = (self.memory.int(event)? | EPOLLERR | EPOLLHUP, self.memory.words(event + 4)?);
-                if !self.file(file).observers.contains(&id) {
-                    self.file(file).observers.push(id);
-                }
-                let (present, epoll) = (self.events(file), &mut self.file(id).epoll);
-                if epoll.interests.insert(key, Interest { events, data }).is_none() && kind == Kind::Epoll {
-                    epoll.inner.push(file);
-                }
-                if epoll.note(file, present) || kind == Kind::Epoll {
-                    self.notify(id, POLLIN);
-                }
+                let event = self.memory.read(event)?;
+                self.set_interest(
+                    id,
+                    key,
+                    Interest { events: event.events as i32 | EPOLLERR | EPOLLHUP, data: event.u64 },
+                );
             }
             _ => return error(EINVAL),
         }
         Ok(0)
+    }
+
+    fn set_interest(&mut self, id: FileId, key: Key, interest: Interest) {
+        let file = self.file(key.file);
+        let is_instance = file.kind == Kind::Epoll;
+        if !file.observers.contains(&id) {
+            file.observers.push(id);
+        }
+        let present = self.events(key.file);
+        let epoll = &mut self.file(id).epoll;
+        if epoll.interests.insert(key, interest).is_none() && is_instance {
+            epoll.inner.push(key.file);
+        }
+        if epoll.note(key.file, present) || is_instance {
+            self.notify(id, POLLIN);
+        }
     }
 
     fn contains(&mut self, outer: FileId, wanted: FileId) -> bool {
@@ -102,17 +125,61 @@ impl Kernel {
 
     pub fn has_events(&mut self, id: FileId) -> bool {
         let mut candidates = self.candidates(id).clone().into_iter();
-        candidates.any(|key| i32::from(self.events(key.0)) & self.file(id).epoll.interests[&key].events != 0)
+        candidates.any(|key| i32::from(self.events(key.file)) & self.file(id).epoll.interests[&key].events != 0)
             || descriptor::events(&self.file(id).duplicate) & POLLIN != 0
     }
 
-    pub(super) fn epoll_wait(&mut self, instance: u64, address: u64, most: u64, timeout: Timeout, mask: u64) -> Reply {
-        let ((id, Kind::Epoll), most @ 1..) = (self.hold(instance)?, most as i32) else { return error(EINVAL) };
+    pub(super) fn sys_epoll_wait(
+        &mut self,
+        instance: Descriptor,
+        events: Pointer<epoll_event>,
+        most: i32,
+        timeout_ms: i32,
+    ) -> Reply {
+        self.await_events(instance, events, most, Timeout::Milliseconds(timeout_ms), None)
+    }
+
+    pub(super) fn sys_epoll_pwait(
+        &mut self,
+        instance: Descriptor,
+        events: Pointer<epoll_event>,
+        most: i32,
+        timeout_ms: i32,
+        mask: Option<Pointer<SignalSet>>,
+    ) -> Reply {
+        self.await_events(instance, events, most, Timeout::Milliseconds(timeout_ms), mask)
+    }
+
+    pub(super) fn sys_epoll_pwait2(
+        &mut self,
+        instance: Descriptor,
+        events: Pointer<epoll_event>,
+        most: i32,
+        timeout: Option<Pointer<timespec>>,
+        mask: Option<Pointer<SignalSet>>,
+    ) -> Reply {
+        self.await_events(instance, events, most, Timeout::Timespec(timeout), mask)
+    }
+
+    fn await_events(
+        &mut self,
+        instance: Descriptor,
+        array: Pointer<epoll_event>,
+        most: i32,
+        timeout: Timeout,
+        mask: Option<Pointer<SignalSet>>,
+    ) -> Reply {
+        let (id, kind) = self.hold(instance)?;
+        if kind != Kind::Epoll || most <= 0 {
+            return error(EINVAL);
+        }
         self.limit(timeout)?;
-        let (mut events, epoll) = (Vec::new(), &mut self.file(id).epoll);
+        let epoll = &mut self.file(id).epoll;
         epoll.prefers_streams ^= true;
+        let mut events = Vec::new();
         for is_streams in [epoll.prefers_streams, !epoll.prefers_streams] {
-            let (room, file) = (most as usize - events.len() / EPOLL_EVENT_BYTES, self.file(id));
+            let room = most as usize - events.len();
+            let file = self.file(id);
             if !is_streams {
                 events.extend(self.take_events(id, room));
             } else if file.epoll.has_streams {
@@ -121,27 +188,32 @@ impl Kernel {
         }
         if events.is_empty() {
             self.await_file(id, POLLIN);
-            return self.wait_with_mask(crate::linux::Pointer::new(mask).non_null()).map(|()| 0);
+            return self.wait_with_mask(mask).map(|()| 0);
         }
-        self.memory.put(address, &events)?;
-        self.progress(events.len() / EPOLL_EVENT_BYTES)
+        self.memory.write_array(array, &events)?;
+        self.progress(events.len())
     }
 
-    fn take_events(&mut self, id: FileId, most: usize) -> Vec<u8> {
+    /// Takes the events of the files that the simulator has.
+    fn take_events(&mut self, id: FileId, most: usize) -> Vec<epoll_event> {
         let mut taken = Vec::new();
         for _ in 0..self.candidates(id).len() {
-            let has_room = taken.len() < most * EPOLL_EVENT_BYTES;
-            let Some(key) = has_room.then(|| self.file(id).epoll.candidates.pop_front()).flatten() else { break };
-            let (present, epoll) = (i32::from(self.events(key.0)), &mut self.file(id).epoll);
+            if taken.len() == most {
+                break;
+            }
+            let key = self.file(id).epoll.candidates.pop_front().expect("each round takes one candidate");
+            let present = i32::from(self.events(key.file));
+            let epoll = &mut self.file(id).epoll;
             let Interest { events, data } = epoll.interests[&key];
-            if present & events != 0 {
-                taken.extend_from_slice(&(present & events).to_le_bytes());
-                taken.extend_from_slice(&data.to_le_bytes());
-                if events & EPOLLONESHOT != 0 {
-                    epoll.interests.insert(key, Interest { events: 0, data });
-                } else if events & EPOLLET == 0 {
-                    epoll.candidates.push_back(key);
-                }
+            if present & events == 0 {
+                continue;
+            }
+            taken.push(epoll_event { events: (present & events) as u32, u64: data });
+            if events & EPOLLONESHOT != 0 {
+                epoll.interests.insert(key, Interest { events: 0, data });
+            } else if events & EPOLLET == 0 {
+                // A level-triggered file stays a candidate until it is found without events.
+                epoll.candidates.push_back(key);
             }
         }
         taken

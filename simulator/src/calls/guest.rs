@@ -1,12 +1,13 @@
 //! Serves the requests of [`crate::guest`].
 
-use super::{error, map::WHOLE};
+use super::{argument::registers, error, map::WHOLE};
 use crate::{
     Clock, Relation,
     clock::NEVER,
-    guest::*,
-    kernel::{Kernel, Kind, Reply},
-    net::Way,
+    guest::{Direct, NewFile, Request},
+    kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, sysfs},
+    linux::Pointer,
+    net::{self, HostId, Way},
 };
 use nix::{
     errno::Errno,
@@ -14,91 +15,135 @@ use nix::{
 };
 use std::net::Ipv4Addr;
 
+/// No encoded request is longer.
+const REQUEST_BYTES_MAX: usize = 256;
+
 impl Kernel {
-    pub(super) fn serve_guest(&mut self, request: u64, [a, b, c]: [u64; 3]) -> Reply {
-        let addresses = [a, b].map(|number| Ipv4Addr::from(number as u32));
-        let [host, other] = addresses.map(|address| self.network().host_at(address).ok_or(Errno::ENODEV));
-        match request {
-            GREET => {}
-            OPEN_DEVICE => {
-                let descriptor = self.execute(SYS_eventfd2, &[0, (EFD_CLOEXEC | EFD_NONBLOCK) as u64])?;
-                let host = self.thread().host;
-                self.network().hosts[host].device = Some((addresses[0], self.adopt(descriptor, Kind::Device(host))?));
-                crate::kernel::sysfs::add_interface(crate::net::DEVICE)?;
-                return Ok(descriptor);
+    /// Serves prctl(2) with [`crate::guest::OPTION`]. An empty request only asks whether there is a simulator.
+    pub(super) fn serve_guest(
+        &mut self,
+        _option: i32,
+        request: Pointer<u8>,
+        length: usize,
+        text: Pointer<u8>,
+        room: usize,
+    ) -> Reply {
+        if length == 0 {
+            return Ok(0);
+        }
+        let request = self.memory.read_array(request, length.min(REQUEST_BYTES_MAX))?;
+        match postcard::from_bytes(&request).map_err(|_| Errno::EINVAL)? {
+            Request::Open(file) => return self.open_for_guest(file).map(i64::from),
+            Request::SetDirect { from, to, direct: Direct::Nothing } => {
+                let host = self.host_at(from)?;
+                self.network().hosts[host].direct.remove(&to.into());
             }
-            SET_DIRECT if c == Direct::Nothing as u64 => {
-                _ = self.network().hosts[host?].direct.remove(&addresses[1].into())
+            Request::SetDirect { from, to, direct } => {
+                let way = Way { host: self.host_at(to)?, takes_all: direct == Direct::All, ends: [from, to] };
+                let host = self.host_at(from)?;
+                self.network().hosts[host].direct.insert(to.into(), way);
             }
-            SET_DIRECT => {
-                let way = Way { host: other?, takes_all: c == Direct::All as u64, ends: addresses };
-                self.network().hosts[host?].direct.insert(addresses[1].into(), way);
+            Request::AddAlias { from, to, from_alias, to_alias } => {
+                let way = Way { host: self.host_at(to)?, takes_all: true, ends: [from_alias, to] };
+                let host = self.host_at(from)?;
+                self.network().hosts[host].direct.insert(to_alias.into(), way);
             }
-            ADD_ALIAS => {
-                let [from, to] = [c >> 32, c].map(|number| Ipv4Addr::from(number as u32));
-                let way = Way { host: other?, takes_all: true, ends: [from, addresses[1]] };
-                self.network().hosts[host?].direct.insert(to.into(), way);
+            Request::ChecksumErrors { host } => {
+                let host = self.host_at(host)?;
+                return Ok(self.network().hosts[host].checksum_errors as i64);
             }
-            CHECKSUM_ERRORS => return Ok(self.network().hosts[host?].checksum_errors as i64),
-            SET_CLOCKS => {
-                self.hosts[host?].clocks.change(Relation::decode(self.memory.words(b)?), c as i64, self.now);
-                self.follow_clocks(host?);
+            Request::SetClocks { host, wall, monotonic_rate } => {
+                let host = self.host_at(host)?;
+                self.hosts[host].clocks.change(Relation::decode(wall), monotonic_rate, self.now);
+                self.follow_clocks(host);
             }
-            READ_CLOCK => {
-                let clock = if b == Clock::Wall as u64 { Clock::Wall } else { Clock::Monotonic };
-                return Ok(
-                    self.hosts[host?].clocks.read(clock, self.now) - self.right_clocks.read(clock, self.now) + NEVER
-                );
+            Request::ReadDeviation { host, is_wall } => {
+                let host = self.host_at(host)?;
+                let clock = if is_wall { Clock::Wall } else { Clock::Monotonic };
+                let right = self.right_clocks.read(clock, self.now);
+                return Ok(self.hosts[host].clocks.read(clock, self.now) - right + NEVER);
             }
-            WATCH => {
-                let (_, Kind::Private((device, _))) = self.find(a)? else { return error(EINVAL) };
-                let descriptor = self.execute(SYS_eventfd2, &[0, EFD_CLOEXEC as u64])?;
-                let watch = self.adopt(descriptor, Kind::Watch(device))?;
-                self.add_watch(device, watch);
-                self.write_back_regularly(watch);
-                return Ok(descriptor);
+            Request::Answer { ticket, error: None } => self.answer(ticket, Ok(())),
+            Request::Answer { ticket, error: Some(code) } => self.answer(ticket, Err(Errno::from_raw(code))),
+            Request::AskBeforeWrites { watch } => self.change_watch(watch, |disk| disk.asks_before_writes = true)?,
+            Request::EndWatch { watch } => self.change_watch(watch, |disk| disk.has_ended = true)?,
+            Request::GrownAt { file, length } => {
+                let file = self.inode_in_memory(file)?;
+                return Ok(self.cues.grown_at(file, length).ok_or(Errno::ENODATA)?);
             }
-            ANSWER => return self.answer(a as i32, b as i32),
-            ASK_BEFORE_WRITES | END_WATCH => {
-                let (watch, Kind::Watch(device)) = self.find(a)? else { return error(EINVAL) };
-                self.write_back(device, None, WHOLE);
-                let disk = self.disks.0.entry(device).or_default();
-                *(if request == END_WATCH { &mut disk.has_ended } else { &mut disk.asks_before_writes }) = true;
-                self.notify(watch, POLLIN);
-            }
-            OPEN_CUES => {
-                let descriptor = self.execute(SYS_eventfd2, &[0, (EFD_CLOEXEC | EFD_NONBLOCK) as u64])?;
-                let counter = self.adopt(descriptor, Kind::Counter { is_semaphore: true })?;
-                self.retain(counter);
-                self.cues.listener = Some((counter, a as i64));
-                return Ok(descriptor);
-            }
-            OPEN_APPENDS => {
-                let descriptor = self.execute(SYS_eventfd2, &[0, (EFD_CLOEXEC | EFD_NONBLOCK) as u64])?;
-                let counter = self.adopt(descriptor, Kind::Counter { is_semaphore: false })?;
-                self.cues.counters.push(counter);
-                return Ok(descriptor);
-            }
-            GROWN_AT => {
-                let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
-                return Ok(self.cues.grown_at(file, b).ok_or(Errno::ENODATA)?);
-            }
-            KEEP_AS_LOG => {
-                let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
+            Request::KeepAsLog { file } => {
+                let file = self.inode_in_memory(file)?;
                 self.appended.add_log(file);
             }
-            UNFLUSHED => {
-                let (_, Kind::Private(file)) = self.find(a)? else { return error(EINVAL) };
+            Request::Unflushed { file } => {
+                let file = self.inode_in_memory(file)?;
                 return Ok(self.unflushed(file) as i64);
             }
-            HOLD => return Ok(self.add_hold(a as i32, *Sort::ALL.get(b as usize).ok_or(Errno::EINVAL)?, c) as i64),
-            END_HOLD => {
-                let (time, words) = self.end_hold(a).ok_or(Errno::ESRCH)?;
-                self.memory.put(b, &words.as_bytes()[..words.len().min(c as usize)])?;
+            Request::Hold { pid, sort, passing } => return Ok(self.add_hold(pid as i32, sort, passing) as i64),
+            Request::EndHold { number } => {
+                let (time, words) = self.end_hold(number).ok_or(Errno::ESRCH)?;
+                self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;
                 return Ok(time);
             }
-            _ => return error(EINVAL),
         }
         Ok(0)
+    }
+
+    fn open_for_guest(&mut self, file: NewFile) -> Reply<Descriptor> {
+        match file {
+            NewFile::Device { address } => {
+                let host = self.thread().host;
+                let (descriptor, device) = self.open_placeholder(Kind::Device(host), EFD_NONBLOCK)?;
+                self.network().hosts[host].device = Some((address, device));
+                sysfs::add_interface(net::DEVICE)?;
+                Ok(descriptor)
+            }
+            NewFile::Watch { folder } => {
+                let (device, _) = self.inode_in_memory(folder)?;
+                let (descriptor, watch) = self.open_placeholder(Kind::Watch(device), 0)?;
+                self.add_watch(device, watch);
+                self.write_back_regularly(watch);
+                Ok(descriptor)
+            }
+            NewFile::Cues { epoch_ns } => {
+                let (descriptor, counter) =
+                    self.open_placeholder(Kind::Counter { is_semaphore: true }, EFD_NONBLOCK)?;
+                self.retain(counter);
+                self.cues.listener = Some((counter, epoch_ns as i64));
+                Ok(descriptor)
+            }
+            NewFile::Appends => {
+                let (descriptor, counter) =
+                    self.open_placeholder(Kind::Counter { is_semaphore: false }, EFD_NONBLOCK)?;
+                self.cues.counters.push(counter);
+                Ok(descriptor)
+            }
+        }
+    }
+
+    /// Gives the current process a descriptor for a file whose data the simulator has.
+    fn open_placeholder(&mut self, kind: Kind, flags: i32) -> Reply<(Descriptor, FileId)> {
+        let descriptor = Descriptor::from(self.execute(SYS_eventfd2, registers![0, EFD_CLOEXEC | flags])?);
+        Ok((descriptor, self.adopt(descriptor, kind)?))
+    }
+
+    fn host_at(&mut self, address: Ipv4Addr) -> Reply<HostId> {
+        Ok(self.network().host_at(address).ok_or(Errno::ENODEV)?)
+    }
+
+    fn inode_in_memory(&mut self, descriptor: i32) -> Reply<Inode> {
+        match self.find(Descriptor(descriptor))? {
+            (_, Kind::Private(inode)) => Ok(inode),
+            _ => error(EINVAL),
+        }
+    }
+
+    /// Changes a watch, after it has got the writes through maps so far.
+    fn change_watch(&mut self, descriptor: i32, change: fn(&mut super::disk::Disk)) -> Reply<()> {
+        let (watch, Kind::Watch(device)) = self.find(Descriptor(descriptor))? else { return error(EINVAL) };
+        self.write_back(device, None, WHOLE);
+        self.disks.0.entry(device).and_modify(change);
+        self.notify(watch, POLLIN);
+        Ok(())
     }
 }

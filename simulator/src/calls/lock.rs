@@ -1,15 +1,20 @@
 //! File locks, and the semaphores and queues of System V. The real kernel has them, and a waiting thread tries them again
 //! from time to time.
 
-use super::{error, has, timeout::Timeout};
+use super::{argument::registers, error, timeout::Timeout};
 use crate::{
     kernel::{Descriptor, Kernel, Progress, Reply, Restart, Stop},
-    linux::{Pointer, vdso::SCRATCH},
+    linux::{Pointer, Tid, vdso::SCRATCH},
 };
 use nix::libc::*;
+use std::iter;
 
 /// So many tries take longer than the longest pause between two.
-const CYCLES_MAX: u32 = 16;
+const DEADLOCKS_MAX: u32 = 16;
+/// Linux finds no deadlock of more processes either.
+const CYCLE_LENGTH_MAX: usize = 10;
+/// SEMOPM of Linux.
+const OPERATIONS_MAX: u32 = 500;
 
 impl Kernel {
     /// Makes the current call with these arguments, until it no longer fails with `busy`.
@@ -22,54 +27,93 @@ impl Kernel {
         self.progress(reply? as usize)
     }
 
-    /// F_SETLKW. While it waits, the progress of the call is the process that has the lock.
+    pub(super) fn sys_flock(&mut self, descriptor: Descriptor, operation: i32) -> Reply {
+        if operation & LOCK_NB != 0 {
+            return Err(Stop::Pass);
+        }
+        self.retry(registers![descriptor, operation | LOCK_NB], EAGAIN)
+    }
+
+    /// Serves fcntl(2) with F_SETLKW.
     pub(super) fn lock_range(&mut self, descriptor: Descriptor, lock: Pointer<flock>) -> Reply {
-        let (descriptor, lock) = (descriptor.0 as u64, lock.address());
-        let reply = self.retry(&[descriptor, F_SETLK as u64, lock], EAGAIN);
+        let reply = self.retry(registers![descriptor, F_SETLK, lock], EAGAIN);
         if reply != Err(Stop::Park) {
             return reply;
         }
-        self.memory.put_words(SCRATCH, &self.memory.words::<4>(lock)?)?;
-        self.execute(SYS_fcntl, &[descriptor, F_GETLK as u64, SCRATCH])?;
-        let (own, holder) = (self.thread().pid, self.memory.int(SCRATCH + 24)?);
+        let holder = self.holder_of(descriptor, lock)?;
+        let own = self.thread().pid;
+        let mut chain = iter::successors(Some(holder), |pid| self.awaited_by(*pid)).take(CYCLE_LENGTH_MAX);
         // The others note their holders anew with each try, so a cycle counts only if it lasts.
-        let awaited = |pid: &i32| {
-            let mut calls = self.processes.get(pid)?.threads.iter().filter_map(|tid| self.threads[tid].call.as_ref());
-            calls.find_map(|call| match call.progress {
-                Progress::AwaitsLock { holder, .. } => Some(holder),
-                _ => None,
-            })
-        };
-        let is_cycle = std::iter::successors(Some(holder), awaited).take(10).any(|pid| pid == own);
         let deadlocks = match self.call.progress {
-            Progress::AwaitsLock { deadlocks, .. } if is_cycle => deadlocks + 1,
+            Progress::AwaitsLock { deadlocks, .. } if chain.any(|pid| pid == own) => deadlocks + 1,
             _ => 0,
         };
         self.call.progress = Progress::AwaitsLock { holder, deadlocks };
-        if deadlocks > CYCLES_MAX { error(EDEADLK) } else { reply }
+        if deadlocks > DEADLOCKS_MAX { error(EDEADLK) } else { reply }
     }
 
-    /// Serves a call that fails with `busy` instead of waiting, if one of its arguments has a flag.
-    pub(super) fn retry_without_waiting(&mut self, position: usize, flag: i32, busy: i32) -> Reply {
-        let mut arguments = self.call.arguments;
-        if has(arguments[position], flag) {
+    /// Returns a process whose lock conflicts with this one.
+    fn holder_of(&mut self, descriptor: Descriptor, lock: Pointer<flock>) -> Reply<Tid> {
+        // F_GETLK overwrites its argument.
+        let copy = Pointer::<flock>::new(SCRATCH);
+        let wanted = self.memory.read(lock)?;
+        self.memory.write_with(copy, |copy| {
+            copy.l_type = wanted.l_type;
+            copy.l_whence = wanted.l_whence;
+            copy.l_start = wanted.l_start;
+            copy.l_len = wanted.l_len;
+        })?;
+        self.execute(SYS_fcntl, registers![descriptor, F_GETLK, copy])?;
+        Ok(self.memory.read(copy)?.l_pid)
+    }
+
+    /// Returns the process for whose lock a process waits.
+    fn awaited_by(&self, pid: Tid) -> Option<Tid> {
+        self.processes.get(&pid)?.threads.iter().find_map(|tid| match self.threads[tid].call.as_ref()?.progress {
+            Progress::AwaitsLock { holder, .. } => Some(holder),
+            _ => None,
+        })
+    }
+
+    pub(super) fn sys_msgsnd(&mut self, queue: i32, message: Pointer<u8>, length: usize, flags: i32) -> Reply {
+        if flags & IPC_NOWAIT != 0 {
             return Err(Stop::Pass);
         }
-        arguments[position] |= flag as u64;
-        self.retry(&arguments, busy)
+        self.retry(registers![queue, message, length, flags | IPC_NOWAIT], EAGAIN)
     }
 
-    pub(super) fn change_semaphores(&mut self, set: u64, address: u64, count: u64, timeout: u64) -> Reply {
-        /// The high byte of the flags of a `struct sembuf`.
-        const NO_WAIT: u8 = (IPC_NOWAIT >> 8) as u8;
-        let count @ ..=500 = count as u32 as usize else { return error(E2BIG) };
-        self.limit(Timeout::Timespec(Pointer::new(timeout).non_null()))?;
-        let mut operations = self.memory.bytes(address, 6 * count)?;
-        for [.., flags] in operations.as_chunks_mut::<6>().0 {
-            self.set_timeout((*flags & NO_WAIT != 0).then_some(0));
-            *flags |= NO_WAIT;
+    pub(super) fn sys_msgrcv(&mut self, queue: i32, message: Pointer<u8>, room: usize, kind: i64, flags: i32) -> Reply {
+        if flags & IPC_NOWAIT != 0 {
+            return Err(Stop::Pass);
         }
-        self.memory.put(SCRATCH, &operations)?;
-        self.retry(&[set, SCRATCH, count as u64], EAGAIN)
+        self.retry(registers![queue, message, room, kind, flags | IPC_NOWAIT], ENOMSG)
+    }
+
+    pub(super) fn sys_semop(&mut self, set: i32, operations: Pointer<sembuf>, count: u32) -> Reply {
+        self.sys_semtimedop(set, operations, count, None)
+    }
+
+    pub(super) fn sys_semtimedop(
+        &mut self,
+        set: i32,
+        operations: Pointer<sembuf>,
+        count: u32,
+        timeout: Option<Pointer<timespec>>,
+    ) -> Reply {
+        const NO_WAIT: i16 = IPC_NOWAIT as i16;
+        if count > OPERATIONS_MAX {
+            return error(E2BIG);
+        }
+        self.limit(Timeout::Timespec(timeout))?;
+        let mut operations = self.memory.read_array(operations, count as usize)?;
+        for operation in &mut operations {
+            if operation.sem_flg & NO_WAIT != 0 {
+                self.set_timeout(Some(0));
+            }
+            operation.sem_flg |= NO_WAIT;
+        }
+        let copy = Pointer::new(SCRATCH);
+        self.memory.write_array(copy, &operations)?;
+        self.retry(registers![set, copy, count], EAGAIN)
     }
 }

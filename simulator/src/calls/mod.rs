@@ -18,8 +18,11 @@
 #![allow(non_upper_case_globals, reason = "the numbers of the calls have their names from C")]
 
 mod address;
+mod aio;
 mod appended;
 pub mod argument;
+mod attribute;
+mod content;
 mod copy;
 mod descriptor;
 mod directory;
@@ -42,6 +45,8 @@ mod process;
 mod signal;
 mod socket;
 mod status;
+mod stream;
+mod sync;
 mod table;
 mod time;
 mod timeout;
@@ -49,23 +54,20 @@ mod timer;
 mod transfer;
 mod used;
 
+pub use aio::Aio;
 pub use appended::Appended;
 pub use disk::Disks;
 pub use epoll::Epoll;
 pub use futex::Waiter;
 pub use limit::Limits;
+pub use sync::PendingSync;
 pub use table::{name, unseen};
 pub use timer::{TimerId, Timers};
 
-use crate::{
-    kernel::{Kernel, Kind, Question, Reply, Stop},
-    linux::{Buffers, Pointer},
-};
+use crate::kernel::{Kernel, Kind, Question, Reply, Stop};
+use aio::SYS_io_pgetevents;
 use argument::Handler;
-use name::Place;
 use nix::{errno::Errno, libc::*};
-use timeout::Timeout;
-use transfer::Transfer;
 
 /// Returns the reply of a call that fails.
 fn error<T>(code: i32) -> Reply<T> {
@@ -94,28 +96,34 @@ impl Kernel {
         if self.used_paths.is_some() {
             self.note_path();
         }
-        let ([a, b, c, d, e, f], memory) = (self.call.arguments, self.memory);
-        let here = |path| Place(AT_FDCWD as u64, path);
-        let single = || Transfer::new(a.into(), Buffers::single(Pointer::new(b), c as usize));
-        let several =
-            || memory.read_buffers(Pointer::new(b), c as usize).map(|buffers| Transfer::new(a.into(), buffers));
+        let [a, b, c, d, ..] = self.call.arguments;
         match self.call.number {
             SYS_futex => self.futex(),
 
-            SYS_read => self.read(single()),
-            SYS_readv => self.read(several()?),
-            SYS_pread64 => self.read(single().at(d)),
-            SYS_preadv => self.read(several()?.at(d)),
-            SYS_write => self.write(single()),
-            SYS_writev => self.write(several()?),
-            SYS_pwrite64 => self.write(single().at(d)),
-            SYS_pwritev => self.write(several()?.at(d)),
-            SYS_preadv2 => self.read(several()?.extended(d, f)?),
-            SYS_pwritev2 => self.write(several()?.extended(d, f)?),
-            SYS_sendfile => self.copy([b, c], [a, 0], d, 0),
-            SYS_copy_file_range | SYS_splice => self.copy([a, b], [c, d], e, f),
+            SYS_read => self.handle(Self::sys_read),
+            SYS_readv => self.handle(Self::sys_readv),
+            SYS_pread64 => self.handle(Self::sys_pread64),
+            SYS_preadv => self.handle(Self::sys_preadv),
+            SYS_preadv2 => self.handle(Self::sys_preadv2),
+            SYS_write => self.handle(Self::sys_write),
+            SYS_writev => self.handle(Self::sys_writev),
+            SYS_pwrite64 => self.handle(Self::sys_pwrite64),
+            SYS_pwritev => self.handle(Self::sys_pwritev),
+            SYS_pwritev2 => self.handle(Self::sys_pwritev2),
             SYS_recvfrom => self.handle(Self::sys_recvfrom),
             SYS_sendto => self.handle(Self::sys_sendto),
+
+            SYS_sendfile => self.handle(Self::sys_sendfile),
+            SYS_splice | SYS_copy_file_range => self.handle(Self::sys_splice),
+            SYS_tee => self.handle(Self::sys_tee),
+            SYS_vmsplice => self.handle(Self::sys_vmsplice),
+
+            SYS_io_setup => self.handle(Self::sys_io_setup),
+            SYS_io_destroy => self.handle(Self::sys_io_destroy),
+            SYS_io_submit => self.handle(Self::sys_io_submit),
+            SYS_io_cancel => self.handle(Self::sys_io_cancel),
+            SYS_io_getevents => self.handle(Self::sys_io_getevents),
+            SYS_io_pgetevents => self.handle(Self::sys_io_pgetevents),
 
             SYS_recvmsg => self.handle(Self::sys_recvmsg),
             SYS_sendmsg => self.handle(Self::sys_sendmsg),
@@ -126,10 +134,10 @@ impl Kernel {
             SYS_select => self.handle(Self::sys_select),
             SYS_pselect6 => self.handle(Self::sys_pselect6),
             SYS_epoll_create | SYS_epoll_create1 => self.create(Kind::Epoll, 0),
-            SYS_epoll_ctl => self.epoll_control(a, b as i32, c, d),
-            SYS_epoll_wait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d as i32), 0),
-            SYS_epoll_pwait => self.epoll_wait(a, b, c, Timeout::Milliseconds(d as i32), e),
-            SYS_epoll_pwait2 => self.epoll_wait(a, b, c, Timeout::Timespec(Pointer::new(d).non_null()), e),
+            SYS_epoll_ctl => self.handle(Self::sys_epoll_ctl),
+            SYS_epoll_wait => self.handle(Self::sys_epoll_wait),
+            SYS_epoll_pwait => self.handle(Self::sys_epoll_pwait),
+            SYS_epoll_pwait2 => self.handle(Self::sys_epoll_pwait2),
 
             SYS_socket => self.handle(Self::sys_socket),
             SYS_accept => self.handle(Self::sys_accept),
@@ -158,48 +166,63 @@ impl Kernel {
             SYS_readlink => self.handle(Self::sys_readlink),
             SYS_readlinkat => self.handle(Self::sys_readlinkat),
 
-            SYS_flock => self.retry_without_waiting(1, LOCK_NB, EAGAIN),
-            SYS_msgsnd => self.retry_without_waiting(3, IPC_NOWAIT, EAGAIN),
-            SYS_msgrcv => self.retry_without_waiting(4, IPC_NOWAIT, ENOMSG),
-            SYS_semop => self.change_semaphores(a, b, c, 0),
-            SYS_semtimedop => self.change_semaphores(a, b, c, d),
+            SYS_flock => self.handle(Self::sys_flock),
+            SYS_msgsnd => self.handle(Self::sys_msgsnd),
+            SYS_msgrcv => self.handle(Self::sys_msgrcv),
+            SYS_semop => self.handle(Self::sys_semop),
+            SYS_semtimedop => self.handle(Self::sys_semtimedop),
 
-            SYS_open => self.open(here(a), b as i32, c),
-            SYS_creat => self.open(here(a), O_CREAT | O_WRONLY | O_TRUNC, b),
-            SYS_openat => self.open(Place(a, b), c as i32, d),
+            SYS_open => self.handle(Self::sys_open),
+            SYS_creat => self.handle(Self::sys_creat),
+            SYS_openat => self.handle(Self::sys_openat),
+            SYS_mkdir | SYS_mknod => self.handle(Self::sys_mkdir),
+            SYS_mkdirat | SYS_mknodat => self.handle(Self::sys_mkdirat),
+            SYS_symlink => self.handle(Self::sys_symlink),
+            SYS_symlinkat => self.handle(Self::sys_symlinkat),
+            SYS_link => self.handle(Self::sys_link),
+            SYS_linkat => self.handle(Self::sys_linkat),
+            SYS_unlink | SYS_rmdir => self.handle(Self::sys_unlink),
+            SYS_unlinkat => self.handle(Self::sys_unlinkat),
+            SYS_rename => self.handle(Self::sys_rename),
+            SYS_renameat => self.handle(Self::sys_renameat),
+            SYS_renameat2 => self.handle(Self::sys_renameat2),
+            SYS_mount => self.handle(Self::sys_mount),
             SYS_getdents64 => self.handle(Self::sys_getdents64),
-            SYS_mkdir | SYS_mknod => self.make(here(a), None),
-            SYS_mkdirat | SYS_mknodat => self.make(Place(a, b), None),
-            SYS_symlink => self.make(here(b), Some(a)),
-            SYS_symlinkat => self.make(Place(b, c), Some(a)),
-            SYS_link => self.link(here(b)),
-            SYS_linkat => self.link(Place(c, d)),
-            SYS_unlink | SYS_rmdir => self.remove(here(a)),
-            SYS_unlinkat => self.remove(Place(a, b)),
-            SYS_rename => self.rename(here(a), here(b), 0),
-            SYS_renameat => self.rename(Place(a, b), Place(c, d), 0),
-            SYS_renameat2 => self.rename(Place(a, b), Place(c, d), e),
 
-            SYS_truncate => self.set_length(here(a), b),
-            SYS_ftruncate => self.set_length(Place(a, 0), b),
-            SYS_fallocate => self.allocate(a, b as i32, c, d),
-            SYS_fsync | SYS_fdatasync | SYS_syncfs => self.sync_descriptor(a),
-            SYS_sync => self.sync_host(),
+            SYS_truncate => self.handle(Self::sys_truncate),
+            SYS_ftruncate => self.handle(Self::sys_ftruncate),
+            SYS_fallocate => self.handle(Self::sys_fallocate),
+            SYS_fsync => self.handle(Self::sys_fsync),
+            SYS_fdatasync => self.handle(Self::sys_fdatasync),
+            SYS_syncfs => self.handle(Self::sys_syncfs),
+            SYS_sync => self.handle(Self::sys_sync),
 
             SYS_mmap => self.handle(Self::sys_mmap),
             SYS_msync => self.handle(Self::sys_msync),
 
-            SYS_stat | SYS_lstat | SYS_fstat => self.status(b),
-            SYS_newfstatat => self.status(c),
-            SYS_statx => self.extended_status(Place(a, b), c, e),
-            SYS_statfs => self.space(here(a), b),
-            SYS_fstatfs => self.space(Place(a, 0), b),
-            SYS_utime | SYS_utimes => self.set_times(here(a), b, 0),
-            SYS_futimesat => self.set_times(Place(a, b), c, 0),
-            SYS_utimensat => self.set_times(Place(a, b), c, d),
-            SYS_fchmod => self.change_mode(a),
-            SYS_setxattr | SYS_lsetxattr => self.set_attribute(here(a)),
-            SYS_fsetxattr => self.set_attribute(Place(a, 0)),
+            SYS_stat | SYS_lstat => self.handle(Self::sys_stat),
+            SYS_fstat => self.handle(Self::sys_fstat),
+            SYS_newfstatat => self.handle(Self::sys_newfstatat),
+            SYS_statx => self.handle(Self::sys_statx),
+            SYS_statfs => self.handle(Self::sys_statfs),
+            SYS_fstatfs => self.handle(Self::sys_fstatfs),
+            SYS_utimes | SYS_utime => self.handle(Self::sys_utimes),
+            SYS_futimesat => self.handle(Self::sys_futimesat),
+            SYS_utimensat => self.handle(Self::sys_utimensat),
+            SYS_fchmod => self.handle(Self::sys_fchmod),
+
+            SYS_getxattr => self.handle(Self::sys_getxattr),
+            SYS_lgetxattr => self.handle(Self::sys_lgetxattr),
+            SYS_fgetxattr => self.handle(Self::sys_fgetxattr),
+            SYS_listxattr => self.handle(Self::sys_listxattr),
+            SYS_llistxattr => self.handle(Self::sys_llistxattr),
+            SYS_flistxattr => self.handle(Self::sys_flistxattr),
+            SYS_setxattr => self.handle(Self::sys_setxattr),
+            SYS_lsetxattr => self.handle(Self::sys_lsetxattr),
+            SYS_fsetxattr => self.handle(Self::sys_fsetxattr),
+            SYS_removexattr => self.handle(Self::sys_removexattr),
+            SYS_lremovexattr => self.handle(Self::sys_lremovexattr),
+            SYS_fremovexattr => self.handle(Self::sys_fremovexattr),
 
             SYS_clock_gettime => self.read_clock(a as i32, b),
             SYS_gettimeofday => self.time_of_day(a, b),
@@ -214,15 +237,15 @@ impl Kernel {
             SYS_timerfd_gettime | SYS_timer_gettime => self.set_timer(a, 0, 0, b),
             SYS_timer_delete => self.delete_timer(a),
 
-            SYS_kill | SYS_rt_sigqueueinfo => self.kill(a as i32, b as i32),
-            SYS_tkill => self.kill_thread(a as i32, b as i32),
-            SYS_tgkill | SYS_rt_tgsigqueueinfo => self.kill_thread(b as i32, c as i32),
-            SYS_pause => self.wait_with_mask(None).map(|()| 0),
-            SYS_rt_sigsuspend => self.wait_with_mask(Some(Pointer::new(a))).map(|()| 0),
-            SYS_rt_sigtimedwait => self.await_signal(a, c),
-            SYS_signalfd | SYS_signalfd4 => self.signal_file(b),
+            SYS_kill | SYS_rt_sigqueueinfo => self.handle(Self::sys_kill),
+            SYS_tkill => self.handle(Self::sys_tkill),
+            SYS_tgkill | SYS_rt_tgsigqueueinfo => self.handle(Self::sys_tgkill),
+            SYS_pause => self.handle(Self::sys_pause),
+            SYS_rt_sigsuspend => self.handle(Self::sys_rt_sigsuspend),
+            SYS_rt_sigtimedwait => self.handle(Self::sys_rt_sigtimedwait),
+            SYS_signalfd4 | SYS_signalfd => self.handle(Self::sys_signalfd4),
 
-            SYS_prctl if a as i32 == crate::guest::OPTION => self.serve_guest(b, [c, d, e]),
+            SYS_prctl if self.call.argument::<i32>(0) == crate::guest::OPTION => self.handle(Self::serve_guest),
 
             SYS_clone => self.handle(Self::sys_clone),
             SYS_unshare => self.handle(Self::sys_unshare),
@@ -253,11 +276,18 @@ impl Kernel {
                 let reply = table::reply(number);
                 // The C library tries these two in each program, and does without them.
                 if reply == error(ENOSYS) && ![SYS_rseq, SYS_clone3].contains(&number) {
-                    self.recorder.so_far.missing_calls.insert(name(number));
-                    self.note_missed(name(number));
+                    self.note_missing_call(name(number));
                 }
                 reply
             }
+        }
+    }
+
+    /// Notes a call that has failed as on a kernel without it. The first process knows that it is in a simulation.
+    fn note_missing_call(&mut self, name: String) {
+        if self.process().lineage.len() > 1 {
+            self.recorder.so_far.missing_calls.insert(name.clone());
+            self.note_missed(name);
         }
     }
 

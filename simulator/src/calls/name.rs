@@ -1,110 +1,226 @@
 //! The calls that create, change and remove the names of files.
 //!
-//! The calling thread looks paths up for the simulator, because it may have its own mounts and its own folder.
+//! The calling thread looks paths up for the simulator, because it may have its own mounts and its own working directory.
 
-use super::has;
+use super::argument::{flags, registers};
 use crate::{
     Change, Name,
-    kernel::{Inode, Kernel, Reply},
-    linux::vdso::SCRATCH,
+    kernel::{Descriptor, Inode, Kernel, Reply},
+    linux::{Pointer, vdso::SCRATCH},
 };
 use bytes::Bytes;
-use nix::libc::*;
-use std::os::unix::fs::MetadataExt;
+use nix::{fcntl::AtFlags, libc::*, sys::stat::fstat};
 
-/// The descriptor of a directory, and the address of a path from there. With the address 0, the descriptor itself is meant.
+flags! {
+    pub struct RenameFlags: u32 { RENAME_EXCHANGE }
+}
+
+/// The places for a status and for a path in the memory that all processes share with the simulator.
+pub const SCRATCH_STATUS: Pointer<stat> = Pointer::new(SCRATCH);
+const SCRATCH_PATH: Pointer<u8> = SCRATCH_STATUS.element(1).cast();
+
+/// A path in the memory of the program, and the directory in which it begins if it is relative.
 #[derive(Clone, Copy)]
-pub struct Place(pub u64, pub u64);
+pub struct PathAt {
+    pub directory: Descriptor,
+    pub path: Pointer<u8>,
+}
 
-/// The shared memory has a `struct stat` first, and then a path.
-const PATH: u64 = SCRATCH + 256;
+impl PathAt {
+    /// Returns a path from the working directory.
+    pub fn here(path: Pointer<u8>) -> PathAt {
+        PathAt { directory: Descriptor(AT_FDCWD), path }
+    }
+}
 
+/// A file with its real status.
 #[derive(Clone, Copy)]
 pub struct Found {
     pub inode: Inode,
-    pub mode: u32,
-    /// The real times of the last access and modification, each in seconds and ns.
-    pub times: [[i64; 2]; 2],
+    pub status: stat,
+}
+
+impl Found {
+    fn new(status: stat) -> Found {
+        Found { inode: (status.st_dev, status.st_ino), status }
+    }
+
+    pub fn file_type(&self) -> u32 {
+        self.status.st_mode & S_IFMT
+    }
 }
 
 impl Kernel {
-    /// Puts a path where the current thread can read it.
-    pub(super) fn lend_path(&self, path: &[u8]) -> Reply<u64> {
-        Ok(self.memory.put(PATH, &[path, &[0]].concat()).map(|()| PATH)?)
+    /// Puts a path where the current thread can read it, until the next one is put there.
+    pub(super) fn lend_path(&self, path: &[u8]) -> Reply<Pointer<u8>> {
+        assert!(path.len() <= PATH_MAX as usize + 256, "a path fits into the shared memory");
+        self.memory.write_array(SCRATCH_PATH, &[path, &[0]].concat())?;
+        Ok(SCRATCH_PATH)
     }
 
-    /// The flags are those of fstatat(2).
-    pub(super) fn look_up(&mut self, Place(descriptor, path): Place, flags: i32) -> Reply<Found> {
-        if path == 0 {
-            let (file, _) = self.find(descriptor)?;
-            let it = self.file(file).duplicate.metadata()?;
-            let times = [[it.atime(), it.atime_nsec()], [it.mtime(), it.mtime_nsec()]];
-            return Ok(Found { inode: (it.dev(), it.ino()), mode: it.mode(), times });
-        }
-        self.execute(SYS_newfstatat, &[descriptor, path, SCRATCH, flags as u64])?;
-        let [device, number, _, mode, .., a, b, c, d] = self.memory.words::<13>(SCRATCH)?;
-        Ok(Found { inode: (device as u64, number as u64), mode: mode as u32, times: [[a, b], [c, d]] })
+    pub(super) fn look_up(&mut self, at: PathAt, flags: AtFlags) -> Reply<Found> {
+        self.execute(SYS_newfstatat, registers![at.directory, at.path, SCRATCH_STATUS, flags])?;
+        Ok(Found::new(self.memory.read(SCRATCH_STATUS)?))
     }
 
-    /// Returns the last name of a path with its directory, and the device of that.
-    pub(super) fn split(&mut self, Place(descriptor, address): Place) -> Reply<(u64, Name)> {
-        let path = self.memory.path(address)?;
+    /// Looks a path up, and does not follow a symbolic link at its end.
+    pub(super) fn look_up_name(&mut self, at: PathAt) -> Reply<Found> {
+        self.look_up(at, AtFlags::AT_SYMLINK_NOFOLLOW)
+    }
+
+    pub(super) fn look_up_descriptor(&mut self, descriptor: Descriptor) -> Reply<Found> {
+        let (file, _) = self.find(descriptor)?;
+        Ok(Found::new(fstat(&self.file(file).duplicate)?))
+    }
+
+    /// Returns the device of the directory that has the last name of a path, and that name.
+    pub(super) fn split(&mut self, at: PathAt) -> Reply<(u64, Name)> {
+        let mut path = self.memory.read_string(at.path)?;
         self.log_path(&path);
-        let path = &path[..path.iter().rposition(|byte| *byte != b'/').map_or(0, |last| last + 1)];
+        while path.ends_with(b"/") {
+            path.pop();
+        }
         let (parent, name) = path.split_at(path.iter().rposition(|byte| *byte == b'/').map_or(0, |slash| slash + 1));
-        let (device, directory) = self.look_up(Place(descriptor, self.lend_path(parent)?), AT_EMPTY_PATH)?.inode;
+        let parent = PathAt { path: self.lend_path(parent)?, ..at };
+        let (device, directory) = self.look_up(parent, AtFlags::AT_EMPTY_PATH)?.inode;
         Ok((device, Name(directory, Bytes::copy_from_slice(name))))
     }
 
-    /// Creates a directory, a special file, or a symbolic link to the path at `target`.
-    pub(super) fn make(&mut self, place: Place, target: Option<u64>) -> Reply {
-        let target = target.map(|target| self.memory.path(target)).transpose()?.unwrap_or_default().into();
-        self.add_name(place, &|name, file, mode| Change::Make { name, file, mode, target: Bytes::clone(&target) })
+    /// Serves mknod(2), too.
+    pub(super) fn sys_mkdir(&mut self, path: Pointer<u8>) -> Reply {
+        self.make(PathAt::here(path), Bytes::new())
     }
 
-    pub(super) fn link(&mut self, place: Place) -> Reply {
-        self.add_name(place, &|name, file, _| Change::Link { name, file })
+    /// Serves mknodat(2), too.
+    pub(super) fn sys_mkdirat(&mut self, directory: Descriptor, path: Pointer<u8>) -> Reply {
+        self.make(PathAt { directory, path }, Bytes::new())
     }
 
-    fn add_name(&mut self, place: Place, change: &dyn Fn(Name, u64, u32) -> Change) -> Reply {
-        let (device, name) = self.split(place)?;
+    pub(super) fn sys_symlink(&mut self, target: Pointer<u8>, path: Pointer<u8>) -> Reply {
+        self.sys_symlinkat(target, Descriptor(AT_FDCWD), path)
+    }
+
+    pub(super) fn sys_symlinkat(&mut self, target: Pointer<u8>, directory: Descriptor, path: Pointer<u8>) -> Reply {
+        self.make(PathAt { directory, path }, self.memory.read_string(target)?.into())
+    }
+
+    /// Creates a directory, a special file, or a symbolic link with this target.
+    fn make(&mut self, at: PathAt, target: Bytes) -> Reply {
+        self.add_name(at, |name, file, mode| Change::Make { name, file, mode, target: target.clone() })
+    }
+
+    pub(super) fn sys_link(&mut self, old_path: Pointer<u8>, path: Pointer<u8>) -> Reply {
+        self.sys_linkat(Descriptor(AT_FDCWD), old_path, Descriptor(AT_FDCWD), path)
+    }
+
+    pub(super) fn sys_linkat(
+        &mut self,
+        _old_directory: Descriptor,
+        _old_path: Pointer<u8>,
+        directory: Descriptor,
+        path: Pointer<u8>,
+    ) -> Reply {
+        self.add_name(PathAt { directory, path }, |name, file, _| Change::Link { name, file })
+    }
+
+    /// `describe` gets the name, and afterwards also the number and the mode of the file.
+    fn add_name(&mut self, at: PathAt, describe: impl Fn(Name, u64, u32) -> Change) -> Reply {
+        let (device, name) = self.split(at)?;
         // A name that exists is no change, so it must not fail for lack of space.
-        if self.look_up(place, AT_SYMLINK_NOFOLLOW).is_ok() {
+        if self.look_up_name(at).is_ok() {
             return self.pass();
         }
-        self.change(device, change(name.clone(), 0, 0), &mut |kernel, done| {
+        self.change(device, describe(name.clone(), 0, 0), |kernel, change| {
             kernel.perform()?;
-            let Found { inode, mode, .. } = kernel.look_up(place, AT_SYMLINK_NOFOLLOW)?;
-            *done = change(name.clone(), inode.1, mode);
+            let status = kernel.look_up_name(at)?.status;
+            *change = describe(name, status.st_ino, status.st_mode);
             Ok(0)
         })
     }
 
-    pub(super) fn remove(&mut self, place: Place) -> Reply {
-        let removed = self.look_up(place, AT_SYMLINK_NOFOLLOW)?.inode;
-        let (device, name) = self.split(place)?;
+    /// Serves rmdir(2), too.
+    pub(super) fn sys_unlink(&mut self, path: Pointer<u8>) -> Reply {
+        self.sys_unlinkat(Descriptor(AT_FDCWD), path)
+    }
+
+    pub(super) fn sys_unlinkat(&mut self, directory: Descriptor, path: Pointer<u8>) -> Reply {
+        let at = PathAt { directory, path };
+        let removed = self.look_up_name(at)?;
+        let (device, name) = self.split(at)?;
         if self.appended.has_suffix(&name.1) {
             return Ok(0);
         }
-        self.change(device, Change::Remove(name), &mut |kernel, _| kernel.perform_removal(Some(removed)))
+        self.change(device, Change::Remove(name), |kernel, _| kernel.perform_removal(Some(removed)))
     }
 
-    pub(super) fn rename(&mut self, from: Place, to: Place, flags: u64) -> Reply {
+    pub(super) fn sys_rename(&mut self, old_path: Pointer<u8>, path: Pointer<u8>) -> Reply {
+        self.sys_renameat(Descriptor(AT_FDCWD), old_path, Descriptor(AT_FDCWD), path)
+    }
+
+    pub(super) fn sys_renameat(
+        &mut self,
+        old_directory: Descriptor,
+        old_path: Pointer<u8>,
+        directory: Descriptor,
+        path: Pointer<u8>,
+    ) -> Reply {
+        self.sys_renameat2(old_directory, old_path, directory, path, RenameFlags::empty())
+    }
+
+    pub(super) fn sys_renameat2(
+        &mut self,
+        old_directory: Descriptor,
+        old_path: Pointer<u8>,
+        directory: Descriptor,
+        path: Pointer<u8>,
+        flags: RenameFlags,
+    ) -> Reply {
+        let old = PathAt { directory: old_directory, path: old_path };
+        let new = PathAt { directory, path };
+        let moved = self.look_up_name(old)?;
+        let replaced = self.look_up_name(new).ok();
         // Linux does nothing if both names are those of one file.
-        let moved = self.look_up(from, AT_SYMLINK_NOFOLLOW)?.inode;
-        let replaced = self.look_up(to, AT_SYMLINK_NOFOLLOW).ok().map(|found| found.inode);
-        if replaced == Some(moved) {
+        if replaced.is_some_and(|replaced| replaced.inode == moved.inode) {
             return self.pass();
         }
-        let ((_, from), (device, to)) = (self.split(from)?, self.split(to)?);
-        let change = Change::Rename { from, to, is_exchange: has(flags, RENAME_EXCHANGE as i32) };
-        self.change(device, change, &mut |kernel, _| kernel.perform_removal(replaced))
+        let (_, from) = self.split(old)?;
+        let (device, to) = self.split(new)?;
+        let is_exchange = flags.contains(RenameFlags::RENAME_EXCHANGE);
+        self.change(device, Change::Rename { from, to, is_exchange }, |kernel, _| {
+            kernel.perform_removal(replaced.filter(|_| !is_exchange))
+        })
     }
 
     /// Makes a call that may take the last name of a file.
-    fn perform_removal(&mut self, file: Option<Inode>) -> Reply {
+    fn perform_removal(&mut self, file: Option<Found>) -> Reply {
         self.perform()?;
-        file.into_iter().for_each(|file| self.forget_if_deleted(file));
+        if let Some(file) = file {
+            self.forget_if_deleted(file.inode);
+            self.note_unlink(&file.status);
+        }
+        Ok(0)
+    }
+
+    /// A new file system in memory may get the device number of an earlier one, but must not get the state of its files.
+    pub(super) fn sys_mount(
+        &mut self,
+        _source: Pointer<u8>,
+        target: Pointer<u8>,
+        kind: Pointer<u8>,
+        flags: u64,
+    ) -> Reply {
+        const OF_EXISTING: u64 = MS_REMOUNT | MS_BIND | MS_MOVE | MS_SHARED | MS_PRIVATE | MS_SLAVE | MS_UNBINDABLE;
+        if flags & OF_EXISTING != 0 || !self.memory.read_string(kind).is_ok_and(|kind| kind == b"tmpfs") {
+            return self.pass();
+        }
+        let covered = self.look_up(PathAt::here(target), AtFlags::empty())?.status.st_dev;
+        self.perform()?;
+        // A path such as "." still leads to the covered directory.
+        if let Ok(Found { inode: (device, _), .. }) = self.look_up(PathAt::here(target), AtFlags::empty())
+            && device != covered
+        {
+            self.forget_device(device);
+        }
         Ok(0)
     }
 }

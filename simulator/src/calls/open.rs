@@ -1,134 +1,153 @@
 //! Opening files, which may create or empty them, or wait for the other end of a named pipe.
 
-use super::{
-    error,
-    name::{Found, Place},
-};
+use super::{argument::registers, error, name::PathAt};
 use crate::{
     Change, Name,
     kernel::{Descriptor, Kernel, Progress, Reply, Restart, Stop},
-    linux::descriptor,
+    linux::{Pointer, descriptor},
 };
 use bytes::Bytes;
-use nix::libc::*;
-use std::fs;
+use nix::{
+    fcntl::{AtFlags, OFlag},
+    libc::*,
+};
+use std::{fs, io::Read, os::unix::fs::FileTypeExt};
 
 /// The file that has a made-up text for a moment.
 const MADE_UP: &str = "/sys/.text";
 
+fn is_read_only(flags: OFlag) -> bool {
+    flags & OFlag::O_ACCMODE == OFlag::O_RDONLY
+}
+
+/// Returns the flags with which a program can only append to a file.
+fn appending(flags: OFlag) -> OFlag {
+    flags.difference(OFlag::O_TRUNC) | OFlag::O_APPEND
+}
+
 impl Kernel {
-    pub(super) fn open(&mut self, place: Place, flags: i32, mode: u64) -> Reply {
+    pub(super) fn sys_creat(&mut self, path: Pointer<u8>, mode: mode_t) -> Reply {
+        self.sys_open(path, OFlag::O_CREAT | OFlag::O_WRONLY | OFlag::O_TRUNC, mode)
+    }
+
+    pub(super) fn sys_open(&mut self, path: Pointer<u8>, flags: OFlag, mode: mode_t) -> Reply {
+        self.sys_openat(Descriptor(AT_FDCWD), path, flags, mode)
+    }
+
+    pub(super) fn sys_openat(&mut self, directory: Descriptor, path: Pointer<u8>, flags: OFlag, mode: mode_t) -> Reply {
         if let Progress::OpenedPipe(pipe) = self.call.progress {
             return self.await_writer(pipe);
         }
-        let path = self.memory.path(place.1)?;
+        let at = PathAt { directory, path };
+        let path = self.memory.read_string(path)?;
         self.log_path(&path);
-        let reply = self.open_path(place, &path, flags, mode);
+        let reply = self.open_path(at, &path, flags, mode);
         if reply == error(ENOENT) {
             self.note_missing(&path);
         }
         reply
     }
 
-    fn open_path(&mut self, place: Place, path: &[u8], flags: i32, mode: u64) -> Reply {
-        if flags & O_ACCMODE == O_RDONLY && (self.is_hidden)(path) {
+    fn open_path(&mut self, at: PathAt, path: &[u8], flags: OFlag, mode: mode_t) -> Reply {
+        if is_read_only(flags) && (self.is_hidden)(path) {
             return error(ENOENT);
         }
         if self.appended.has_suffix(path) {
-            let flags = flags & !O_TRUNC | O_APPEND;
-            let number = self.open_watched(place, flags, mode)?;
-            return self.add_opening(number as u64, flags).map(|()| number);
+            let number = self.open_watched(at, appending(flags), mode)?;
+            self.add_opening(number.into(), appending(flags))?;
+            return Ok(number);
         }
-        if flags & (O_ACCMODE | O_PATH) == O_RDONLY
-            && let Some(text) = self.made_up_file(place.0.into(), path, flags & O_DIRECTORY != 0)?
+        if is_read_only(flags)
+            && !flags.contains(OFlag::O_PATH)
+            && let Some(text) = self.made_up_file(at.directory, path, flags.contains(OFlag::O_DIRECTORY))?
         {
             fs::write(MADE_UP, text)?;
-            let reply = self.execute(SYS_open, &[self.lend_path(MADE_UP.as_bytes())?, flags as u64]);
+            let reply = self.execute(SYS_open, registers![self.lend_path(MADE_UP.as_bytes())?, flags]);
             fs::remove_file(MADE_UP)?;
             return reply;
         }
-        self.open_watched(place, flags, mode)
+        self.open_watched(at, flags, mode)
     }
 
     /// Opens a file, and tells the watcher of its disk what that changes.
-    fn open_watched(&mut self, place: Place, flags: i32, mode: u64) -> Reply {
-        let (device, change) = match self.effect_of_open(place, flags)? {
-            None => return self.open_file(place, flags, mode),
-            // A program finds its log under names such as `/dev/stderr`.
-            Some((device, Change::SetLength { file, .. })) if self.appended.has((device, file)) => {
-                return self.open_file(place, flags & !O_TRUNC | O_APPEND, mode);
-            }
-            Some(effect) => effect,
-        };
-        self.change(device, change, &mut |kernel, change| {
-            let descriptor = kernel.open_file(place, flags, mode)?;
+    fn open_watched(&mut self, at: PathAt, flags: OFlag, mode: mode_t) -> Reply {
+        let Some((device, change)) = self.effect_of_open(at, flags)? else { return self.open_file(at, flags, mode) };
+        // A program finds its log under names such as `/dev/stderr`.
+        if matches!(change, Change::SetLength { file, .. } if self.appended.has((device, file))) {
+            return self.open_file(at, appending(flags), mode);
+        }
+        self.change(device, change, |kernel, change| {
+            let descriptor = kernel.open_file(at, flags, mode)?;
             if let Change::Make { file, mode, .. } = change {
-                Found { inode: (_, *file), mode: *mode, .. } = kernel.look_up(Place(descriptor as u64, 0), 0)?;
+                let status = kernel.look_up_descriptor(descriptor.into())?.status;
+                *file = status.st_ino;
+                *mode = status.st_mode;
             }
             Ok(descriptor)
         })
     }
 
-    fn effect_of_open(&mut self, place: Place, flags: i32) -> Reply<Option<(u64, Change)>> {
-        let make = |(device, name)| Some((device, Change::Make { name, file: 0, mode: 0, target: Bytes::new() }));
-        let is_unnamed = flags & O_TMPFILE == O_TMPFILE;
-        if flags & O_PATH != 0 || flags & (O_CREAT | O_TRUNC) == 0 && !is_unnamed {
+    /// Returns the device and the change, if opening would create or empty a file.
+    fn effect_of_open(&mut self, at: PathAt, flags: OFlag) -> Reply<Option<(u64, Change)>> {
+        let make = |name| Change::Make { name, file: 0, mode: 0, target: Bytes::new() };
+        let is_unnamed = flags.contains(OFlag::O_TMPFILE);
+        let may_change = is_unnamed || flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC);
+        if !may_change || flags.contains(OFlag::O_PATH) {
             return Ok(None);
         }
-        Ok(match self.look_up(place, 0) {
-            Ok(Found { inode: (device, directory), .. }) if is_unnamed => make((device, Name(directory, Bytes::new()))),
-            Ok(Found { inode: (device, file), mode, .. }) if mode & S_IFMT == S_IFREG && flags & O_TRUNC != 0 => {
-                Some((device, Change::SetLength { file, length: 0 }))
+        if let Ok(found) = self.look_up(at, AtFlags::empty()) {
+            let (device, file) = found.inode;
+            if is_unnamed {
+                return Ok(Some((device, make(Name(file, Bytes::new())))));
             }
-            Err(_) if flags & O_CREAT != 0 => {
-                let (device, name) = self.split(place)?;
-                if self.disks.has(device) && flags & O_EXCL == 0 && self.look_up(place, AT_SYMLINK_NOFOLLOW).is_ok() {
-                    return Err(Stop::Unsupported("to create the target of a symbolic link on a watched disk"));
-                }
-                make((device, name))
-            }
-            _ => None,
-        })
+            let is_emptied = found.file_type() == S_IFREG && flags.contains(OFlag::O_TRUNC);
+            return Ok(is_emptied.then_some((device, Change::SetLength { file, length: 0 })));
+        }
+        if !flags.contains(OFlag::O_CREAT) {
+            return Ok(None);
+        }
+        let (device, name) = self.split(at)?;
+        if self.disks.has(device) && !flags.contains(OFlag::O_EXCL) && self.look_up_name(at).is_ok() {
+            return Err(Stop::Unsupported("to create the target of a symbolic link on a watched disk"));
+        }
+        Ok(Some((device, make(name))))
     }
 
-    fn open_file(&mut self, place: Place, flags: i32, mode: u64) -> Reply {
-        let may_wait = flags & (O_NONBLOCK | O_PATH) == 0;
+    fn open_file(&mut self, at: PathAt, flags: OFlag, mode: mode_t) -> Reply {
+        let may_wait = !flags.intersects(OFlag::O_NONBLOCK | OFlag::O_PATH);
         // Before Linux 6.6, files in memory refuse O_DIRECT. It has no effect on them.
-        let reply = self.execute(SYS_openat, &[place.0, place.1, (flags & !O_DIRECT | O_NONBLOCK) as u64, mode]);
-        if reply == error(ENXIO) && may_wait && self.look_up(place, 0)?.mode & S_IFMT == S_IFIFO {
+        let flags = flags.difference(OFlag::O_DIRECT);
+        let reply = self.execute(SYS_openat, registers![at.directory, at.path, flags | OFlag::O_NONBLOCK, mode]);
+        // A named pipe without a reader refuses a writer that does not wait.
+        if reply == error(ENXIO) && may_wait && self.look_up(at, AtFlags::empty())?.file_type() == S_IFIFO {
             self.try_later(Restart::IfAsked)?;
         }
-        let number = reply?;
+        let opened = Descriptor::from(reply?);
         self.files.are_streams_touched = true;
-        let duplicate = descriptor::borrow(&self.process().handle, number as i32)?;
-        descriptor::set_flags(&duplicate, flags & !O_DIRECT);
+        let duplicate = descriptor::borrow(&self.process().handle, opened.0)?;
+        descriptor::set_flags(&duplicate, flags.bits());
         self.note_input(&duplicate);
-        if may_wait
-            && flags & O_ACCMODE == O_RDONLY
-            && std::os::unix::fs::FileTypeExt::is_fifo(&duplicate.metadata()?.file_type())
-        {
-            self.call.progress = Progress::OpenedPipe(number.into());
-            return self.await_writer(number.into());
+        if may_wait && is_read_only(flags) && duplicate.metadata()?.file_type().is_fifo() {
+            self.call.progress = Progress::OpenedPipe(opened);
+            return self.await_writer(opened);
         }
-        Ok(number)
+        Ok(opened.into())
     }
 
     /// Waits until the named pipe that the call has opened has a writer, or has had one.
     fn await_writer(&mut self, pipe: Descriptor) -> Reply {
-        let number = pipe.0 as u64;
-        let (file, _) = self.hold(number)?;
+        let (file, _) = self.hold(pipe)?;
         let duplicate = &mut self.file(file).duplicate;
         let flags = descriptor::flags(duplicate);
         descriptor::set_flags(duplicate, flags | O_NONBLOCK);
         // An empty pipe returns the end of the file unless it has a writer.
-        let has_writer = descriptor::events(duplicate) != 0 || std::io::Read::read(duplicate, &mut [0]).is_err();
+        let has_writer = descriptor::events(duplicate) != 0 || duplicate.read(&mut [0]).is_err();
         descriptor::set_flags(duplicate, flags);
-        match if has_writer { Ok(()) } else { self.try_later(Restart::IfAsked) } {
-            Err(signal @ Stop::Signal(_)) => {
-                self.assign(number as i32, None);
-                self.execute(SYS_close, &[number]).and(Err(signal))
-            }
-            waited => waited.map(|()| number as i64),
+        let waited = if has_writer { Ok(()) } else { self.try_later(Restart::IfAsked) };
+        if let Err(Stop::Signal(_)) = waited {
+            self.assign(pipe, None);
+            self.execute(SYS_close, registers![pipe])?;
         }
+        waited.map(|()| pipe.into())
     }
 }

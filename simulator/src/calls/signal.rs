@@ -3,7 +3,7 @@
 
 use super::{argument::registers, error, timeout::Timeout};
 use crate::{
-    kernel::{Kernel, Kind, Reply, Restart, Stop},
+    kernel::{Descriptor, Kernel, Kind, Reply, Restart, Stop},
     linux::{Pointer, Tid, process},
 };
 use nix::{
@@ -15,28 +15,32 @@ use std::{fs, mem};
 /// The `sigset_t` of the kernel. Bit 0 stands for signal 1.
 pub type SignalSet = u64;
 
-const fn bit(signal: i32) -> u64 {
+const fn bit(signal: i32) -> SignalSet {
     1 << (signal - 1)
 }
 
-const IGNORED_BY_DEFAULT: u64 = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
+/// The simulator is the first process of its namespace.
+const SIMULATOR: Tid = 1;
+const IGNORED_BY_DEFAULT: SignalSet = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
 
 impl Kernel {
-    pub(super) fn kill(&mut self, target: i32, signal: i32) -> Reply {
-        let (own, group) = (self.thread().pid, |pid| getpgid(Some(Pid::from_raw(pid))).map(Pid::as_raw));
+    /// Serves rt_sigqueueinfo(2), too.
+    pub(super) fn sys_kill(&mut self, target: pid_t, signal: i32) -> Reply {
+        let own = self.thread().pid;
+        let group = |pid| getpgid(Some(Pid::from_raw(pid))).map(Pid::as_raw);
         let is_meant = |pid: &Tid| match target {
             1.. => self.threads.get(&target).is_some_and(|thread| thread.pid == *pid),
             0 => group(*pid) == group(own),
             -1 => *pid != own,
             _ => group(*pid) == Ok(target.wrapping_neg()),
         };
-        // Process 1 is the simulator.
-        if target == 1 {
+        if target == SIMULATOR {
             return error(EPERM);
         }
         let targets: Vec<Tid> = self.processes.keys().copied().filter(is_meant).collect();
         if matches!(signal, SIGKILL | SIGSTOP) {
-            self.execute(SYS_kill, &[target as u64, 0])?;
+            // The real kernel checks the permission.
+            self.execute(SYS_kill, registers![target, 0])?;
             return self.kill_or_pause(&targets, signal);
         }
         self.perform()?;
@@ -45,9 +49,14 @@ impl Kernel {
         Ok(0)
     }
 
-    pub(super) fn kill_thread(&mut self, tid: Tid, signal: i32) -> Reply {
+    /// Serves rt_tgsigqueueinfo(2), too.
+    pub(super) fn sys_tgkill(&mut self, _pid: pid_t, tid: Tid, signal: i32) -> Reply {
+        self.sys_tkill(tid, signal)
+    }
+
+    pub(super) fn sys_tkill(&mut self, tid: Tid, signal: i32) -> Reply {
         let Some(thread) = self.threads.get_mut(&tid) else {
-            return if tid == 1 { error(EPERM) } else { Err(Stop::Pass) };
+            return if tid == SIMULATOR { error(EPERM) } else { Err(Stop::Pass) };
         };
         let pid = thread.pid;
         match signal {
@@ -107,7 +116,7 @@ impl Kernel {
     }
 
     /// Returns whether a signal is pending that has an effect. A traced thread also gets those that it ignores.
-    fn has_signal(&mut self, blocked: u64) -> bool {
+    fn has_signal(&mut self, blocked: SignalSet) -> bool {
         let pending @ 1.. = self.thread().tracee.pending() & !blocked else { return false };
         let status = fs::read(format!("/proc/{}/status", self.current)).unwrap_or_default();
         let status = String::from_utf8_lossy(&status);
@@ -121,7 +130,7 @@ impl Kernel {
         Ok(self.memory.read_optional(argument)?.and_then(|mask| Pointer::from_raw(mask.iov_base).non_null()))
     }
 
-    /// Waits as [`Kernel::wait`] does, but with the blocked signals at this address, unless that is 0.
+    /// Waits as [`Kernel::wait`] does, but with these blocked signals, if there are any.
     pub(super) fn wait_with_mask(&mut self, mask: Option<Pointer<SignalSet>>) -> Reply<()> {
         if let Some(mask) = mask {
             self.thread().is_signalled = false;
@@ -133,19 +142,33 @@ impl Kernel {
         self.wait(Restart::Never)
     }
 
-    pub(super) fn await_signal(&mut self, set: u64, timeout: u64) -> Reply {
-        self.limit(Timeout::Timespec(Pointer::new(timeout).non_null()))?;
-        if self.thread().tracee.pending() & self.memory.words::<1>(set)?[0] as u64 != 0 {
+    pub(super) fn sys_pause(&mut self) -> Reply {
+        self.wait_with_mask(None).map(|()| 0)
+    }
+
+    pub(super) fn sys_rt_sigsuspend(&mut self, mask: Pointer<SignalSet>) -> Reply {
+        self.wait_with_mask(Some(mask)).map(|()| 0)
+    }
+
+    pub(super) fn sys_rt_sigtimedwait(
+        &mut self,
+        set: Pointer<SignalSet>,
+        _info: Option<Pointer<siginfo_t>>,
+        timeout: Option<Pointer<timespec>>,
+    ) -> Reply {
+        self.limit(Timeout::Timespec(timeout))?;
+        if self.thread().tracee.pending() & self.memory.read(set)? != 0 {
             return Err(Stop::Pass);
         }
         self.wait(Restart::Never).and(error(EAGAIN))
     }
 
-    pub(super) fn signal_file(&mut self, set: u64) -> Reply {
-        let descriptor = self.perform()?;
-        let (file, _) = self.find(descriptor as u64)?;
-        self.file(file).kind = Kind::Signals(self.memory.words::<1>(set)?[0] as u64);
+    /// Serves signalfd(2), too.
+    pub(super) fn sys_signalfd4(&mut self, _old: Descriptor, set: Pointer<SignalSet>) -> Reply {
+        let descriptor = Descriptor::from(self.perform()?);
+        let (file, _) = self.find(descriptor)?;
+        self.file(file).kind = Kind::Signals(self.memory.read(set)?);
         self.notify(file, POLLIN);
-        Ok(descriptor)
+        Ok(descriptor.into())
     }
 }

@@ -1,83 +1,178 @@
 //! The calls that read or change the status of a file or of a file system.
 
-use super::name::Place;
+use super::name::{Found, PathAt};
 use crate::{
     Change, Clock, FILE_BYTES_MAX,
     clock::SECOND,
-    kernel::{Kernel, Reply, Stop},
-    linux::vdso::SCRATCH,
+    kernel::{Descriptor, Kernel, Reply, Stop},
+    linux::{Plain, Pointer},
 };
-use nix::libc::*;
+use nix::{fcntl::AtFlags, libc::*};
+
+/// The number of files for which each file system seems to have room.
+const FILES_MAX: u64 = 1 << 20;
+
+/// The way in which a call sets one time of a file.
+#[derive(Clone, Copy)]
+enum NewTime {
+    Omitted,
+    Now,
+    /// The real kernel has checked and stored a time that the program has given.
+    Given,
+}
+
+impl NewTime {
+    fn of(time: timespec) -> NewTime {
+        match time.tv_nsec {
+            UTIME_OMIT => NewTime::Omitted,
+            UTIME_NOW => NewTime::Now,
+            _ => NewTime::Given,
+        }
+    }
+}
 
 impl Kernel {
-    pub(super) fn status(&mut self, address: u64) -> Reply {
+    /// Serves lstat(2), too.
+    pub(super) fn sys_stat(&mut self, _path: Pointer<u8>, result: Pointer<stat>) -> Reply {
+        self.status(result)
+    }
+
+    pub(super) fn sys_fstat(&mut self, _descriptor: Descriptor, result: Pointer<stat>) -> Reply {
+        self.status(result)
+    }
+
+    pub(super) fn sys_newfstatat(
+        &mut self,
+        _directory: Descriptor,
+        _path: Pointer<u8>,
+        result: Pointer<stat>,
+    ) -> Reply {
+        self.status(result)
+    }
+
+    fn status(&mut self, result: Pointer<stat>) -> Reply {
         self.perform()?;
-        let mut status = self.memory.words(address)?;
+        let mut status = self.memory.read(result)?;
         self.virtualize_status(&mut status);
-        self.memory.put_words(address, &status)?;
+        self.memory.write(result, &status)?;
         Ok(0)
     }
 
-    /// statx(2), with the fields that stat(2) has.
-    pub(super) fn extended_status(&mut self, Place(directory, path): Place, flags: u64, address: u64) -> Reply {
-        self.execute(SYS_newfstatat, &[directory, path, SCRATCH, flags & !(AT_STATX_SYNC_TYPE as u64)])?;
-        let mut status = self.memory.words(SCRATCH)?;
+    /// Returns only the fields that stat(2) has.
+    pub(super) fn sys_statx(
+        &mut self,
+        directory: Descriptor,
+        path: Pointer<u8>,
+        flags: AtFlags,
+        _wanted: u32,
+        result: Pointer<statx>,
+    ) -> Reply {
+        let flags = AtFlags::from_bits_retain(flags.bits() & !AT_STATX_SYNC_TYPE);
+        let mut status = self.look_up(PathAt { directory, path }, flags)?.status;
         self.virtualize_status(&mut status);
-        let [device, inode, links, mode_and_user, group, special, size, block, blocks, ref times @ ..] = status;
-        let pair = |low: i64, high: i64| low & 0xffff_ffff | high << 32;
-        let devices = [special, device].map(|it| pair(major(it as u64).into(), minor(it as u64).into()));
-        let (mask, owner) = (pair(STATX_BASIC_STATS.into(), block), pair(links, mode_and_user >> 32));
-        let start = [mask, 0, owner, pair(group, mode_and_user), inode, size, blocks, 0];
-        self.memory.put_words(
-            address,
-            &[&start[..], &times[..2], &[0; 2], &times[4..6], &times[2..4], &devices, &[0; 14]].concat(),
-        )?;
+        let mut extended = <statx as Plain>::zeroed();
+        extended.stx_mask = STATX_BASIC_STATS;
+        extended.stx_blksize = status.st_blksize as u32;
+        extended.stx_nlink = status.st_nlink as u32;
+        extended.stx_uid = status.st_uid;
+        extended.stx_gid = status.st_gid;
+        extended.stx_mode = status.st_mode as u16;
+        extended.stx_ino = status.st_ino;
+        extended.stx_size = status.st_size as u64;
+        extended.stx_blocks = status.st_blocks as u64;
+        extended.stx_atime.tv_sec = status.st_atime;
+        extended.stx_atime.tv_nsec = status.st_atime_nsec as u32;
+        extended.stx_mtime.tv_sec = status.st_mtime;
+        extended.stx_mtime.tv_nsec = status.st_mtime_nsec as u32;
+        extended.stx_ctime.tv_sec = status.st_ctime;
+        extended.stx_ctime.tv_nsec = status.st_ctime_nsec as u32;
+        extended.stx_rdev_major = major(status.st_rdev);
+        extended.stx_rdev_minor = minor(status.st_rdev);
+        extended.stx_dev_major = major(status.st_dev);
+        extended.stx_dev_minor = minor(status.st_dev);
+        self.memory.write(result, &extended)?;
         Ok(0)
     }
 
-    pub(super) fn space(&mut self, place: Place, address: u64) -> Reply {
-        let (device, _) = self.look_up(place, 0)?.inode;
-        let is_full = match self.ask_before(device, &Change::Space) {
+    pub(super) fn sys_statfs(&mut self, path: Pointer<u8>, result: Pointer<statfs64>) -> Reply {
+        let (device, _) = self.look_up(PathAt::here(path), AtFlags::empty())?.inode;
+        self.space(device, result)
+    }
+
+    pub(super) fn sys_fstatfs(&mut self, descriptor: Descriptor, result: Pointer<statfs64>) -> Reply {
+        let (device, _) = self.look_up_descriptor(descriptor)?.inode;
+        self.space(device, result)
+    }
+
+    /// Each file system is empty, unless its watcher says that it is full.
+    fn space(&mut self, device: u64, result: Pointer<statfs64>) -> Reply {
+        let is_full = match self.ask_before(device, Change::Space) {
+            Ok(()) => false,
             Err(Stop::Error(_)) => true,
-            answer => answer.map(|()| false)?,
+            Err(other) => return Err(other),
         };
         self.perform()?;
-        // Each file system is empty, unless its watcher has said that it is full.
-        let blocks = FILE_BYTES_MAX as i64 / self.memory.words::<2>(address)?[1].max(1);
-        let free = if is_full { 0 } else { blocks };
-        self.memory.put_words(address + 16, &[blocks, free, free, 1 << 20, 1 << 20, 0])?;
+        let mut system = self.memory.read(result)?;
+        system.f_blocks = FILE_BYTES_MAX / system.f_bsize.max(1) as u64;
+        system.f_bfree = if is_full { 0 } else { system.f_blocks };
+        system.f_bavail = system.f_bfree;
+        system.f_files = FILES_MAX;
+        system.f_ffree = FILES_MAX;
+        // The real ID is random.
+        system.f_fsid = <statfs64 as Plain>::zeroed().f_fsid;
+        self.memory.write(result, &system)?;
         Ok(0)
     }
 
-    pub(super) fn set_times(&mut self, place: Place, address: u64, flags: u64) -> Reply {
-        self.perform()?;
-        let (found, now) = (self.look_up(place, flags as i32)?, self.time(Clock::Wall));
-        let [_, accessed, _, modified] = match address {
-            0 => [UTIME_NOW; 4],
-            _ if self.call.number == SYS_utimensat => self.memory.words(address)?,
-            _ => [0; 4],
-        };
-        let times = self.times(found.inode);
-        times[2] = now;
-        for ((time, given), [seconds, ns]) in times.iter_mut().zip([accessed, modified]).zip(found.times) {
-            match given {
-                UTIME_OMIT => {}
-                UTIME_NOW => *time = now,
-                _ => *time = seconds.saturating_mul(SECOND).saturating_add(ns),
-            }
-        }
-        Ok(0)
+    /// Serves utime(2), too. Only the real kernel reads the times.
+    pub(super) fn sys_utimes(&mut self, path: Option<Pointer<u8>>, times: Option<Pointer<[timeval; 2]>>) -> Reply {
+        self.sys_futimesat(Descriptor(AT_FDCWD), path, times)
     }
 
-    pub(super) fn set_attribute(&mut self, place: Place) -> Reply {
-        let is_watched = self.look_up(place, 0).is_ok_and(|found| self.disks.has(found.inode.0));
-        // Programs that copy files try to set access lists, and expect file systems without them.
-        match is_watched {
-            true if self.memory.path(self.call.arguments[1])?.starts_with(b"user.") => {
-                Err(Stop::Unsupported("on a watched disk"))
-            }
-            true => super::error(EOPNOTSUPP),
-            false => Err(Stop::Pass),
-        }
+    pub(super) fn sys_futimesat(
+        &mut self,
+        directory: Descriptor,
+        path: Option<Pointer<u8>>,
+        times: Option<Pointer<[timeval; 2]>>,
+    ) -> Reply {
+        let time = if times.is_some() { NewTime::Given } else { NewTime::Now };
+        self.set_times(directory, path, AtFlags::empty(), [time; 2])
+    }
+
+    pub(super) fn sys_utimensat(
+        &mut self,
+        directory: Descriptor,
+        path: Option<Pointer<u8>>,
+        times: Option<Pointer<[timespec; 2]>>,
+        flags: AtFlags,
+    ) -> Reply {
+        let times = self.memory.read_optional(times)?.map_or([NewTime::Now; 2], |times| times.map(NewTime::of));
+        self.set_times(directory, path, flags, times)
+    }
+
+    /// Without a path, the descriptor is the file itself.
+    fn set_times(
+        &mut self,
+        directory: Descriptor,
+        path: Option<Pointer<u8>>,
+        flags: AtFlags,
+        [accessed, modified]: [NewTime; 2],
+    ) -> Reply {
+        self.perform()?;
+        let Found { inode, status } = match path {
+            Some(path) => self.look_up(PathAt { directory, path }, flags)?,
+            None => self.look_up_descriptor(directory)?,
+        };
+        let now = self.time(Clock::Wall);
+        let choose = |new, old, seconds: i64, ns| match new {
+            NewTime::Omitted => old,
+            NewTime::Now => now,
+            NewTime::Given => seconds.saturating_mul(SECOND).saturating_add(ns),
+        };
+        let times = self.times(inode);
+        times.accessed = choose(accessed, times.accessed, status.st_atime, status.st_atime_nsec);
+        times.modified = choose(modified, times.modified, status.st_mtime, status.st_mtime_nsec);
+        times.changed = now;
+        Ok(0)
     }
 }

@@ -1,6 +1,6 @@
 //! All calls of Linux, by the way in which the simulator treats them.
 
-use super::error;
+use super::{aio::SYS_io_pgetevents, error};
 use crate::{
     kernel::{Reply, Stop},
     linux::process::Unseen,
@@ -23,9 +23,8 @@ const UNSEEN: Calls = calls!(
 /// The same holds for these, but a thread may call them in a loop, or they may make a stream ready.
 const PASSED: Calls = calls!(
     SYS_access SYS_faccessat SYS_faccessat2 SYS_getdents SYS_getcwd SYS_chdir SYS_fchdir
-    SYS_chmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask SYS_getxattr SYS_lgetxattr
-    SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr
-    SYS_readahead SYS_sync_file_range SYS_mount SYS_umount2
+    SYS_chmod SYS_fchmodat SYS_chown SYS_fchown SYS_lchown SYS_fchownat SYS_umask
+    SYS_readahead SYS_sync_file_range SYS_umount2
     SYS_inotify_add_watch SYS_inotify_rm_watch SYS_shmget SYS_shmat SYS_shmdt
     SYS_shmctl SYS_semget SYS_semctl SYS_msgget SYS_msgctl SYS_fork SYS_vfork SYS_execve SYS_execveat
     SYS_sethostname SYS_setdomainname SYS_getppid SYS_getpgrp SYS_setpgid SYS_getsid SYS_setsid SYS_setuid SYS_setgid
@@ -77,10 +76,12 @@ const OTHERS: Calls = calls!(
     SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
     SYS_preadv2 SYS_pwritev2 SYS_fchmod SYS_getdents64
     SYS_readlink SYS_readlinkat SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create SYS_inotify_init SYS_inotify_init1
-    SYS_uname SYS_getrlimit SYS_setrlimit SYS_prlimit64
+    SYS_uname SYS_getrlimit SYS_setrlimit SYS_prlimit64 SYS_tee SYS_vmsplice SYS_mount SYS_getxattr SYS_lgetxattr
+    SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_io_setup
+    SYS_io_destroy SYS_io_submit SYS_io_cancel SYS_io_getevents SYS_io_pgetevents
 
-    SYS_ptrace SYS_tee SYS_vmsplice SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
-    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib SYS_io_setup
+    SYS_ptrace SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
 /// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do.

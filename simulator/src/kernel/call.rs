@@ -1,7 +1,7 @@
 //! The state of a system call that has not ended.
 
 use super::{Descriptor, FileId};
-use crate::{clock::Deadline, linux::Tid};
+use crate::{calls::argument::Argument, clock::Deadline, linux::Tid};
 use nix::errno::Errno;
 
 /// A system call, with all that its handler needs to go on after the thread was parked.
@@ -31,6 +31,8 @@ pub enum Progress {
     None,
     /// A read or a write has transferred so many bytes.
     Transferred(usize),
+    /// io_submit(2) has submitted so many requests.
+    Submitted(usize),
     /// open(2) has opened a named pipe, and waits for a writer.
     OpenedPipe(Descriptor),
     /// F_SETLKW waits for the process `holder`. So many tries in a row have met a deadlock.
@@ -53,6 +55,11 @@ pub enum Question {
 }
 
 impl Call {
+    /// Returns an argument, for code that serves several calls. A handler has its arguments as parameters.
+    pub fn argument<T: Argument>(&self, position: usize) -> T {
+        T::from_register(self.arguments[position])
+    }
+
     /// Returns the number of bytes that a read or a write has transferred.
     pub fn transferred(&self) -> usize {
         match self.progress {

@@ -56,6 +56,10 @@ impl From<i32> for Descriptor {
 }
 
 const SPARE_DESCRIPTORS: u64 = 8;
+/// The major number of devices such as `/dev/null`, and the minor numbers of `/dev/random` and `/dev/urandom`.
+const MEMORY_DEVICES: u32 = 1;
+const RANDOM: u32 = 8;
+const URANDOM: u32 = 9;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -92,8 +96,24 @@ pub struct OpenFile {
     pub epoll: Epoll,
     /// The epoll instances that may have this file.
     pub observers: Vec<FileId>,
+    /// The threads to wake when the file may be ready.
     waiters: Vec<Tid>,
+    /// The number of descriptors, calls, requests and messages that have the file. At 0, it is closed.
     references: usize,
+}
+
+impl OpenFile {
+    /// Returns the type in its real mode, such as S_IFREG.
+    pub fn file_type(&self) -> u32 {
+        self.duplicate.metadata().map_or(0, |status| status.mode() & S_IFMT)
+    }
+}
+
+/// Adds the events that Linux reports together with POLLIN and POLLOUT.
+pub fn with_normal_events(events: i16) -> i16 {
+    let readable = if events & POLLIN != 0 { POLLRDNORM } else { 0 };
+    let writable = if events & POLLOUT != 0 { POLLWRNORM } else { 0 };
+    events | readable | writable
 }
 
 #[derive(Default)]
@@ -138,8 +158,8 @@ impl Kernel {
             (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).duplicate) => {
                 Kind::Private((status.dev(), status.ino()))
             }
-            (S_IFCHR, 1, 8 | 9) => Kind::Random,
-            (S_IFREG | S_IFDIR | S_IFLNK | S_IFBLK, ..) | (S_IFCHR, 1, _) => Kind::Plain,
+            (S_IFCHR, MEMORY_DEVICES, RANDOM | URANDOM) => Kind::Random,
+            (S_IFREG | S_IFDIR | S_IFLNK | S_IFBLK, ..) | (S_IFCHR, MEMORY_DEVICES, _) => Kind::Plain,
             _ => Kind::Stream,
         };
         self.file(id).kind = kind;
@@ -166,11 +186,17 @@ impl Kernel {
             }
         })?;
         self.keep_spare_descriptors(&duplicate);
-        let (count, epoll, observers, waiters, references) = Default::default();
+        let file = OpenFile {
+            kind,
+            duplicate,
+            count: 0,
+            epoll: Epoll::default(),
+            observers: Vec::new(),
+            waiters: Vec::new(),
+            references: 0,
+        };
         self.files.opened += 1;
-        self.files
-            .open
-            .insert(self.files.opened, OpenFile { kind, duplicate, count, epoll, observers, waiters, references });
+        self.files.open.insert(self.files.opened, file);
         self.assign(descriptor, Some(self.files.opened));
         Ok(self.files.opened)
     }
@@ -215,8 +241,12 @@ impl Kernel {
     }
 
     pub fn release(&mut self, id: FileId) {
-        self.file(id).references -= 1;
-        let Some(file) = (self.file(id).references == 0).then(|| self.files.open.remove(&id)).flatten() else { return };
+        let references = &mut self.file(id).references;
+        *references = references.checked_sub(1).expect("each release follows a retain");
+        if *references > 0 {
+            return;
+        }
+        let file = self.files.open.remove(&id).expect("the file was just used");
         self.files.awaited.remove(&id);
         self.files.are_streams_touched = true;
         for observer in file.observers {
@@ -246,15 +276,15 @@ impl Kernel {
             Kind::Timer => readable(count > 0),
             Kind::Signals(signals) => readable(self.thread().tracee.pending() & signals != 0),
             Kind::Device(host) => readable(!self.network.hosts[host].outbox.is_empty()) | POLLOUT,
-            Kind::Watch(device) => readable(self.disks.has_notices(device)),
+            Kind::Watch(device) => readable(self.disks.has_reports(device)),
         };
-        // POLLRDNORM and POLLWRNORM.
-        events | (events & (POLLIN | POLLOUT)) << 6
+        with_normal_events(events)
     }
 
     /// Wakes the current thread when a file may have these events, which it lacks now.
     pub fn await_file(&mut self, id: FileId, events: i16) {
-        let (tid, file) = (self.current, self.file(id));
+        let tid = self.current;
+        let file = self.file(id);
         if !file.waiters.contains(&tid) {
             file.waiters.push(tid);
         }
@@ -268,7 +298,8 @@ impl Kernel {
     /// Tells all that wait for a file that it may have these events.
     pub fn notify(&mut self, id: FileId, events: i16) {
         let Some(file) = self.files.open.get_mut(&id) else { return };
-        let (waiters, observers) = (mem::take(&mut file.waiters), file.observers.clone());
+        let waiters = mem::take(&mut file.waiters);
+        let observers = file.observers.clone();
         waiters.into_iter().for_each(|tid| self.wake(tid));
         for observer in observers {
             if self.files.open.get_mut(&observer).is_some_and(|observer| observer.epoll.note(id, events)) {
@@ -277,17 +308,18 @@ impl Kernel {
         }
     }
 
+    /// Wakes the threads whose files of the real kernel have become ready.
     pub(super) fn poll_streams(&mut self) {
-        if mem::take(&mut self.files.are_streams_touched) && !self.files.awaited.is_empty() {
-            let entry =
-                |(id, &events)| (id, pollfd { fd: self.files.open[id].duplicate.as_raw_fd(), events, revents: 0 });
-            let (ids, mut polled): (Vec<FileId>, Vec<pollfd>) =
-                self.files.awaited.iter().map(entry).map(|(id, it)| (*id, it)).unzip();
-            descriptor::poll_all(&mut polled);
-            for (id, polled) in ids.into_iter().zip(polled).filter(|(_, polled)| polled.revents != 0) {
-                self.files.awaited.remove(&id);
-                self.notify(id, polled.revents);
-            }
+        if !mem::take(&mut self.files.are_streams_touched) || self.files.awaited.is_empty() {
+            return;
+        }
+        let ids = Vec::from_iter(self.files.awaited.keys().copied());
+        let entry = |(id, &events)| pollfd { fd: self.files.open[id].duplicate.as_raw_fd(), events, revents: 0 };
+        let mut polled = Vec::from_iter(self.files.awaited.iter().map(entry));
+        descriptor::poll_all(&mut polled);
+        for (id, polled) in ids.into_iter().zip(polled).filter(|(_, polled)| polled.revents != 0) {
+            self.files.awaited.remove(&id);
+            self.notify(id, polled.revents);
         }
     }
 }

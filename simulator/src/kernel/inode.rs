@@ -1,14 +1,16 @@
-//! The numbers and times of files as programs see them, and the files of the machine that are inputs of the run.
+//! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
 use crate::{Clock, clock::SECOND, digest, fingerprint::mix};
+use bytes::Bytes;
 use nix::{
-    libc::{S_IFMT, S_IFREG, S_IROTH},
+    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     io,
     os::{
@@ -26,23 +28,53 @@ pub type Inode = (u64, u64);
 /// The hash of a longer input covers only its beginning and its length.
 const HASHED_BYTES_MAX: u64 = 1 << 30;
 
-/// The position of `st_blksize` among the words of a `struct stat`.
-const BLOCK_SIZE: usize = 7;
+/// The state of deleted files is freed whenever there are so many more of them.
+const DELETED_STEP: usize = 4096;
+
+/// A time in seconds and ns.
+type RealTime = (i64, i64);
+
+/// The times of a file as programs see them, in ns.
+#[derive(Clone, Copy)]
+pub struct Times {
+    pub accessed: i64,
+    pub modified: i64,
+    /// The last change of the status.
+    pub changed: i64,
+}
+
+impl Times {
+    fn all(time: i64) -> Times {
+        Times { accessed: time, modified: time, changed: time }
+    }
+}
+
+/// The fields of a status that change without a call that the simulator serves, such as chmod(2).
+#[derive(Clone, Copy, PartialEq)]
+struct Unwatched {
+    links: u64,
+    mode: u32,
+    user: u32,
+    group: u32,
+}
 
 pub struct Inodes {
-    /// The real time of the start, in seconds and ns. Files that were changed before belong to the machine.
-    start: [i64; 2],
+    /// The real time of the start. Files that were changed before belong to the machine.
+    start: RealTime,
     /// The devices whose files the real kernel numbers for the whole machine: pipes, sockets and the like.
     shared: Vec<u64>,
     anonymous: u64,
     pub proc: u64,
     /// The numbers that programs see, in the order of their first use. File 0 stands for the device.
-    numbers: FxHashMap<Inode, i64>,
-    numbered: i64,
-    /// The times of the last access, modification and change of status, in ns.
-    times: FxHashMap<Inode, [i64; 3]>,
-    /// The links, the mode and the owners that a program has seen last. `chmod` and `chown` bypass the simulator.
-    attributes: FxHashMap<Inode, [i64; 3]>,
+    numbers: FxHashMap<Inode, u64>,
+    numbered: u64,
+    times: FxHashMap<Inode, Times>,
+    /// The values that a program has seen last.
+    seen: FxHashMap<Inode, Unwatched>,
+    /// The extended attributes of files in memory, by their names.
+    attributes: FxHashMap<Inode, BTreeMap<Bytes, Bytes>>,
+    /// The files that have lost their last name, but may still be open.
+    deleted: Vec<Inode>,
     pub(super) inputs: FxHashSet<Inode>,
 }
 
@@ -50,7 +82,8 @@ impl Inodes {
     pub(super) fn new() -> io::Result<Inodes> {
         let device = |file: OwnedFd| File::from(file).metadata().map(|status| status.dev());
         let anonymous = device(nix::sys::signalfd::SignalFd::new(&nix::sys::signal::SigSet::empty())?.into())?;
-        let (pipe, socket) = (io::pipe()?.0.into(), UnixDatagram::unbound()?.into());
+        let pipe = io::pipe()?.0.into();
+        let socket = UnixDatagram::unbound()?.into();
         let files = [pipe, socket, memfd_create(c"", MFdFlags::empty())?, File::open("/proc/self/ns/net")?.into()];
         let shared = files.into_iter().map(device).chain([Ok(anonymous)]).collect::<io::Result<_>>()?;
         // Files get their times from a clock that lags by some milliseconds.
@@ -58,9 +91,19 @@ impl Inodes {
         while ClockId::CLOCK_REALTIME_COARSE.now()? <= start {
             std::thread::sleep(std::time::Duration::from_millis(1));
         }
-        let (start, proc) = ([start.tv_sec(), start.tv_nsec()], fs::metadata("/proc")?.dev());
-        let (numbers, times, attributes, inputs) = Default::default();
-        Ok(Inodes { start, shared, anonymous, proc, numbers, numbered: 1, times, attributes, inputs })
+        Ok(Inodes {
+            start: (start.tv_sec(), start.tv_nsec()),
+            shared,
+            anonymous,
+            proc: fs::metadata("/proc")?.dev(),
+            numbers: FxHashMap::default(),
+            numbered: 1,
+            times: FxHashMap::default(),
+            seen: FxHashMap::default(),
+            attributes: FxHashMap::default(),
+            deleted: Vec::new(),
+            inputs: FxHashSet::default(),
+        })
     }
 
     pub(super) fn is_anonymous(&self, device: u64) -> bool {
@@ -71,66 +114,117 @@ impl Inodes {
     pub fn forget_device(&mut self, device: u64) {
         self.numbers.remove(&(device, 0));
         self.times.retain(|inode, _| inode.0 != device);
+        self.seen.retain(|inode, _| inode.0 != device);
         self.attributes.retain(|inode, _| inode.0 != device);
+        self.deleted.retain(|inode| inode.0 != device);
     }
 
-    pub fn number(&mut self, inode: Inode) -> i64 {
+    pub fn attributes(&self, inode: Inode) -> Option<&BTreeMap<Bytes, Bytes>> {
+        self.attributes.get(&inode)
+    }
+
+    /// Sets an extended attribute, or without a value removes it.
+    pub fn set_attribute(&mut self, inode: Inode, name: Bytes, value: Option<Bytes>) {
+        let attributes = self.attributes.entry(inode).or_default();
+        match value {
+            Some(value) => attributes.insert(name, value),
+            None => attributes.remove(&name),
+        };
+    }
+
+    pub fn number(&mut self, inode: Inode) -> u64 {
         *self.numbers.entry(inode).or_insert_with(|| {
             self.numbered += 1;
             self.numbered
         })
     }
 
-    fn is_of_machine(&self, device: u64, mode: u32, changed: [i64; 2]) -> bool {
+    fn is_of_machine(&self, device: u64, mode: u32, changed: RealTime) -> bool {
         mode & S_IFMT == S_IFREG && changed <= self.start && device != self.proc && !self.shared.contains(&device)
     }
 }
 
 impl Kernel {
-    /// Changes a `struct stat` so that it is the same in each run.
-    pub fn virtualize_status(&mut self, status: &mut [i64; 18]) {
-        let inode @ (device, _) = (status[0] as u64, status[1] as u64);
-        // Python compares the times of installed files with those in their compiled forms.
-        let times = match self.inodes.is_of_machine(device, status[3] as u32, [status[13], status[14]]) {
-            true => [[status[11], status[12]]; 3],
-            false if device == self.inodes.proc => [[self.time(Clock::Wall) / SECOND, 0]; 3],
-            false => {
-                let links = if status[3] as u32 & S_IFMT == S_IFREG { status[2] } else { 0 };
-                let attributes = [links, status[3], status[4]];
-                if self.inodes.attributes.insert(inode, attributes).is_some_and(|seen| seen != attributes) {
-                    self.times(inode)[2] = self.time(Clock::Wall);
-                }
-                self.times(inode).map(|time| [time.div_euclid(SECOND), time.rem_euclid(SECOND)])
-            }
-        };
+    /// Changes a real status so that it is the same in each run.
+    pub fn virtualize_status(&mut self, status: &mut stat) {
+        let device = status.st_dev;
+        let inode = (device, status.st_ino);
+        let times = self.times_to_show(status);
+        status.st_atime = times.accessed.div_euclid(SECOND);
+        status.st_atime_nsec = times.accessed.rem_euclid(SECOND);
+        status.st_mtime = times.modified.div_euclid(SECOND);
+        status.st_mtime_nsec = times.modified.rem_euclid(SECOND);
+        status.st_ctime = times.changed.div_euclid(SECOND);
+        status.st_ctime_nsec = times.changed.rem_euclid(SECOND);
         if self.appended.is_named(inode) {
             // The C library gives a stream a buffer of the size of a block, so it then keeps no line back.
-            status[BLOCK_SIZE] = 1;
+            status.st_blksize = 1;
         }
-        status[9..15].copy_from_slice(times.as_flattened());
-        status[0] = self.inodes.number((device, 0));
+        status.st_dev = self.inodes.number((device, 0));
         if device == self.inodes.proc {
-            (status[1], status[2]) = (1, 1);
+            status.st_ino = 1;
+            status.st_nlink = 1;
         } else if self.inodes.shared.contains(&device) {
-            status[1] = self.inodes.number(inode);
+            status.st_ino = self.inodes.number(inode);
         }
     }
 
-    /// Returns the times of the last access, modification and change of status.
-    pub fn times(&mut self, inode: Inode) -> &mut [i64; 3] {
+    fn times_to_show(&mut self, status: &stat) -> Times {
         let now = self.time(Clock::Wall);
-        self.inodes.times.entry(inode).or_insert([now; 3])
+        if self.inodes.is_of_machine(status.st_dev, status.st_mode, (status.st_ctime, status.st_ctime_nsec)) {
+            // Python compares the times of installed files with those in their compiled forms.
+            return Times::all(status.st_mtime.saturating_mul(SECOND).saturating_add(status.st_mtime_nsec));
+        }
+        if status.st_dev == self.inodes.proc {
+            return Times::all(now / SECOND * SECOND);
+        }
+        let inode = (status.st_dev, status.st_ino);
+        let links = if status.st_mode & S_IFMT == S_IFREG { status.st_nlink } else { 0 };
+        let present = Unwatched { links, mode: status.st_mode, user: status.st_uid, group: status.st_gid };
+        if self.inodes.seen.insert(inode, present).is_some_and(|seen| seen != present) {
+            self.times(inode).changed = now;
+        }
+        *self.times(inode)
+    }
+
+    /// A file that the simulator has not met gets the present time.
+    pub fn times(&mut self, inode: Inode) -> &mut Times {
+        let now = self.time(Clock::Wall);
+        self.inodes.times.entry(inode).or_insert(Times::all(now))
     }
 
     pub fn touch(&mut self, inode: Inode) {
         let now = self.time(Clock::Wall);
-        self.times(inode)[1..].fill(now);
+        let times = self.times(inode);
+        times.modified = now;
+        times.changed = now;
+    }
+
+    /// Notes that a file with this earlier status has lost a name.
+    pub fn note_unlink(&mut self, status: &stat) {
+        if status.st_nlink > 1 && status.st_mode & S_IFMT != S_IFDIR {
+            return;
+        }
+        self.inodes.deleted.push((status.st_dev, status.st_ino));
+        if !self.inodes.deleted.len().is_multiple_of(DELETED_STEP) {
+            return;
+        }
+        // The simulator knows only the descriptors that were used, so the real kernel has to list them.
+        let folders = self.processes.keys().filter_map(|pid| fs::read_dir(format!("/proc/{pid}/fd")).ok());
+        let open = folders.flatten().filter_map(|entry| fs::metadata(entry.ok()?.path()).ok());
+        let open = FxHashSet::from_iter(open.map(|status| (status.dev(), status.ino())));
+        let Inodes { deleted, times, seen, attributes, .. } = &mut self.inodes;
+        for inode in deleted.extract_if(.., |inode| !open.contains(inode)) {
+            times.remove(&inode);
+            seen.remove(&inode);
+            attributes.remove(&inode);
+        }
     }
 
     /// Adds a file to the inputs, if it is one of the machine.
     pub fn note_input(&mut self, file: &File) {
         let Ok(status) = file.metadata() else { return };
-        if self.inodes.is_of_machine(status.dev(), status.mode(), [status.ctime(), status.ctime_nsec()])
+        if self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec()))
             && self.inodes.inputs.insert((status.dev(), status.ino()))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {

@@ -17,7 +17,7 @@ mod thread;
 mod turn;
 
 pub use call::{Call, Progress, Question};
-pub use file::{Descriptor, FileId, Kind};
+pub use file::{Descriptor, FileId, Kind, with_normal_events};
 pub use inode::Inode;
 pub use process::{Missed, real_status};
 pub use schedule::{Alarm, AlarmKey};
@@ -70,6 +70,7 @@ pub struct Kernel {
     pub waiters: Vec<Waiter>,
     pub timers: Timers,
     pub disks: Disks,
+    pub aio: calls::Aio,
     /// The hosts, with the same numbers as in the network.
     pub hosts: Vec<Host>,
     network: Network,
@@ -119,6 +120,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         waiters: Vec::new(),
         timers: Timers::default(),
         disks: Disks::default(),
+        aio: calls::Aio::default(),
         hosts: Vec::new(),
         network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),

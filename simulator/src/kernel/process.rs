@@ -179,6 +179,7 @@ impl Kernel {
     /// Ends what belongs to the old program of a process, which has ended or has loaded another one.
     fn leave_program(&mut self, pid: Tid, has_ended: bool) {
         self.timers.remove_of(pid, has_ended);
+        self.remove_contexts(pid);
         self.files.are_streams_touched = true;
         self.lenders_of(pid).into_iter().for_each(|tid| self.give_back(tid, pid));
     }

@@ -17,6 +17,7 @@ pub type AlarmKey = (i64, u64);
 pub enum Alarm {
     Thread(Tid),
     Timer(TimerId),
+    Sync(crate::calls::PendingSync),
     /// The mapped files of this watch are written back.
     WriteBack(super::FileId),
 }
@@ -47,6 +48,7 @@ impl Kernel {
                 match first.remove() {
                     Alarm::Thread(tid) => self.wake(tid),
                     Alarm::Timer(timer) => self.expire(timer),
+                    Alarm::Sync(sync) => self.end_sync(sync),
                     Alarm::WriteBack(watch) => self.write_back_regularly(watch),
                 }
             }

@@ -1,6 +1,6 @@
 //! Calls on descriptors that the standard library lacks.
 
-use super::Tid;
+use super::{Plain, Tid};
 use nix::{errno::Errno, libc::*};
 use std::{
     fs::File,
@@ -8,22 +8,28 @@ use std::{
     os::fd::{AsRawFd, FromRawFd},
 };
 
-/// The size of `struct epoll_event`.
-pub const EPOLL_EVENT_BYTES: usize = 12;
+/// The most events that one call takes from an epoll instance of the real kernel.
+const EVENTS_MAX: usize = 64;
 
-fn open(call: i64, [a, b]: [i32; 2]) -> Result<File, Errno> {
-    // SAFETY: the callers name calls that take numbers, and that return a new descriptor.
-    unsafe { Ok(File::from_raw_fd(Errno::result(syscall(call, a, b, 0))? as i32)) }
+/// Takes over the result of a call.
+///
+/// # Safety
+/// The call must return a new descriptor.
+unsafe fn own(result: i64) -> Result<File, Errno> {
+    // SAFETY: nothing else owns a new descriptor.
+    Errno::result(result).map(|number| unsafe { File::from_raw_fd(number as i32) })
 }
 
 /// Returns a descriptor that stands for a process.
 pub fn of_process(pid: Tid) -> Result<File, Errno> {
-    open(SYS_pidfd_open, [pid, 0])
+    // SAFETY: the call takes numbers, and returns a new descriptor.
+    unsafe { own(syscall(SYS_pidfd_open, pid, 0)) }
 }
 
 /// Duplicates a descriptor of another process.
 pub fn borrow(process: &File, descriptor: i32) -> Result<File, Errno> {
-    open(SYS_pidfd_getfd, [process.as_raw_fd(), descriptor])
+    // SAFETY: the call takes numbers, and returns a new descriptor.
+    unsafe { own(syscall(SYS_pidfd_getfd, process.as_raw_fd(), descriptor, 0)) }
 }
 
 pub fn flags(file: &File) -> i32 {
@@ -49,11 +55,11 @@ pub fn events(file: &File) -> i16 {
 }
 
 /// Takes at most so many events from an epoll instance, without waiting.
-pub fn take_events(epoll: &File, most: usize) -> Vec<u8> {
-    let mut events = [0; 64 * EPOLL_EVENT_BYTES];
-    // SAFETY: the array has room for the events, whose structure is packed.
-    let count = unsafe { epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr().cast(), most.min(64) as i32, 0) };
-    events[..count.max(0) as usize * EPOLL_EVENT_BYTES].to_vec()
+pub fn take_events(epoll: &File, most: usize) -> Vec<epoll_event> {
+    let mut events = [epoll_event::zeroed(); EVENTS_MAX];
+    // SAFETY: the array has room for the events.
+    let count = unsafe { epoll_wait(epoll.as_raw_fd(), events.as_mut_ptr(), most.min(EVENTS_MAX) as i32, 0) };
+    events[..count.max(0) as usize].to_vec()
 }
 
 /// Returns the next bytes of a socket or a pipe, and leaves them there. Does not wait.
@@ -76,6 +82,15 @@ pub fn peek(stream: &File, most: usize) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// Returns `None` if the file lacks the option.
+pub fn read_option<T: Plain>(socket: &File, level: i32, name: i32) -> Option<T> {
+    let mut value = T::zeroed();
+    let mut length = size_of::<T>() as socklen_t;
+    // SAFETY: the kernel writes at most `length` bytes, and each pattern of bits is valid.
+    let result = unsafe { getsockopt(socket.as_raw_fd(), level, name, (&raw mut value).cast(), &mut length) };
+    (result == 0).then_some(value)
+}
+
 /// Returns the value of a socket's option, followed by zeros. It has only zeros if the file lacks the option.
 pub fn option(socket: &File, level: i32, name: i32) -> [i64; 2] {
     let (mut value, mut length) = ([0; 2], 16);
@@ -91,7 +106,8 @@ pub fn set_option(socket: &File, level: i32, name: i32, value: [i64; 2]) {
 
 /// Starts the loopback device in the network namespace of this thread.
 pub fn start_loopback() -> Result<(), Errno> {
-    let socket = open(SYS_socket, [AF_INET, SOCK_DGRAM])?;
+    // SAFETY: the call takes numbers, and returns a new descriptor.
+    let socket = unsafe { own(socket(AF_INET, SOCK_DGRAM, 0).into()) }?;
     let mut request = [0_u8; size_of::<ifreq>()];
     request[..2].copy_from_slice(b"lo");
     request[IFNAMSIZ] = IFF_UP as u8;

@@ -2,6 +2,7 @@
 
 #![allow(unsafe_code)]
 
+pub mod aio;
 pub mod descriptor;
 pub mod limit;
 mod memory;

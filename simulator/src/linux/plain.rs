@@ -59,6 +59,8 @@ layouts!(Unpadded:
 // Files.
 layouts!(Unpadded:
     epoll_event = 12,
+    super::aio::io_event = 32,
+    iocb = 64,
     iovec = 16,
     pollfd = 8,
     sembuf = 6,

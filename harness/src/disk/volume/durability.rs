@@ -1,6 +1,6 @@
 //! When changes are stored, and what a power failure leaves of the others.
 //!
-//! ext4 has one journal for all names and lengths. It stores the whole journal whenever a sync needs a part of it, and after
+//! ext4 has one journal for all names, lengths and attributes. It stores the whole journal whenever a sync needs a part of it, and after
 //! some time. POSIX promises only that a sync stores what is inside of its file or directory.
 
 use super::{Data, ROOT, State, Volume};
@@ -31,7 +31,7 @@ impl Volume {
         let is_touched = !is_data_only && state.inode(file).is_ok_and(|inode| mem::take(&mut inode.is_touched));
         let journal = &state.names.journal;
         let entries = match self.file_system {
-            FileSystem::Posix => journal.inside(file),
+            FileSystem::Posix => journal.inside(file, is_data_only),
             FileSystem::Ordered => journal.up_to_last_of(file, is_data_only),
             FileSystem::Ext4 => {
                 // The sync of a directory, which has no content, always stores the journal.
@@ -135,7 +135,10 @@ impl Volume {
     /// forgotten all files.
     pub fn lose_power(&self, loss: Loss) -> io::Result<Unsynced> {
         let mut state = self.state();
-        let unsynced = |(file, path)| Some((path, lock(&*state.content(file).ok()?).unsynced_bytes()?));
+        let unsynced = |(file, path)| {
+            let content = state.content(file).ok().and_then(|content| lock(&content).unsynced_bytes());
+            Some((path, content.into_iter().chain(state.unsynced_attribute_bytes(file)).reduce(|sum, it| sum + it)?))
+        };
         let files = state.names.paths().into_iter().filter_map(unsynced).collect();
         let (names, journal) = (state.names.unsynced(), &state.names.journal);
         let survivors = match self.file_system {
@@ -150,6 +153,7 @@ impl Volume {
         let is_behind = self.file_system == FileSystem::Ext4 && survivors.len() < journal.len();
         let loss = if is_behind { Loss::Whole } else { loss };
         self.store(&mut state, &[], &survivors);
+        state.undo_attributes();
         state.names.lose_power();
         for (file, inode) in &mut state.inodes {
             (inode.references, inode.is_touched, inode.was_emptied) = (0, false, false);

@@ -382,7 +382,8 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     for file in paths(from)? {
         let copy = to.join(file.strip_prefix(from).unwrap_or(&file));
         copy.parent().map_or(Ok(()), fs::create_dir_all)?;
-        fs::copy(&file, copy)?;
+        fs::copy(&file, &copy)?;
+        crate::copy::copy_attributes(&file, &copy);
     }
     Ok(())
 }
