@@ -197,7 +197,15 @@ impl Simulated {
         let missing =
             Some(Vec::from_iter(run.missing_calls).join(", ")).filter(|calls| !calls.is_empty() && exit != Exit::Valid);
         let missing = missing.map(|calls| format!("the simulator lacks {calls}, as some kernels do; a program that needs that fails only with --deterministic"));
-        missing.into_iter().chain(run.inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")))
+        let slowed = run.slowed.filter(|_| exit != Exit::Valid).map(|reason| {
+            format!(
+                "{reason}, so the simulator slowed it down; if it has missed a time limit, try without --deterministic"
+            )
+        });
+        missing
+            .into_iter()
+            .chain(slowed)
+            .chain(run.inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")))
     }
 
     /// Gives a simulation that has failed results, if its programs have reported a violation before.

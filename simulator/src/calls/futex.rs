@@ -1,6 +1,6 @@
 //! futex(2), within a process and in shared memory.
 
-use super::{error, has, map::maps, timeout::Timeout};
+use super::{argument::Argument, error, map::maps, timeout::Timeout};
 use crate::{
     Clock,
     kernel::{Inode, Kernel, Reply, Restart, Stop},
@@ -12,13 +12,18 @@ use std::cell::OnceCell;
 pub struct Waiter {
     tid: Tid,
     word: Word,
-    value: i32,
+    /// The value of the word when the wait began.
+    value: u32,
     bits: u32,
 }
 
+/// Memory is shared in whole pages.
+const PAGE_BYTES: u64 = 4096;
+const ALL_BITS: u32 = FUTEX_BITSET_MATCH_ANY as u32;
+
 struct Word {
     pid: Tid,
-    address: u64,
+    pointer: Pointer<u32>,
     may_be_shared: bool,
     /// The shared memory that has the word, with the offset. It takes long to find, and is rarely needed.
     origin: OnceCell<Option<(Inode, u64)>>,
@@ -27,59 +32,71 @@ struct Word {
 impl Word {
     fn origin(&self) -> Option<(Inode, u64)> {
         *self.origin.get_or_init(|| {
-            let map = maps(self.pid).into_iter().find(|map| map.addresses.contains(&self.address))?;
-            Some((map.inode, map.offset + self.address - map.addresses.start))
+            let address = self.pointer.address();
+            let map = maps(self.pid).into_iter().find(|map| map.addresses.contains(&address))?;
+            Some((map.inode, map.offset + address - map.addresses.start))
         })
     }
 
     fn is(&self, other: &Word) -> bool {
-        let may_be_same =
-            self.may_be_shared && other.may_be_shared && (self.address ^ other.address).is_multiple_of(4096);
-        (self.pid, self.address) == (other.pid, other.address)
-            || may_be_same && other.origin().is_some() && self.origin() == other.origin()
+        let difference = self.pointer.address() ^ other.pointer.address();
+        if self.pid == other.pid && difference == 0 {
+            return true;
+        }
+        let may_be_same = self.may_be_shared && other.may_be_shared && difference.is_multiple_of(PAGE_BYTES);
+        may_be_same && other.origin().is_some() && self.origin() == other.origin()
     }
 }
 
 impl Kernel {
-    pub(super) fn futex(&mut self) -> Reply {
-        let ([address, operation, value, fourth, second, last], pid) = (self.call.arguments, self.thread().pid);
-        let word = |address| Word {
-            pid,
-            address,
-            may_be_shared: !has(operation, FUTEX_PRIVATE_FLAG),
-            origin: OnceCell::new(),
-        };
-        let (count, command) = ((value as i32).max(1) as usize, operation as i32 & FUTEX_CMD_MASK);
-        let bits = if [FUTEX_WAIT_BITSET, FUTEX_WAKE_BITSET].contains(&command) { last as u32 } else { !0 };
+    /// The fourth argument is a timeout for a wait, and otherwise a count. `third_value` has the bits of a wait or a wake,
+    /// or the value that a requeue expects.
+    pub(super) fn sys_futex(
+        &mut self,
+        first: Pointer<u32>,
+        operation: i32,
+        value: u32,
+        timeout: Option<Pointer<timespec>>,
+        second: Pointer<u32>,
+        third_value: u32,
+    ) -> Reply {
+        let pid = self.thread().pid;
+        let may_be_shared = operation & FUTEX_PRIVATE_FLAG == 0;
+        let word = |pointer| Word { pid, pointer, may_be_shared, origin: OnceCell::new() };
+        let command = operation & FUTEX_CMD_MASK;
+        let bits = if [FUTEX_WAIT_BITSET, FUTEX_WAKE_BITSET].contains(&command) { third_value } else { ALL_BITS };
+        // Linux wakes one thread even if it is asked for none.
+        let count = value.cast_signed().max(1) as usize;
         let woken = match command {
-            _ if !address.is_multiple_of(4) || bits == 0 => return error(EINVAL),
+            _ if !first.address().is_multiple_of(size_of::<u32>() as u64) || bits == 0 => return error(EINVAL),
             FUTEX_WAIT | FUTEX_WAIT_BITSET if self.call.is_resumed => return self.await_wake(),
             FUTEX_WAIT | FUTEX_WAIT_BITSET => {
-                let clock = if has(operation, FUTEX_CLOCK_REALTIME) { Clock::Wall } else { Clock::Monotonic };
-                match self.length(Timeout::Timespec(Pointer::new(fourth).non_null()))? {
-                    _ if self.memory.int(address)? != value as i32 => return error(EAGAIN),
+                let clock = if operation & FUTEX_CLOCK_REALTIME != 0 { Clock::Wall } else { Clock::Monotonic };
+                match self.length(Timeout::Timespec(timeout))? {
+                    _ if self.memory.read(first)? != value => return error(EAGAIN),
                     Some(time) if command == FUTEX_WAIT_BITSET => self.set_deadline((clock, time)),
                     timeout => self.set_timeout(timeout),
                 }
-                self.waiters.push(Waiter { tid: self.current, word: word(address), value: value as i32, bits });
+                assert!(self.waiters.iter().all(|waiter| waiter.tid != self.current), "a thread waits once");
+                self.waiters.push(Waiter { tid: self.current, word: word(first), value, bits });
                 return self.await_wake();
             }
-            FUTEX_WAKE | FUTEX_WAKE_BITSET => self.wake_at(&word(address), bits, count),
-            FUTEX_CMP_REQUEUE if self.memory.int(address)? != last as i32 => return error(EAGAIN),
+            FUTEX_WAKE | FUTEX_WAKE_BITSET => self.wake_at(&word(first), bits, count),
+            FUTEX_CMP_REQUEUE if self.memory.read(first)? != third_value => return error(EAGAIN),
             FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => {
-                let first = word(address);
-                let woken = self.wake_at(&first, bits, value as u32 as usize);
-                let moved =
-                    self.waiters.iter_mut().filter(|waiter| first.is(&waiter.word)).take(fourth as u32 as usize);
-                moved.fold(woken, |count, waiter| {
+                let source = word(first);
+                let mut affected = self.wake_at(&source, bits, value as usize);
+                let moved_max = u32::from_register(timeout.to_register()) as usize;
+                for waiter in self.waiters.iter_mut().filter(|waiter| source.is(&waiter.word)).take(moved_max) {
                     waiter.word = word(second);
-                    count + 1
-                })
+                    affected += 1;
+                }
+                affected
             }
             FUTEX_WAKE_OP => {
                 // The real kernel changes the second word. Its waiters have to expect wake-ups without a reason.
                 self.perform()?;
-                self.wake_at(&word(address), bits, count) + self.wake_at(&word(second), bits, usize::MAX)
+                self.wake_at(&word(first), bits, count) + self.wake_at(&word(second), bits, usize::MAX)
             }
             FUTEX_UNLOCK_PI | FUTEX_TRYLOCK_PI => return Err(Stop::Pass),
             _ => return Err(Stop::Unsupported("with priority inheritance")),
@@ -111,7 +128,7 @@ impl Kernel {
     /// At the end of a thread, the real kernel changes the word for `pthread_join` and those of its robust mutexes.
     pub fn wake_after_exit(&mut self, tid: Tid) {
         self.wake_waiters(usize::MAX, &|Waiter { tid: waiting, word, value, .. }| {
-            *waiting == tid || word.may_be_shared && Memory(*waiting).int(word.address) != Ok(*value)
+            *waiting == tid || word.may_be_shared && Memory(*waiting).read(word.pointer) != Ok(*value)
         });
     }
 }

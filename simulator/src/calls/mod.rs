@@ -98,7 +98,7 @@ impl Kernel {
         }
         let [a, b, c, d, ..] = self.call.arguments;
         match self.call.number {
-            SYS_futex => self.futex(),
+            SYS_futex => self.handle(Self::sys_futex),
 
             SYS_read => self.handle(Self::sys_read),
             SYS_readv => self.handle(Self::sys_readv),
@@ -224,18 +224,22 @@ impl Kernel {
             SYS_lremovexattr => self.handle(Self::sys_lremovexattr),
             SYS_fremovexattr => self.handle(Self::sys_fremovexattr),
 
-            SYS_clock_gettime => self.read_clock(a as i32, b),
-            SYS_gettimeofday => self.time_of_day(a, b),
-            SYS_time => self.seconds(a),
-            SYS_nanosleep => self.sleep(CLOCK_MONOTONIC, false, a, b),
-            SYS_clock_nanosleep => self.sleep(a as i32, has(b, TIMER_ABSTIME), c, d),
-            SYS_sched_yield => self.yield_turn(),
-            SYS_alarm | SYS_setitimer | SYS_getitimer => self.interval_timer(a, b, c),
-            SYS_timerfd_create => self.create_timer_file(a as i32),
-            SYS_timer_create => self.create_timer(a as i32, b, c),
-            SYS_timerfd_settime | SYS_timer_settime => self.set_timer(a, b, c, d),
-            SYS_timerfd_gettime | SYS_timer_gettime => self.set_timer(a, 0, 0, b),
-            SYS_timer_delete => self.delete_timer(a),
+            SYS_clock_gettime => self.handle(Self::sys_clock_gettime),
+            SYS_gettimeofday => self.handle(Self::sys_gettimeofday),
+            SYS_time => self.handle(Self::sys_time),
+            SYS_nanosleep => self.handle(Self::sys_nanosleep),
+            SYS_clock_nanosleep => self.handle(Self::sys_clock_nanosleep),
+            SYS_sched_yield => self.handle(Self::sys_sched_yield),
+            SYS_alarm => self.handle(Self::sys_alarm),
+            SYS_setitimer => self.handle(Self::sys_setitimer),
+            SYS_getitimer => self.handle(Self::sys_getitimer),
+            SYS_timerfd_create => self.handle(Self::sys_timerfd_create),
+            SYS_timerfd_settime => self.handle(Self::sys_timerfd_settime),
+            SYS_timerfd_gettime => self.handle(Self::sys_timerfd_gettime),
+            SYS_timer_create => self.handle(Self::sys_timer_create),
+            SYS_timer_settime => self.handle(Self::sys_timer_settime),
+            SYS_timer_gettime => self.handle(Self::sys_timer_gettime),
+            SYS_timer_delete => self.handle(Self::sys_timer_delete),
 
             SYS_kill | SYS_rt_sigqueueinfo => self.handle(Self::sys_kill),
             SYS_tkill => self.handle(Self::sys_tkill),

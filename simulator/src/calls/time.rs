@@ -1,36 +1,31 @@
 //! Reading the time, and sleeping.
 
-use super::{error, timeout::Timeout};
+use super::{
+    argument::flags,
+    timeout::{Time, Timeout},
+};
 use crate::{
     Clock,
-    clock::{NEVER, SECOND},
+    clock::SECOND,
     kernel::{Kernel, Reply, Restart, Stop},
     linux::Pointer,
 };
-use nix::libc::*;
+use nix::{errno::Errno, libc::*};
 
-/// The unit of the second field of a `struct timespec` or a `struct timeval`, in ns.
-#[derive(Clone, Copy)]
-pub enum Unit {
-    Nanosecond = 1,
-    Microsecond = 1000,
+flags! {
+    pub struct TimerFlags: i32 { TIMER_ABSTIME }
 }
 
-impl Unit {
-    pub fn split(self, time: i64) -> [i64; 2] {
-        [time / SECOND, time % SECOND / self as i64]
-    }
+/// The bit of a negative clock ID that makes it the clock of a thread, and not of a process.
+const CPUCLOCK_PERTHREAD_MASK: clockid_t = 4;
+/// The higher bits of such an ID are the complement of the thread or process.
+const CPUCLOCK_OWNER_SHIFT: u32 = 3;
 
-    pub fn join(self, [seconds, fraction]: [i64; 2]) -> Reply {
-        if seconds < 0 || !(0..SECOND / self as i64).contains(&fraction) {
-            return error(EINVAL);
-        }
-        Ok(seconds.saturating_mul(SECOND).saturating_add(fraction * self as i64).min(NEVER))
-    }
-}
+/// A `struct timezone`, whose fields `libc` hides.
+type Timezone = [i32; 2];
 
-/// Returns `None` for a clock of processor time, and for an unknown one.
-pub fn clock(id: i32) -> Option<Clock> {
+/// Returns `None` for a clock of CPU time, and for an unknown one.
+pub fn clock(id: clockid_t) -> Option<Clock> {
     match id {
         CLOCK_REALTIME | CLOCK_REALTIME_COARSE | CLOCK_REALTIME_ALARM | CLOCK_TAI => Some(Clock::Wall),
         CLOCK_MONOTONIC | CLOCK_MONOTONIC_RAW | CLOCK_MONOTONIC_COARSE | CLOCK_BOOTTIME | CLOCK_BOOTTIME_ALARM => {
@@ -41,54 +36,75 @@ pub fn clock(id: i32) -> Option<Clock> {
 }
 
 impl Kernel {
-    pub(super) fn read_clock(&mut self, id: i32, address: u64) -> Reply {
-        // A negative ID names a thread or a process, of which 0 is the caller.
-        let (owner, is_thread) = if id < 0 { (!(id >> 3), id & 4 != 0) } else { (0, id == CLOCK_THREAD_CPUTIME_ID) };
-        let time = match (clock(id), self.threads.get(if owner == 0 { &self.current } else { &owner })) {
-            (Some(clock), _) => self.polled_time(clock)?,
-            (None, Some(thread)) if is_thread => thread.used,
-            (None, Some(thread)) if id <= CLOCK_PROCESS_CPUTIME_ID => self.processes[&thread.pid].used,
-            _ => return error(EINVAL),
+    pub(super) fn sys_clock_gettime(&mut self, id: clockid_t, result: Pointer<timespec>) -> Reply {
+        let time = match clock(id) {
+            Some(clock) => self.read_clock(clock)?,
+            None => self.cpu_time(id).ok_or(Errno::EINVAL)?,
         };
-        self.memory.put_words(address, &Unit::Nanosecond.split(time))?;
+        self.memory.write(result, &timespec::from_ns(time))?;
         Ok(0)
     }
 
-    /// The vDSO makes a call only after many readings, so the thread is probably waiting for a time.
-    fn polled_time(&mut self, clock: Clock) -> Reply {
-        self.back_off().map(|()| self.time(clock))
+    fn cpu_time(&self, id: clockid_t) -> Option<i64> {
+        let (owner, is_thread) = match id {
+            CLOCK_PROCESS_CPUTIME_ID => (0, false),
+            CLOCK_THREAD_CPUTIME_ID => (0, true),
+            ..0 => (!(id >> CPUCLOCK_OWNER_SHIFT), id & CPUCLOCK_PERTHREAD_MASK != 0),
+            _ => return None,
+        };
+        let thread = self.threads.get(if owner == 0 { &self.current } else { &owner })?;
+        Some(if is_thread { thread.used } else { self.processes[&thread.pid].used })
     }
 
-    pub(super) fn time_of_day(&mut self, address: u64, zone: u64) -> Reply {
-        let time = self.polled_time(Clock::Wall)?;
-        self.memory.put_words(address, &Unit::Microsecond.split(time))?;
-        self.memory.put_words(zone, &[0])?;
+    /// The vDSO makes a call only after several readings, so the thread may be measuring a time or waiting for one.
+    fn read_clock(&mut self, clock: Clock) -> Reply {
+        let delay = if self.call.is_resumed { 0 } else { self.reading_delay() };
+        self.delay(delay)?;
+        Ok(self.time(clock))
+    }
+
+    pub(super) fn sys_gettimeofday(
+        &mut self,
+        result: Option<Pointer<timeval>>,
+        zone: Option<Pointer<Timezone>>,
+    ) -> Reply {
+        let time = self.read_clock(Clock::Wall)?;
+        self.memory.write_optional(result, &timeval::from_ns(time))?;
+        self.memory.write_optional(zone, &Timezone::default())?;
         Ok(0)
     }
 
-    pub(super) fn seconds(&mut self, address: u64) -> Reply {
-        let seconds = self.polled_time(Clock::Wall)? / SECOND;
-        self.memory.put_words(address, &[seconds])?;
+    pub(super) fn sys_time(&mut self, result: Option<Pointer<time_t>>) -> Reply {
+        let seconds = self.read_clock(Clock::Wall)? / SECOND;
+        self.memory.write_optional(result, &seconds)?;
         Ok(seconds)
     }
 
-    pub(super) fn sleep(&mut self, id: i32, is_absolute: bool, address: u64, rest: u64) -> Reply {
+    pub(super) fn sys_nanosleep(&mut self, length: Pointer<timespec>, rest: Option<Pointer<timespec>>) -> Reply {
+        self.sys_clock_nanosleep(CLOCK_MONOTONIC, TimerFlags::empty(), length, rest)
+    }
+
+    pub(super) fn sys_clock_nanosleep(
+        &mut self,
+        id: clockid_t,
+        flags: TimerFlags,
+        request: Pointer<timespec>,
+        rest: Option<Pointer<timespec>>,
+    ) -> Reply {
+        let is_absolute = flags.contains(TimerFlags::TIMER_ABSTIME);
         if !self.call.is_resumed {
-            let time = Unit::Nanosecond.join(self.memory.words(address)?)?;
+            let time = self.memory.read(request)?.to_ns()?;
             let clock = clock(id).ok_or(Stop::Unsupported("with a clock of processor time"))?;
             if is_absolute { self.set_deadline((clock, time)) } else { self.set_timeout(Some(time)) }
         }
         let waited = self.wait(Restart::Never);
         if matches!(waited, Err(Stop::Signal(_))) && !is_absolute {
-            self.put_time_left(
-                Timeout::Timespec(Some(Pointer::new(address))),
-                Pointer::<timespec>::new(rest).non_null(),
-            )?;
+            self.put_time_left(Timeout::Timespec(Some(request)), rest)?;
         }
         waited.map(|()| 0)
     }
 
-    pub(super) fn yield_turn(&mut self) -> Reply {
+    pub(super) fn sys_sched_yield(&mut self) -> Reply {
         self.call.ends_turn = true;
         self.back_off().map(|()| 0)
     }

@@ -1,14 +1,15 @@
-//! Timers that send a signal or make a file readable. Those of processor time never expire, because computing takes no time.
+//! Timers that send a signal or make a file readable. Those of CPU time never expire, because computing takes no time.
 
 use super::{
-    error, has,
-    time::{Unit, clock},
+    error,
+    time::{TimerFlags, clock},
+    timeout::Time,
 };
 use crate::{
     Clock,
     clock::{Deadline, NEVER, SECOND},
-    kernel::{Alarm, AlarmKey, FileId, Kernel, Kind, Reply, Stop},
-    linux::{Tid, process},
+    kernel::{Alarm, AlarmKey, Descriptor, FileId, Kernel, Kind, Reply, Stop},
+    linux::{Pointer, Tid, Unpadded, process},
     net::HostId,
 };
 use nix::{errno::Errno, libc::*};
@@ -28,13 +29,52 @@ pub struct Timers(BTreeMap<TimerId, Timer>);
 #[derive(Clone, Copy, Default)]
 struct Timer {
     host: HostId,
+    /// `None` stands for a clock of CPU time.
     clock: Option<Clock>,
     deadline: Option<Deadline>,
     period: i64,
     alarm: Option<AlarmKey>,
-    /// The signal, its value, and the thread that gets it.
-    signal: Option<(i32, i64, Option<Tid>)>,
+    signal: Option<Signal>,
 }
+
+#[derive(Clone, Copy)]
+struct Signal {
+    number: i32,
+    value: i64,
+    /// The thread that gets it, unless any one of the process may.
+    thread: Option<Tid>,
+}
+
+/// The times of a timer, in ns.
+#[derive(Clone, Copy, Default)]
+struct Setting {
+    /// The time until it next expires, or the time of its clock by then. With 0, it is stopped.
+    next: i64,
+    /// With 0, it expires only once.
+    period: i64,
+}
+
+/// An `itimerspec` or an `itimerval`.
+trait Times: Unpadded {
+    fn from_setting(setting: Setting) -> Self;
+    fn to_setting(self) -> Reply<Setting>;
+}
+
+macro_rules! times {
+    ($($type:ident),*) => {$(
+        impl Times for $type {
+            fn from_setting(Setting { next, period }: Setting) -> $type {
+                $type { it_value: Time::from_ns(next), it_interval: Time::from_ns(period) }
+            }
+
+            fn to_setting(self) -> Reply<Setting> {
+                Ok(Setting { next: self.it_value.to_ns()?, period: self.it_interval.to_ns()? })
+            }
+        }
+    )*};
+}
+
+times!(itimerspec, itimerval);
 
 impl Timers {
     pub fn remove(&mut self, id: TimerId) {
@@ -52,111 +92,182 @@ impl Timers {
 }
 
 impl Kernel {
-    fn add_timer(&mut self, id: TimerId, clock: Option<Clock>, signal: Option<(i32, i64, Option<Tid>)>) {
+    fn add_timer(&mut self, id: TimerId, clock: Option<Clock>, signal: Option<Signal>) {
         let host = self.thread().host;
         self.timers.0.entry(id).or_insert(Timer { host, clock, signal, ..Timer::default() });
     }
 
-    pub(super) fn create_timer_file(&mut self, clock_id: i32) -> Reply {
+    pub(super) fn sys_timerfd_create(&mut self, clock_id: clockid_t) -> Reply {
         let descriptor = self.perform()?;
-        let file = self.adopt(descriptor, Kind::Timer)?;
+        let file = self.adopt(Descriptor::from(descriptor), Kind::Timer)?;
         self.add_timer(TimerId::File(file), clock(clock_id), None);
         Ok(descriptor)
     }
 
+    pub(super) fn sys_timerfd_settime(
+        &mut self,
+        descriptor: Descriptor,
+        flags: TimerFlags,
+        new: Pointer<itimerspec>,
+        old: Option<Pointer<itimerspec>>,
+    ) -> Reply {
+        let (file, _) = self.find(descriptor)?;
+        self.set_timer(TimerId::File(file), flags, Some(new), old)
+    }
+
+    pub(super) fn sys_timerfd_gettime(&mut self, descriptor: Descriptor, result: Pointer<itimerspec>) -> Reply {
+        let (file, _) = self.find(descriptor)?;
+        self.get_timer(TimerId::File(file), result)
+    }
+
     /// The real kernel checks the arguments and chooses the number, but its timer is never started.
-    pub(super) fn create_timer(&mut self, clock_id: i32, event: u64, result: u64) -> Reply {
+    pub(super) fn sys_timer_create(
+        &mut self,
+        clock_id: clockid_t,
+        event: Option<Pointer<sigevent>>,
+        result: Pointer<i32>,
+    ) -> Reply {
         self.perform()?;
-        let (number, pid) = (self.memory.int(result)?, self.thread().pid);
-        let [value, both, thread] =
-            if event == 0 { [number.into(), SIGALRM.into(), 0] } else { self.memory.words(event)? };
-        let (signal, way) = (both as i32, (both >> 32) as i32);
-        let signal = (way != SIGEV_NONE).then_some((signal, value, (way == SIGEV_THREAD_ID).then_some(thread as Tid)));
-        self.add_timer(TimerId::Posix(pid, number), clock(clock_id), signal);
+        let number = self.memory.read(result)?;
+        let signal = match self.memory.read_optional(event)? {
+            None => Some(Signal { number: SIGALRM, value: number.into(), thread: None }),
+            Some(event) => (event.sigev_notify != SIGEV_NONE).then(|| Signal {
+                number: event.sigev_signo,
+                value: event.sigev_value.sival_ptr.addr() as i64,
+                thread: (event.sigev_notify == SIGEV_THREAD_ID).then_some(event.sigev_notify_thread_id),
+            }),
+        };
+        let id = self.posix_timer(number);
+        self.add_timer(id, clock(clock_id), signal);
         Ok(0)
     }
 
-    pub(super) fn delete_timer(&mut self, number: u64) -> Reply {
-        let pid = self.thread().pid;
-        self.timers.remove(TimerId::Posix(pid, number as i32));
+    pub(super) fn sys_timer_settime(
+        &mut self,
+        number: i32,
+        flags: TimerFlags,
+        new: Option<Pointer<itimerspec>>,
+        old: Option<Pointer<itimerspec>>,
+    ) -> Reply {
+        let id = self.posix_timer(number);
+        self.set_timer(id, flags, Some(new.ok_or(Errno::EINVAL)?), old)
+    }
+
+    pub(super) fn sys_timer_gettime(&mut self, number: i32, result: Pointer<itimerspec>) -> Reply {
+        let id = self.posix_timer(number);
+        self.get_timer(id, result)
+    }
+
+    pub(super) fn sys_timer_delete(&mut self, number: i32) -> Reply {
+        let id = self.posix_timer(number);
+        self.timers.remove(id);
         Err(Stop::Pass)
     }
 
-    pub(super) fn set_timer(&mut self, number: u64, flags: u64, new: u64, old: u64) -> Reply {
-        let id = match self.call.number {
-            SYS_timerfd_settime | SYS_timerfd_gettime => TimerId::File(self.find(number)?.0),
-            _ => TimerId::Posix(self.thread().pid, number as i32),
-        };
-        self.exchange_times(id, has(flags, TIMER_ABSTIME), [new, old], Unit::Nanosecond)
+    fn posix_timer(&mut self, number: i32) -> TimerId {
+        TimerId::Posix(self.thread().pid, number)
     }
 
-    pub(super) fn interval_timer(&mut self, first: u64, second: u64, third: u64) -> Reply {
-        let kind = if self.call.number == SYS_alarm { ITIMER_REAL } else { first as i32 };
+    pub(super) fn sys_setitimer(
+        &mut self,
+        kind: i32,
+        new: Option<Pointer<itimerval>>,
+        old: Option<Pointer<itimerval>>,
+    ) -> Reply {
+        let id = self.interval_timer(kind)?;
+        self.set_timer(id, TimerFlags::empty(), new, old)
+    }
+
+    pub(super) fn sys_getitimer(&mut self, kind: i32, result: Pointer<itimerval>) -> Reply {
+        let id = self.interval_timer(kind)?;
+        self.get_timer(id, result)
+    }
+
+    pub(super) fn sys_alarm(&mut self, seconds: u32) -> Reply {
+        let id = self.interval_timer(ITIMER_REAL)?;
+        let left = self.setting(id)?.next;
+        self.restart_timer(id, TimerFlags::empty(), Setting { next: i64::from(seconds) * SECOND, period: 0 });
+        // The result is rounded, but 0 would mean that there was no alarm.
+        Ok(((left + SECOND / 2) / SECOND).max(left.min(1)))
+    }
+
+    /// Each process has these timers from its start, so they are added at their first use.
+    fn interval_timer(&mut self, kind: i32) -> Reply<TimerId> {
         if !(ITIMER_REAL..=ITIMER_PROF).contains(&kind) {
             return error(EINVAL);
         }
         let id = TimerId::Interval(self.thread().pid, kind);
-        self.add_timer(id, (kind == ITIMER_REAL).then_some(Clock::Monotonic), Some((SIGALRM, 0, None)));
-        match self.call.number {
-            SYS_setitimer => self.exchange_times(id, false, [second, third], Unit::Microsecond),
-            SYS_getitimer => self.exchange_times(id, false, [0, second], Unit::Microsecond),
-            _ => {
-                let [_, left] = self.restart_timer(id, false, Some([0, i64::from(first as u32) * SECOND]))?;
-                Ok(((left + SECOND / 2) / SECOND).max(left.min(1)))
-            }
-        }
+        let signal = Signal { number: SIGALRM, value: 0, thread: None };
+        self.add_timer(id, (kind == ITIMER_REAL).then_some(Clock::Monotonic), Some(signal));
+        Ok(id)
     }
 
-    fn exchange_times(&mut self, id: TimerId, is_absolute: bool, [new, old]: [u64; 2], unit: Unit) -> Reply {
-        let read = |address| unit.join(self.memory.words(address)?);
-        let new = if new == 0 { None } else { Some([read(new)?, read(new + 16)?]) };
-        let times = self.restart_timer(id, is_absolute, new)?;
-        self.memory.put_words(old, times.map(|time| unit.split(time)).as_flattened())?;
+    fn get_timer<T: Times>(&self, id: TimerId, result: Pointer<T>) -> Reply {
+        self.memory.write(result, &T::from_setting(self.setting(id)?))?;
         Ok(0)
     }
 
-    /// Sets the period and the first time of a timer, if there are new ones. Returns the old period and the time left.
-    fn restart_timer(&mut self, id: TimerId, is_absolute: bool, new: Option<[i64; 2]>) -> Reply<[i64; 2]> {
-        let old = *self.timers.0.get(&id).ok_or(Errno::EINVAL)?;
-        if let Some([period, time]) = new {
-            let after = (Clock::Monotonic, (self.time(Clock::Monotonic) + time).min(NEVER));
-            let deadline = old.clock.filter(|_| is_absolute).map_or(after, |clock| (clock, time));
-            self.timers.0.insert(id, Timer { deadline: (time != 0).then_some(deadline), period, ..old });
-            if let TimerId::File(file) = id {
-                self.file(file).count = 0;
-            }
-            self.expire(id);
+    /// Without new times, the timer is stopped.
+    fn set_timer<T: Times>(
+        &mut self,
+        id: TimerId,
+        flags: TimerFlags,
+        new: Option<Pointer<T>>,
+        old: Option<Pointer<T>>,
+    ) -> Reply {
+        let new = self.memory.read_optional(new)?.map(T::to_setting).transpose()?.unwrap_or_default();
+        let before = self.setting(id)?;
+        self.restart_timer(id, flags, new);
+        self.memory.write_optional(old, &T::from_setting(before))?;
+        Ok(0)
+    }
+
+    fn setting(&self, id: TimerId) -> Reply<Setting> {
+        let timer = self.timers.0.get(&id).ok_or(Errno::EINVAL)?;
+        let next = timer.deadline.map_or(0, |(clock, time)| (time - self.time(clock)).max(1));
+        Ok(Setting { next, period: timer.period })
+    }
+
+    fn restart_timer(&mut self, id: TimerId, flags: TimerFlags, Setting { next, period }: Setting) {
+        let relative = (Clock::Monotonic, (self.time(Clock::Monotonic) + next).min(NEVER));
+        let timer = self.timers.0.get_mut(&id).expect("the caller has read the old setting");
+        let absolute = timer.clock.filter(|_| flags.contains(TimerFlags::TIMER_ABSTIME)).map(|clock| (clock, next));
+        timer.deadline = (next != 0).then_some(absolute.unwrap_or(relative));
+        timer.period = period;
+        if let TimerId::File(file) = id {
+            self.file(file).count = 0;
         }
-        Ok([old.period, old.deadline.map_or(0, |(clock, time)| (time - self.time(clock)).max(1))])
+        self.expire(id);
     }
 
     /// Lets a timer expire if its time has come, and sets its next alarm.
     pub fn expire(&mut self, id: TimerId) {
         let Some(mut timer) = self.timers.0.get(&id).copied().filter(|timer| timer.clock.is_some()) else { return };
-        let (clocks, mut times) = (self.hosts[timer.host].clocks, 0);
+        let clocks = self.hosts[timer.host].clocks;
+        let mut expirations = 0;
         if let Some((clock, time)) = timer.deadline
             && let late @ 0.. = clocks.read(clock, self.now) - time
         {
-            times = 1 + late.checked_div(timer.period).unwrap_or(0);
-            timer.deadline = (timer.period > 0).then_some((clock, (time + times * timer.period).min(NEVER)));
+            expirations = 1 + late.checked_div(timer.period).unwrap_or(0);
+            timer.deadline = (timer.period > 0).then_some((clock, (time + expirations * timer.period).min(NEVER)));
         }
         self.cancel_alarm(timer.alarm);
         timer.alarm =
             timer.deadline.and_then(|deadline| self.set_alarm(clocks.due(deadline, self.now), Alarm::Timer(id)));
         self.timers.0.insert(id, timer);
         match (id, timer.signal) {
-            _ if times == 0 => {}
+            _ if expirations == 0 => {}
             (TimerId::File(file), _) => {
-                self.file(file).count += times as u64;
+                self.file(file).count += expirations as u64;
                 self.notify(file, POLLIN);
             }
-            (TimerId::Interval(pid, _), Some((signal, ..)))
-            | (TimerId::Posix(pid, _), Some((signal @ (SIGKILL | SIGSTOP), ..))) => {
-                self.send_signal(pid, signal);
+            (TimerId::Interval(pid, _), Some(signal))
+            | (TimerId::Posix(pid, _), Some(signal @ Signal { number: SIGKILL | SIGSTOP, .. })) => {
+                self.send_signal(pid, signal.number);
             }
-            (TimerId::Posix(pid, number), Some((signal, value, thread))) => {
-                process::send_for_timer(pid, thread, signal, number, value);
-                self.note_signal(pid, signal);
+            (TimerId::Posix(pid, number), Some(signal)) => {
+                process::send_for_timer(pid, signal.thread, signal.number, number, signal.value);
+                self.note_signal(pid, signal.number);
             }
             (_, None) => {}
         }

@@ -1,8 +1,12 @@
 //! Holds one thread before a call, or the packets that one end of a connection sends. On Linux, a busy processor, a slow disk
 //! or a congested path can do the same.
 
-use super::{Kernel, Kind};
-use crate::{calls, guest::Sort, linux::Tid};
+use super::{Descriptor, Kernel, Kind};
+use crate::{
+    calls::{self, argument::Argument},
+    guest::Sort,
+    linux::Tid,
+};
 use nix::libc::*;
 use std::{fs, net::SocketAddr};
 
@@ -12,8 +16,15 @@ pub struct Hold {
     sort: Sort,
     /// The number of fitting calls that still pass.
     passing: u64,
-    /// The thing that is held, the true time since which it is, and the words for it.
-    held: Option<(Held, i64, String)>,
+    catch: Option<Catch>,
+}
+
+struct Catch {
+    held: Held,
+    /// The true time at which the hold began, in ns.
+    since: i64,
+    /// The description for the report.
+    words: String,
 }
 
 #[derive(PartialEq)]
@@ -26,13 +37,13 @@ impl Kernel {
     /// Returns the number of a new hold.
     pub fn add_hold(&mut self, root: Tid, sort: Sort, passing: u64) -> u64 {
         let number = self.holds.last_key_value().map_or(0, |(last, _)| last + 1);
-        self.holds.insert(number, Hold { root, sort, passing, held: None });
+        self.holds.insert(number, Hold { root, sort, passing, catch: None });
         number
     }
 
     /// Returns for how many ns something was held, and the words for it.
     pub fn end_hold(&mut self, number: u64) -> Option<(i64, String)> {
-        let (held, since, words) = self.holds.remove(&number)?.held?;
+        let Catch { held, since, words } = self.holds.remove(&number)?.catch?;
         match held {
             Held::Thread(tid) => self.wake(tid),
             Held::Packets(ends) => self.network().release(ends),
@@ -43,20 +54,20 @@ impl Kernel {
     /// Returns whether the current thread has to wait before its new call.
     pub(super) fn is_held(&mut self) -> bool {
         let own = Held::Thread(self.current);
-        if self.holds.values().any(|hold| hold.held.as_ref().is_some_and(|(held, ..)| *held == own)) {
+        if self.holds.values().any(|hold| hold.catch.as_ref().is_some_and(|catch| catch.held == own)) {
             return true;
         }
         let mut holds = std::mem::take(&mut self.holds);
-        let is_held = holds.values_mut().filter(|hold| hold.held.is_none()).any(|hold| {
-            let Some((held, words)) = self.candidate(hold) else { return false };
+        let is_held = holds.values_mut().filter(|hold| hold.catch.is_none()).any(|hold| {
+            let Some(catch) = self.candidate(hold) else { return false };
             if hold.passing > 0 {
                 hold.passing -= 1;
                 return false;
             }
-            if let Held::Packets(ends) = held {
+            if let Held::Packets(ends) = catch.held {
                 self.network().hold(ends);
             }
-            hold.held.insert((held, self.now, words)).0 == own
+            hold.catch.insert(catch).held == own
         });
         self.holds = holds;
         is_held
@@ -64,8 +75,9 @@ impl Kernel {
 
     /// Returns what a hold would take at the current call, if that fits.
     #[allow(non_upper_case_globals)]
-    fn candidate(&mut self, hold: &Hold) -> Option<(Held, String)> {
-        let (number, descriptor) = (self.call.number, self.call.arguments[0]);
+    fn candidate(&mut self, hold: &Hold) -> Option<Catch> {
+        let number = self.call.number;
+        let descriptor = Descriptor::from_register(self.call.arguments[0]);
         self.process().lineage.contains(&hold.root).then_some(())?;
         let sort = match number {
             SYS_fsync | SYS_fdatasync | SYS_msync | SYS_sync_file_range => Sort::Sync,
@@ -76,7 +88,8 @@ impl Kernel {
                     Kind::Socket(socket) if hold.sort == Sort::Connection => {
                         let ends @ [from, to] =
                             self.network.way_to_peer(socket, self.threads.get(&self.first)?.host)?;
-                        return Some((Held::Packets(ends), format!("the packets from {from} to {to}")));
+                        let words = format!("the packets from {from} to {to}");
+                        return Some(Catch { held: Held::Packets(ends), since: self.now, words });
                     }
                     Kind::Socket(_) | Kind::Stream => Sort::Send,
                     Kind::Private(_) => Sort::Write,
@@ -93,9 +106,10 @@ impl Kernel {
             _ => Sort::Any,
         };
         [Sort::Any, sort].contains(&hold.sort).then_some(())?;
-        let path = [Sort::Sync, Sort::Write].contains(&sort).then(|| format!("/proc/{}/fd/{descriptor}", self.current));
+        let path =
+            [Sort::Sync, Sort::Write].contains(&sort).then(|| format!("/proc/{}/fd/{}", self.current, descriptor.0));
         let file = path.and_then(|path| Some(format!(" of {}", fs::read_link(path).ok()?.file_name()?.display())));
         let words = format!("thread {} before {}{}", self.current, calls::name(number), file.unwrap_or_default());
-        Some((Held::Thread(self.current), words))
+        Some(Catch { held: Held::Thread(self.current), since: self.now, words })
     }
 }

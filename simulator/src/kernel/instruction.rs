@@ -28,7 +28,7 @@ impl Kernel {
                 let cycles = CYCLES_PER_NS * self.time(Clock::Monotonic) as u64;
                 (r.rax, r.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
                 (r.rcx, r.rip) = if second == 0x01 { (0, r.rip + 3) } else { (r.rcx, r.rip + 2) };
-                pause = self.draw_end_of_turn().map(|_| self.next_backoff());
+                pause = self.pause_after_rdtsc();
             }
             _ => return None,
         }

@@ -35,6 +35,8 @@ pub struct Process {
     pub started: i64,
     pub used: i64,
     pub missed: Option<Missed>,
+    /// The true time by which it has earned the long readings of the clock that it has had.
+    pub(super) long_readings_paid_at: i64,
     pub limits: Limits,
     pub(super) inspection: Option<Inspection>,
 }
@@ -90,6 +92,7 @@ impl Kernel {
             started: self.now,
             used: 0,
             missed: None,
+            long_readings_paid_at: 0,
             limits: Limits::default(),
             inspection: None,
         };

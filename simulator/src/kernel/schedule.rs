@@ -1,4 +1,39 @@
 //! Chooses the next thread, and advances the time when none can run.
+//!
+//! # The policy of scheduling and time
+//!
+//! The aims, in their order: a seed gives the same run on every machine; a correct program is not made to fail; and a
+//! virtual second costs little real time.
+//!
+//! **One thread runs at a time, and only a call ends its turn.** A call is the only point in a program that can be found
+//! again without performance counters, which most virtual machines lack. The turn ends if the call waits, and otherwise at
+//! one of 16 calls. The seed then draws the next thread from all that are ready. There are no priorities, so each order is
+//! possible and no thread starves. The two exceptions are a thread that has to get a signal, and the first process after
+//! a cue (`cue.rs`).
+//!
+//! **Computing takes no time,** because its length cannot be measured in a way that repeats. A call takes 1 µs, and a
+//! reading of the clock 40 ns or more. All threads share this time, as on one CPU. If none is ready, the time jumps to the
+//! next alarm or packet. That jump makes simulations fast, and a thread that never waits prevents it: its virtual second
+//! would cost a million calls. So such a thread gets pauses, in which the time can jump. A busy machine pauses threads,
+//! too, but long pauses make a program miss its time limits. The simulator cannot know whether a loop will end, so the
+//! pauses begin later and grow more slowly, the more the loop achieves:
+//!
+//! | a thread that keeps | pauses | see |
+//! | --- | --- | --- |
+//! | yielding, or polling with a short timeout in vain | after 8 calls, up to 2 ms | [`Kernel::back_off`] |
+//! | making other calls that find nothing new | after 10,000 calls, for 1 s in the first 42,000 | `pace.rs` |
+//! | printing | after 10,000 calls, for 1 s in the first 73,000 | `pace.rs` |
+//! | moving data, or looking at new paths and offsets | after 200,000 calls, for 1 s in the first 650,000 | `pace.rs` |
+//! | reading the clock | for 1 s in the first 100,000 readings, and then much less | `pace.rs` |
+//! | spinning on memory, with or without a counter | for 1 to 21 ms at a time | `spin.rs` |
+//!
+//! **Readings of the clock in a row take longer and longer.** A program that measures its own speed does more work until
+//! the clock has advanced enough. With steps of one length, that work would grow without a limit. Steps of up to 5 µs are
+//! always there (`vdso.rs`). Those of up to 10 ms delay only the thread, and are limited to 1 % of the time of its process.
+//!
+//! **Real time decides nothing that a program can see.** It only says when to look at a thread that makes no call, and
+//! `spin.rs` explains why that leaves no trace. If the simulator has to stop a thread anywhere, the run says that it is not
+//! exact.
 
 use super::{Kernel, TICK};
 use crate::{
@@ -11,8 +46,13 @@ use nix::libc::SIGTERM;
 use rand::RngExt;
 use std::{collections::BTreeMap, fs, mem};
 
-/// The true time of an alarm, and a number that keeps those of one time in the order of their creation.
-pub type AlarmKey = (i64, u64);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct AlarmKey {
+    /// The true time, in ns.
+    time: i64,
+    /// Keeps the alarms of one time in the order of their creation.
+    number: u64,
+}
 
 pub enum Alarm {
     Thread(Tid),
@@ -44,7 +84,7 @@ impl Kernel {
             if let Some(end) = self.end.take().or((self.now >= self.schedule.stop_at).then_some(End::Stopped)) {
                 return end;
             }
-            while let Some(first) = self.schedule.alarms.first_entry().filter(|first| first.key().0 <= self.now) {
+            while let Some(first) = self.schedule.alarms.first_entry().filter(|first| first.key().time <= self.now) {
                 match first.remove() {
                     Alarm::Thread(tid) => self.wake(tid),
                     Alarm::Timer(timer) => self.expire(timer),
@@ -59,10 +99,13 @@ impl Kernel {
                 self.take_turn(tid);
                 continue;
             }
-            let alarm = self.schedule.alarms.first_key_value().map_or(NEVER, |((time, _), _)| *time);
+            let alarm = self.schedule.alarms.first_key_value().map_or(NEVER, |(key, _)| key.time);
             match alarm.min(self.network.due()).min(self.cues.due()) {
                 NEVER.. => self.fail("all threads wait for each other".to_owned()),
-                next => self.now = next,
+                next => {
+                    assert!(next >= self.now, "the time never goes back");
+                    self.now = next;
+                }
             }
         }
     }
@@ -99,7 +142,9 @@ impl Kernel {
 
     /// Ends the turn of the current thread until a time, or until it is woken.
     pub(super) fn park(&mut self, until: i64) {
-        self.thread().is_parked = true;
+        let thread = self.thread();
+        assert!(thread.alarm.is_none(), "a thread that runs has no alarm");
+        thread.is_parked = true;
         if until <= self.now {
             self.wake(self.current);
         } else {
@@ -110,6 +155,7 @@ impl Kernel {
     pub fn wake(&mut self, tid: Tid) {
         if let Some(thread) = self.threads.get_mut(&tid).filter(|thread| thread.is_parked && thread.borrower.is_none())
         {
+            assert!(!self.schedule.ready.contains(&tid), "a parked thread is not ready");
             thread.is_parked = false;
             self.schedule.ready.push(tid);
             let alarm = thread.alarm.take();
@@ -125,7 +171,7 @@ impl Kernel {
     pub fn set_alarm(&mut self, time: i64, alarm: Alarm) -> Option<AlarmKey> {
         self.schedule.alarms_set += 1;
         (time < NEVER)
-            .then_some((time, self.schedule.alarms_set))
+            .then_some(AlarmKey { time, number: self.schedule.alarms_set })
             .inspect(|key| _ = self.schedule.alarms.insert(*key, alarm))
     }
 

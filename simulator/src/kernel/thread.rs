@@ -34,8 +34,7 @@ pub struct Thread {
     pub is_signalled: bool,
     /// The polls that have found nothing since the thread last made progress.
     pub futile: u32,
-    /// The calls since it last waited or wrote.
-    pub streak: u32,
+    pub(super) pace: super::pace::Pace,
     /// The number of instructions in the loop in which it spins.
     pub(super) lap: Option<usize>,
     /// Its virtual processor time, in ns.
@@ -88,21 +87,9 @@ impl From<io::Error> for Stop {
 
 impl Kernel {
     pub(super) fn add_thread(&mut self, tracee: Tracee, pid: Tid, host: HostId) {
-        let (tid, (call, alarm, borrower, is_signalled, futile, streak, lap, used)) = (tracee.tid, Default::default());
-        let thread = Thread {
-            tracee,
-            pid,
-            host,
-            call,
-            is_parked: true,
-            alarm,
-            borrower,
-            is_signalled,
-            futile,
-            streak,
-            lap,
-            used,
-        };
+        let (tid, (call, alarm, borrower, is_signalled, futile, pace, lap, used)) = (tracee.tid, Default::default());
+        let thread =
+            Thread { tracee, pid, host, call, is_parked: true, alarm, borrower, is_signalled, futile, pace, lap, used };
         self.threads.insert(tid, thread);
         self.processes.entry(pid).and_modify(|process| process.threads.push(tid));
         self.wake(tid);

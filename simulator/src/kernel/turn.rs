@@ -5,25 +5,26 @@ use crate::{
     Clock, START_NS, calls,
     clock::{MICROSECOND, NEVER},
     digest,
-    linux::{Event, Memory, Tid},
+    linux::{
+        Event, Memory, Tid,
+        vdso::{self, READING_TIME, Reading},
+    },
 };
 use nix::libc::{SIGCHLD, SIGSYS, SYS_execve, SYS_execveat, SYS_mprotect};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
-/// The virtual time of a call and of a reading of the clock, in ns. Computing takes none.
+/// The virtual time of a call, in ns.
 pub const CALL_TIME: i64 = MICROSECOND;
-const READING_TIME: i64 = 40;
 /// A turn ends at one of so many calls, on average.
 const CALLS_PER_TURN: u32 = 16;
-/// After so many calls without a wait or a write, a thread is probably polling. Each further call then takes longer.
-const STREAK_MAX: u32 = 10_000;
 /// The `si_code` of a SIGSYS from a filter.
 const SYS_SECCOMP: i32 = 1;
 
 impl Kernel {
     pub(super) fn take_turn(&mut self, tid: Tid) {
-        (self.current, self.memory) = (tid, Memory(tid));
+        self.current = tid;
+        self.memory = Memory(tid);
         let mut signal = 0;
         while self.end.is_none() {
             self.call = Call::default();
@@ -59,14 +60,17 @@ impl Kernel {
 
     /// Lets the thread run until its next event. [`Event::Halted`] means that it spins.
     fn run_code(&mut self, signal: i32) -> Event {
+        let readings_max = self.readings_without_call();
         let clocks = self.clocks();
-        let show = |clock| [clocks.read(clock, self.now), clocks.advance(clock, READING_TIME)];
-        self.vdso.set([show(Clock::Monotonic), show(Clock::Wall)]);
+        let show = |clock| Reading { time: clocks.read(clock, self.now), step: clocks.advance(clock, READING_TIME) };
+        self.vdso.set(show(Clock::Monotonic), show(Clock::Wall), readings_max);
         let event = self.still_spins().unwrap_or_else(|| {
             self.thread().tracee.resume(signal);
             self.await_event(signal != 0 || [SYS_execve, SYS_execveat].contains(&self.call.number))
         });
-        self.spend(self.vdso.take_readings() * READING_TIME);
+        let readings = self.vdso.take_readings();
+        self.thread().pace.count_readings(readings);
+        self.spend(vdso::time_of(readings));
         event
     }
 
@@ -87,11 +91,9 @@ impl Kernel {
             return None;
         }
         thread.call = Some(Call { number, arguments, ..Call::default() });
-        thread.streak = thread.streak.saturating_add(1);
-        let excess = thread.streak.checked_sub(STREAK_MAX);
         self.recorder.so_far.calls += 1;
         self.spend(CALL_TIME);
-        excess.map(|excess| i64::from(excess / 100).min(500) * MICROSECOND).or_else(|| self.draw_end_of_turn())
+        self.pause_before_call()
     }
 
     pub(super) fn draw_end_of_turn(&mut self) -> Option<i64> {
@@ -101,6 +103,8 @@ impl Kernel {
 
     /// Serves the call. Returns whether the turn goes on.
     fn continue_call(&mut self) -> bool {
+        let now = self.now;
+        self.thread().pace.end_wait(now);
         let reply: Reply = self.serve();
         let Call { number, arguments, .. } = self.call;
         match reply {
@@ -130,23 +134,29 @@ impl Kernel {
         };
         let name = self.log.as_ref().map(|_| calls::name(number)).unwrap_or_default();
         self.record([number, result], format_args!("{name} {reply:?} {arguments:x?}"));
+        if reply != Err(Stop::Gone) {
+            self.note_reply(&reply);
+        }
         if let Some(file) = self.call.file.take() {
             self.release(file);
         }
         self.deliver_packets();
-        let is_alive = self.end.is_none() && reply != Err(Stop::Gone);
-        if is_alive && self.call.ends_turn {
-            self.park(self.now);
+        if self.end.is_some() || reply == Err(Stop::Gone) {
+            return false;
         }
-        is_alive && !self.call.ends_turn
+        let Some(pause) = self.pause_after_call() else { return true };
+        self.park(self.now + pause);
+        false
     }
 
     fn park_call(&mut self) {
         let call = Call { is_resumed: true, ..mem::take(&mut self.call) };
         let deadline = call.deadline.map(|deadline| self.clocks().due(deadline, self.now));
         let until = [deadline, call.delayed_until].into_iter().flatten().filter(|time| *time > self.now).min();
+        let now = self.now;
         let thread = self.thread();
-        (thread.call, thread.streak) = (Some(call), 0);
+        thread.call = Some(call);
+        thread.pace.begin_wait(now);
         self.park(until.unwrap_or(NEVER));
     }
 
@@ -184,7 +194,6 @@ impl Kernel {
     }
 
     fn record_bytes(&mut self, bytes: &[u8], value: u64) {
-        self.thread().streak = 0;
         let logged = if self.log.is_some() { digest(bytes) } else { 0 };
         let start = bytes[..bytes.len().min(200)].escape_ascii();
         self.record([-2, value as i64], format_args!("bytes {logged:x} {start}"));

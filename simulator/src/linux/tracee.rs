@@ -99,14 +99,11 @@ impl Tracee {
         (r.orig_rax as i64, [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9])
     }
 
-    /// Returns all registers that a program can compute with, except for the upper halves of the vectors.
-    pub fn state(&self) -> Vec<u64> {
-        /// The flags that arithmetic sets.
-        const STATUS: u64 = 0x8d5;
-        let (r, mut vectors) = (&self.registers, [0_u64; 64]);
+    /// Returns the registers for floating point and for vectors, without the upper halves of the latter.
+    pub fn vectors(&self) -> Vec<u64> {
+        let mut vectors = [0_u64; 64];
         self.exchange(PTRACE_GETFPREGS, 0, &mut vectors);
-        let old = [r.rip, r.eflags & STATUS, r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.rbp, r.rsp];
-        [&old[..], &[r.r8, r.r9, r.r10, r.r11, r.r12, r.r13, r.r14, r.r15], &vectors[4..52]].concat()
+        vectors[4..52].to_vec()
     }
 
     /// Returns the ID of the thread that this one has just started.

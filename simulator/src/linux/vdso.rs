@@ -1,7 +1,7 @@
 //! Replaces the functions of the vDSO, with which programs read the time without a system call.
 //!
 //! The new functions read a page that all processes share with this one. Only one thread runs at a time, so the page has
-//! the clocks of that thread. Each reading advances them a little, and after many readings the functions make a call.
+//! the clocks of that thread. Each reading advances them, and after a number of readings the functions make a call.
 
 use nix::libc::*;
 use std::{
@@ -9,8 +9,9 @@ use std::{
     ffi::CStr,
     fs::File,
     io,
+    mem::offset_of,
     os::{fd::AsRawFd, unix::fs::FileExt},
-    ptr, slice,
+    ptr,
     sync::atomic::{AtomicI64, Ordering::Relaxed},
 };
 
@@ -20,9 +21,55 @@ pub const ADDRESS: u64 = 0x7f00_0000_0000;
 pub const BYTES: u64 = 5 << 12;
 const CODE: u64 = ADDRESS + (1 << 12);
 pub const SCRATCH: u64 = ADDRESS + (2 << 12);
-const READINGS_MAX: i64 = 200;
+/// The most readings between two calls.
+pub const READINGS_MAX: usize = 200;
+/// The true time of one step of a clock, in ns.
+pub const READING_TIME: i64 = 40;
 
-// The page has the number of readings, and then the time and the step of the monotonic clock and of the wall clock.
+/// The steps by which the clocks have advanced after each number of readings.
+///
+/// A program that measures a short piece of its code needs a clock that has advanced by more than that code could take. So
+/// each of the first readings takes twice as long as the one before, up to 5 µs. A longer series is a loop that looks at a
+/// deadline, and its readings are short again.
+const STEPS: [i64; READINGS_MAX + 1] = {
+    let mut steps = [0; READINGS_MAX + 1];
+    let mut before = 0;
+    while before < READINGS_MAX {
+        let step = match before {
+            0..8 => 1 << before,
+            8..32 => 128,
+            _ => 8,
+        };
+        steps[before + 1] = steps[before] + step;
+        before += 1;
+    }
+    steps
+};
+
+/// The time of a clock before the first reading, and the length of its steps, in ns.
+pub struct Reading {
+    pub time: i64,
+    pub step: i64,
+}
+
+#[repr(C)]
+struct SharedClock {
+    time: AtomicI64,
+    step: AtomicI64,
+}
+
+/// The first page of the shared memory.
+#[repr(C)]
+struct Page {
+    readings: AtomicI64,
+    readings_max: AtomicI64,
+    monotonic: SharedClock,
+    wall: SharedClock,
+    steps: [AtomicI64; READINGS_MAX + 1],
+}
+
+const _: () = assert!(size_of::<Page>() as u64 <= CODE - ADDRESS);
+
 global_asm!(
     ".pushsection .rodata",
     ".globl whitewater_simulated_vdso",
@@ -30,19 +77,20 @@ global_asm!(
     "whitewater_simulated_vdso:",
     // clock_gettime. The masks have a bit for each ID of a wall clock, and of a monotonic one.
     "   mov eax, {clock_gettime}; cmp edi, 31; ja 8f",
-    "   mov r8d, 24; mov ecx, 0x21; bt ecx, edi; jc 2f",
-    "   mov r8d, 8; mov ecx, 0xd2; bt ecx, edi; jnc 8f",
+    "   mov r8d, {wall}; mov ecx, 0x21; bt ecx, edi; jc 2f",
+    "   mov r8d, {monotonic}; mov ecx, 0xd2; bt ecx, edi; jnc 8f",
     "2: call 6f; mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret",
     ".org whitewater_simulated_vdso + 128",
-    "   mov eax, {gettimeofday}; test rdi, rdi; jz 8f; mov r8d, 24; call 6f",
+    "   mov eax, {gettimeofday}; test rdi, rdi; jz 8f; mov r8d, {wall}; call 6f",
     "   mov [rdi], rax; mov eax, edx; xor edx, edx; mov ecx, 1000; div ecx; mov [rdi + 8], rax",
     "   xor eax, eax; test rsi, rsi; jz 3f; mov [rsi], rax",
     "3: ret",
     ".org whitewater_simulated_vdso + 256",
-    "   mov eax, {time}; mov r8d, 24; call 6f; test rdi, rdi; jz 3b; mov [rdi], rax; ret",
+    "   mov eax, {time}; mov r8d, {wall}; call 6f; test rdi, rdi; jz 3b; mov [rdi], rax; ret",
     // Returns the seconds in rax and the ns in rdx, or lets its caller return the result of the call in rax.
-    "6: movabs r9, {page}; cmp qword ptr [r9], {most}; jae 7f",
-    "   inc qword ptr [r9]; mov rax, [r9]; imul rax, [r9 + r8 + 8]; add rax, [r9 + r8]",
+    "6: movabs r9, {page}; mov rcx, [r9 + {readings}]; cmp rcx, [r9 + {readings_max}]; jae 7f",
+    "   inc rcx; mov [r9 + {readings}], rcx; mov rax, [r9 + 8 * rcx + {steps}]",
+    "   imul rax, [r9 + r8 + {clock_step}]; add rax, [r9 + r8 + {clock_time}]",
     "   xor edx, edx; mov ecx, 1000000000; div rcx; ret",
     "7: pop rcx",
     "8: syscall; ret",
@@ -52,7 +100,13 @@ global_asm!(
     gettimeofday = const SYS_gettimeofday,
     time = const SYS_time,
     page = const ADDRESS,
-    most = const READINGS_MAX,
+    readings = const offset_of!(Page, readings),
+    readings_max = const offset_of!(Page, readings_max),
+    monotonic = const offset_of!(Page, monotonic),
+    wall = const offset_of!(Page, wall),
+    steps = const offset_of!(Page, steps),
+    clock_time = const offset_of!(SharedClock, time),
+    clock_step = const offset_of!(SharedClock, step),
 );
 
 // SAFETY: the assembly above defines so many constant bytes.
@@ -69,7 +123,7 @@ const CLOCKS: [(&CStr, i64); 3] = [
 ];
 
 pub struct Vdso {
-    page: &'static [AtomicI64],
+    page: &'static Page,
     /// The new beginning of each function, with its offset.
     patches: Vec<(u64, Vec<u8>)>,
     /// The offset of an instruction `syscall` in a changed vDSO.
@@ -97,13 +151,14 @@ impl Vdso {
         let file = File::options().read(true).write(true).open(path)?;
         file.set_len(BYTES)?;
         file.write_all_at(&FUNCTIONS, CODE - ADDRESS)?;
-        // SAFETY: the map is never removed, and other processes change it only while this one waits.
-        let page = unsafe {
-            match mmap(ptr::null_mut(), 4096, PROT_READ | PROT_WRITE, MAP_SHARED, file.as_raw_fd(), 0) {
+        // SAFETY: the map is never removed, and any bytes are a `Page`, which has only atomic integers.
+        let page: &Page = unsafe {
+            match mmap(ptr::null_mut(), size_of::<Page>(), PROT_READ | PROT_WRITE, MAP_SHARED, file.as_raw_fd(), 0) {
                 MAP_FAILED => return Err(io::Error::last_os_error()),
-                page => slice::from_raw_parts(page.cast(), 5),
+                page => &*page.cast(),
             }
         };
+        page.steps.iter().zip(STEPS).for_each(|(shared, steps)| shared.store(steps, Relaxed));
         let offset =
             |name| find(name).map(|(_, offset)| offset).ok_or_else(|| io::Error::other("the kernel has no vDSO"));
         let getcpu = offset(c"__vdso_getcpu")?;
@@ -126,15 +181,26 @@ impl Vdso {
         self.patches.iter().try_for_each(|(offset, code)| memory.write_all_at(code, address + offset))
     }
 
-    /// Sets the time and the step of the monotonic clock, and then of the wall clock.
-    pub fn set(&self, clocks: [[i64; 2]; 2]) {
-        self.page[1..].iter().zip(clocks.as_flattened()).for_each(|(word, value)| word.store(*value, Relaxed));
+    /// Sets the clocks for the thread that runs next, and the number of readings after which it makes a call.
+    pub fn set(&self, monotonic: Reading, wall: Reading, readings_max: usize) {
+        assert!(readings_max <= READINGS_MAX, "each reading has its steps");
+        self.page.readings_max.store(readings_max as i64, Relaxed);
+        for (shared, reading) in [(&self.page.monotonic, monotonic), (&self.page.wall, wall)] {
+            shared.time.store(reading.time, Relaxed);
+            shared.step.store(reading.step, Relaxed);
+        }
     }
 
     /// Returns how often the time was read since the last call.
-    pub fn take_readings(&self) -> i64 {
-        self.page[0].swap(0, Relaxed).clamp(0, READINGS_MAX)
+    pub fn take_readings(&self) -> usize {
+        // Any program can write to the page.
+        self.page.readings.swap(0, Relaxed).clamp(0, READINGS_MAX as i64) as usize
     }
+}
+
+/// Returns the true time of so many readings between two calls.
+pub fn time_of(readings: usize) -> i64 {
+    STEPS[readings] * READING_TIME
 }
 
 /// Lets this process read the real time by calls, so that it needs no `rdtsc`.

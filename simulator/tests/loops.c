@@ -1,0 +1,294 @@
+// Loops of each kind that the simulator has to recognize. The argument names one.
+#define _GNU_SOURCE
+#include <dirent.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+#include <x86intrin.h>
+
+static volatile int done;
+static volatile long shared_rounds;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_spinlock_t spinlock;
+static sem_t ping, pong;
+
+static long now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+static long cycles(void) { return __rdtsc(); }
+
+static void *finish(void *delay_ms) {
+    usleep((long)delay_ms * 1000);
+    pthread_mutex_lock(&mutex);
+    done = 1;
+    pthread_mutex_unlock(&mutex);
+    return NULL;
+}
+
+static void finish_after(long delay_ms) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, finish, (void *)delay_ms);
+}
+
+static int records(int count) {
+    int file = open("/tmp/records", O_RDWR | O_CREAT, 0600);
+    if (ftruncate(file, 8 * count)) abort();
+    return file;
+}
+
+// Loops that wait for another thread, and count their rounds.
+
+static long count_in_register(void) {
+    long rounds = 0;
+    for (finish_after(200); !done;) rounds++;
+    return rounds;
+}
+
+static long count_in_32_bits(void) {
+    unsigned rounds = 0;
+    for (finish_after(200); !done;) rounds++;
+    return rounds;
+}
+
+static long count_in_memory(void) {
+    for (int wait = 0; wait < 2; wait++, done = 0)
+        for (finish_after(100); !done;) __sync_fetch_and_add(&shared_rounds, 3);
+    return shared_rounds;
+}
+
+static long count_down_from_far(void) {
+    long left = 1000000000000000;
+    for (finish_after(200); !done && left > 0;) left--;
+    return done ? left : 0;
+}
+
+static long count_around_lock(void) {
+    long rounds = 0;
+    int seen = 0;
+    for (finish_after(200); !seen; rounds++) {
+        pthread_mutex_lock(&mutex);
+        seen = done;
+        pthread_mutex_unlock(&mutex);
+    }
+    return rounds;
+}
+
+// The lock is free only in the innermost function.
+__attribute__((noinline)) static void let_others_in(void) {
+    pthread_spin_unlock(&spinlock);
+    __asm__ volatile("" ::: "memory");
+    pthread_spin_lock(&spinlock);
+    __asm__ volatile("" ::: "memory");
+}
+
+static void *finish_under_spinlock(void *unused) {
+    usleep(20000);
+    pthread_spin_lock(&spinlock);
+    done = 1;
+    pthread_spin_unlock(&spinlock);
+    return unused;
+}
+
+static long count_with_spinlock(void) {
+    pthread_t thread;
+    long rounds = 0;
+    pthread_spin_init(&spinlock, 0);
+    pthread_spin_lock(&spinlock);
+    for (pthread_create(&thread, NULL, finish_under_spinlock, NULL); !done; rounds++) let_others_in();
+    return rounds;
+}
+
+static long count_with_inner_loop(void) {
+    long rounds = 0;
+    for (finish_after(20); !done; rounds++)
+        for (int index = 0; index < 100; index++) _mm_pause();
+    return rounds;
+}
+
+// Loops that compute. Their results must be those of a real CPU.
+
+static long count_to_limit(void) {
+    long rounds = 0;
+    for (finish_after(1); !done && rounds != 700000001;) rounds++;
+    return rounds;
+}
+
+static long count_rare_rounds(void) {
+    for (long round = 1; round < 1L << 29; round++)
+        if (__builtin_expect((round & 0x7ffffff) == 0, 0)) shared_rounds++;
+    return shared_rounds;
+}
+
+static long delay(void) {
+    long sum = 0;
+    for (long round = 0; round != 1000000000000; round++) {
+        sum += 3;
+        __asm__ volatile("" : "+r"(sum));
+    }
+    return sum;
+}
+
+// Loops that measure their own speed.
+
+static long estimate(long (*read)(void), long length) {
+    long rounds = 0, goal = 30, start = read();
+    for (;;) {
+        for (; rounds < goal; rounds++) _mm_pause();
+        long spent = read() - start;
+        if (spent >= length) return rounds;
+        goal = rounds * length / (spent + 1) + 1;
+    }
+}
+
+static long double_until(long (*read)(void), long length) {
+    for (long rounds = 1;; rounds *= 2) {
+        long start = read();
+        for (long round = 0; round < rounds; round++) shared_rounds = shared_rounds * 31 ^ round;
+        if (read() - start >= length) return rounds;
+    }
+}
+
+static long estimate_by_clock(void) { return estimate(now, 1000); }
+static long estimate_by_cycles(void) { return estimate(cycles, 10000); }
+static long double_by_clock(void) { return double_until(now, 5000000); }
+static long double_by_cycles(void) { return double_until(cycles, 5000000); }
+
+// Loops that make progress.
+
+static long scan_by_read(void) {
+    long record, count = 0;
+    for (int file = records(60000); read(file, &record, 8) == 8;) count++;
+    return count;
+}
+
+static long scan_by_pread_and_poll(void) {
+    long record, count = 0;
+    for (int file = records(30000); pread(file, &record, 8, 8 * count) == 8; count++) poll(NULL, 0, 0);
+    return count;
+}
+
+static long scan_directory(void) {
+    char name[32];
+    struct stat status;
+    long count = 0;
+    if (mkdir("/tmp/many", 0700) || chdir("/tmp/many")) abort();
+    for (int index = 0; index < 12000; index++) {
+        sprintf(name, "%d", index);
+        close(creat(name, 0600));
+    }
+    DIR *directory = opendir(".");
+    for (struct dirent *entry; (entry = readdir(directory));)
+        count += !stat(entry->d_name, &status) && !close(open(entry->d_name, O_RDONLY));
+    return count;
+}
+
+static void *answer(void *unused) {
+    for (;;) {
+        sem_wait(&ping);
+        sem_post(&pong);
+    }
+    return unused;
+}
+
+static long take_turns(void) {
+    pthread_t thread;
+    long count = 0;
+    sem_init(&ping, 0, 0);
+    sem_init(&pong, 0, 0);
+    for (pthread_create(&thread, NULL, answer, NULL); count < 20000; count++) {
+        sem_post(&ping);
+        sem_wait(&pong);
+    }
+    return count;
+}
+
+static long check_deadline(void) {
+    long count = 0;
+    for (long deadline = now() + 4000000000; count < 2000000 && now() < deadline;) count++;
+    return count;
+}
+
+// Loops that only end when 2 s are over.
+
+static long reread_file(void) {
+    char text[8];
+    close(records(4));
+    for (finish_after(2000); !done;) {
+        int file = open("/tmp/records", O_RDONLY);
+        while (read(file, text, sizeof text) > 0) {}
+        close(file);
+    }
+    return 1;
+}
+
+static long print_errors(void) {
+    dup2(creat("/tmp/errors", 0600), 2);
+    for (finish_after(2000); !done; poll(NULL, 0, 0)) fprintf(stderr, "error at %ld\n", now());
+    return 1;
+}
+
+static long watch_clock(void) {
+    for (long end = now() + 2000000000; now() < end;) {}
+    return 1;
+}
+
+static long watch_cycles(void) {
+    for (long end = cycles() + 4000000000; cycles() < end;) {}
+    return 1;
+}
+
+// A loop that cannot be recognized.
+
+static void *draw_numbers(void *unused) {
+    unsigned long state = 1;
+    pthread_setname_np(pthread_self(), "shuffler");
+    for (finish_after(1); !done;) state = state * 6364136223846793005 + 1;
+    shared_rounds = state;
+    return unused;
+}
+
+static long shuffle(void) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, draw_numbers, NULL);
+    return pthread_join(thread, NULL);
+}
+
+#define LOOP(name) if (!strcmp(arguments[1], #name)) return printf("%ld\n", name()) < 0
+
+int main(int count, char **arguments) {
+    LOOP(count_in_register);
+    LOOP(count_in_32_bits);
+    LOOP(count_in_memory);
+    LOOP(count_down_from_far);
+    LOOP(count_around_lock);
+    LOOP(count_with_spinlock);
+    LOOP(count_with_inner_loop);
+    LOOP(count_to_limit);
+    LOOP(count_rare_rounds);
+    LOOP(delay);
+    LOOP(estimate_by_clock);
+    LOOP(estimate_by_cycles);
+    LOOP(double_by_clock);
+    LOOP(double_by_cycles);
+    LOOP(scan_by_read);
+    LOOP(scan_by_pread_and_poll);
+    LOOP(scan_directory);
+    LOOP(take_turns);
+    LOOP(check_deadline);
+    LOOP(reread_file);
+    LOOP(print_errors);
+    LOOP(watch_clock);
+    LOOP(watch_cycles);
+    LOOP(shuffle);
+    return count;
+}

@@ -1,0 +1,118 @@
+//! Runs the loops of `loops.c` in the simulator. Each test limits virtual times and numbers of calls, never real time.
+
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/loops.c");
+const DIRECTORY: &str = env!("CARGO_TARGET_TMPDIR");
+
+#[derive(Debug, PartialEq)]
+struct Run {
+    /// The number that the loop prints.
+    result: i64,
+    calls: u64,
+    seconds: f64,
+    /// The last line of the simulator, with the fingerprint.
+    summary: String,
+}
+
+/// Each test has a program of its own, because tests run at the same time.
+fn compile(test: &str, optimization: &str) -> PathBuf {
+    let name = format!("loops-{test}{optimization}");
+    let mut compiler = Command::new("cc");
+    compiler.current_dir(DIRECTORY).args([optimization, "-pthread", SOURCE, "-o", &name]);
+    assert!(compiler.status().expect("a C compiler is installed").success());
+    Path::new(".").join(name)
+}
+
+fn simulate(program: &Path, name: &str) -> Run {
+    let mut command = Command::new("unshare");
+    command.current_dir(DIRECTORY).args(["--map-current-user", "--keep-caps", env!("CARGO_BIN_EXE_simulator"), "1"]);
+    let output = command.arg(program).arg(name).output().expect("unshare is installed");
+    let summary = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(output.status.success(), "{name}: {summary}");
+    let words = Vec::from_iter(summary.split(' '));
+    let result = String::from_utf8_lossy(&output.stdout).trim().parse().unwrap();
+    Run { result, calls: words[2].parse().unwrap(), seconds: words[5].parse().unwrap(), summary }
+}
+
+fn simulate_twice(program: &Path, name: &str) -> Run {
+    let run = simulate(program, name);
+    assert!(!run.summary.contains("not exact"), "{name}: {run:?}");
+    assert_eq!(simulate(program, name), run, "{name}");
+    run
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_loop_that_waits_for_a_thread_counts_the_same_rounds_in_each_run() {
+    for program in ["-O0", "-O2"].map(|optimization| compile("count", optimization)) {
+        for name in [
+            "count_in_register",
+            "count_in_32_bits",
+            "count_in_memory",
+            "count_down_from_far",
+            "count_around_lock",
+            "count_with_spinlock",
+            "count_with_inner_loop",
+        ] {
+            let run = simulate_twice(&program, name);
+            assert!(run.result > 0 && run.seconds < 0.3, "{name}: {run:?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_loop_that_ends_by_itself_keeps_its_result_and_takes_no_time() {
+    for program in ["-O0", "-O2"].map(|optimization| compile("compute", optimization)) {
+        for (name, result) in [("count_to_limit", 700_000_001), ("count_rare_rounds", 3), ("delay", 3_000_000_000_000)]
+        {
+            let run = simulate_twice(&program, name);
+            assert!(run.result == result && run.seconds < 0.001, "{name}: {run:?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_loop_that_measures_its_speed_ends_after_little_work() {
+    let program = compile("measure", "-O2");
+    for name in ["estimate_by_clock", "estimate_by_cycles", "double_by_clock", "double_by_cycles"] {
+        let run = simulate_twice(&program, name);
+        assert!(run.result < 100_000 && run.seconds < 0.05, "{name}: {run:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn calls_that_make_progress_get_no_pauses() {
+    let program = compile("progress", "-O2");
+    for name in ["scan_by_read", "scan_by_pread_and_poll", "scan_directory", "take_turns"] {
+        let run = simulate(&program, name);
+        assert!(run.calls > 50_000 && run.seconds < 0.1, "{name}: {run:?}");
+    }
+    assert_eq!(simulate(&program, "check_deadline").result, 2_000_000);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn time_passes_for_a_loop_that_polls_or_prints() {
+    let program = compile("poll", "-O2");
+    for (name, calls_max) in
+        [("reread_file", 60_000), ("print_errors", 110_000), ("watch_clock", 10_000), ("watch_cycles", 100)]
+    {
+        let run = simulate_twice(&program, name);
+        assert!(run.calls < calls_max && run.seconds >= 2.0, "{name}: {run:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_thread_that_has_to_be_stopped_anywhere_is_named() {
+    let Run { summary, .. } = simulate(&compile("name", "-O2"), "shuffle");
+    let warning = "(`shuffler`) of `loops-name-O2` ran for 20 s without a system call, at offset 0x";
+    assert!(summary.contains(warning) && summary.contains("/loops-name-O2, "), "{summary}");
+}
