@@ -18,6 +18,7 @@ use std::{
         unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, symlink},
     },
     path::{Path, PathBuf},
+    thread,
 };
 
 /// A folder that every machine has. A new file system is mounted there until it has its place.
@@ -25,6 +26,14 @@ const STAGE: &str = "/dev";
 const PROCESSES: &str = "/proc";
 /// The bits of a mode that are not the type of the file.
 const PERMISSION_BITS: u32 = 0o7777;
+
+/// Runs a function that enters a namespace, which only its thread does.
+pub(crate) fn on_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().name("namespace".to_owned()).spawn_scoped(scope, work)?;
+        thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread panicked")))
+    })
+}
 
 /// Opens a file or a folder as a source. That needs no right to read it.
 pub(crate) fn open(path: &Path) -> io::Result<File> {

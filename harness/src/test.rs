@@ -3,6 +3,7 @@
 mod commands;
 mod conventions;
 mod equipment;
+mod layout;
 mod maelstrom;
 mod paths;
 mod raft;
@@ -12,6 +13,8 @@ mod simulated;
 pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
 pub use equipment::Equipment;
+pub use layout::Layouts;
+pub(crate) use layout::{FIRST_ROLE, Layout, Source};
 pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, client_number};
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};

@@ -1,8 +1,10 @@
 //! The files of this machine as a node in a sandbox sees them: a mount namespace.
 //!
 //! Programs that talk to a node need its view, too, because the clusters of one process have the same host names and the
-//! same paths. They find it by the address at which they reach the node, which no other cluster has.
+//! same paths. They find it by the address at which they reach the node, which no other cluster has. If a system file
+//! gives nodes or commands another root folder or mounts, an address has several views.
 
+use crate::mounts::on_thread;
 use nix::{
     fcntl::{OFlag, open},
     sched::{CloneFlags, setns, unshare},
@@ -11,7 +13,7 @@ use nix::{
 };
 use std::{
     collections::BTreeMap,
-    ffi::CString,
+    ffi::{CString, OsStr},
     fs::File,
     io,
     net::IpAddr,
@@ -26,26 +28,85 @@ pub(crate) const NODES: &str = "/run/whitewater";
 /// The path of the folder for assertions. The folders above that of the run may be closed to other users.
 pub(crate) const ASSERTIONS: &str = "/run/whitewater-assertions";
 
-static VIEWS: Mutex<BTreeMap<IpAddr, Arc<View>>> = Mutex::new(BTreeMap::new());
+static VIEWS: Mutex<BTreeMap<(IpAddr, Viewer), Arc<View>>> = Mutex::new(BTreeMap::new());
 
 /// The variable by which [`leave_root`] marks a command. The program does not get it.
 const LEAVES_ROOT: &str = "WHITEWATER_LEAVES_ROOT";
 /// The ID of the user and the group `nobody`.
 const ORDINARY_ID: u32 = 65534;
 
-struct View {
+/// The variable by which [`choose`] marks a command. The program does not get it.
+const VIEWER: &str = "WHITEWATER_VIEWER";
+/// The value of `PATH` in another root folder, as container runtimes set it.
+pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// The defaults in another root folder, where the folders that the machine's variables name are missing.
+const VARIABLES_IN_ROOT: [(&str, &str); 3] = [("PATH", SEARCH_PATH), ("HOME", "/root"), ("TMPDIR", "/tmp")];
+
+/// The kind of program that has a view. A kind without a view of its own has that of clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Viewer {
+    /// Clients see the root folder of the machine.
+    Client,
+    /// The processes of a node, and the commands of a system file.
+    Node,
+    /// The commands of a workload.
+    Command,
+}
+
+impl Viewer {
+    fn name(self) -> &'static str {
+        match self {
+            Viewer::Client => "client",
+            Viewer::Node => "node",
+            Viewer::Command => "command",
+        }
+    }
+}
+
+/// The differences of a view from that of clients.
+#[derive(Debug)]
+pub(crate) struct Changes {
+    /// The root folder as the user has named it, unless it is that of the machine.
+    pub root: Option<PathBuf>,
+    /// The further paths that lead to the data of nodes.
+    pub data: Vec<PathBuf>,
+}
+
+#[derive(Debug)]
+pub(crate) struct View {
     namespace: File,
     data: PathBuf,
+    pub changes: Option<Changes>,
+}
+
+impl View {
+    /// Runs a function on a thread that has this view.
+    pub fn run<T: Send>(&self, work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+        on_thread(|| {
+            unshare(CloneFlags::CLONE_FS)?;
+            setns(&self.namespace, CloneFlags::CLONE_NEWNS)?;
+            work()
+        })
+    }
+
+    pub fn root(&self) -> Option<&Path> {
+        self.changes.as_ref()?.root.as_deref()
+    }
 }
 
 /// An address that has a view until this is dropped.
-pub(crate) struct Registration(IpAddr);
+pub(crate) struct Registration((IpAddr, Viewer));
 
 /// Gives an address the view of this thread, in which the node's data folder has this path.
-pub(crate) fn register(address: IpAddr, data: PathBuf) -> io::Result<Registration> {
+pub(crate) fn register(
+    address: IpAddr,
+    viewer: Viewer,
+    data: PathBuf,
+    changes: Option<Changes>,
+) -> io::Result<Registration> {
     let namespace = File::open("/proc/thread-self/ns/mnt")?;
-    views().insert(address, Arc::new(View { namespace, data }));
-    Ok(Registration(address))
+    views().insert((address, viewer), Arc::new(View { namespace, data, changes }));
+    Ok(Registration((address, viewer)))
 }
 
 impl Drop for Registration {
@@ -56,14 +117,22 @@ impl Drop for Registration {
 
 /// Returns the short path of a node's data folder, which exists only in a view.
 pub(crate) fn data(address: IpAddr) -> Option<PathBuf> {
-    views().get(&address).map(|view| view.data.clone())
+    find(address, Viewer::Client).map(|view| view.data.clone())
 }
 
-/// Moves this thread into the view of an address.
-pub(crate) fn join(address: IpAddr) -> io::Result<()> {
-    let view = views().get(&address).cloned().ok_or(io::ErrorKind::NotFound)?;
-    unshare(CloneFlags::CLONE_FS)?;
-    Ok(setns(&view.namespace, CloneFlags::CLONE_NEWNS)?)
+pub(crate) fn find(address: IpAddr, viewer: Viewer) -> Option<Arc<View>> {
+    let views = views();
+    views.get(&(address, viewer)).or_else(|| views.get(&(address, Viewer::Client))).cloned()
+}
+
+/// Decides which view of an address a command [enters](enter). Without this call, it is that of the node.
+pub(crate) fn choose(command: &mut Command, viewer: Viewer) {
+    command.env(VIEWER, viewer.name());
+}
+
+/// Returns the value that a command sets for a variable.
+fn variable<'a>(command: &'a Command, wanted: &str) -> Option<&'a OsStr> {
+    command.get_envs().find(|(name, _)| *name == wanted)?.1
 }
 
 /// Makes a command see itself as an ordinary user if root starts it. That happens when it [enters](enter) its view, because
@@ -78,8 +147,16 @@ pub(crate) fn leave_root(command: &mut Command) {
 /// Makes a command start in the view of this address, if there is one. The folder of the command must not change afterwards.
 #[allow(unsafe_code)]
 pub(crate) fn enter(address: IpAddr, command: &mut Command) {
-    let Some(view) = views().get(&address).cloned() else { return };
-    let is_marked = command.get_envs().any(|(name, value)| name == LEAVES_ROOT && value.is_some());
+    let is_chosen = |viewer: &Viewer| variable(command, VIEWER) == Some(viewer.name().as_ref());
+    let viewer = [Viewer::Client, Viewer::Command].into_iter().find(is_chosen).unwrap_or(Viewer::Node);
+    command.env_remove(VIEWER);
+    let Some(view) = find(address, viewer) else { return };
+    for (name, value) in VARIABLES_IN_ROOT {
+        if view.root().is_some() && variable(command, name).is_none() {
+            command.env(name, value);
+        }
+    }
+    let is_marked = variable(command, LEAVES_ROOT).is_some();
     if is_marked {
         command.env_remove(LEAVES_ROOT);
     }
@@ -115,6 +192,6 @@ pub(crate) fn enter(address: IpAddr, command: &mut Command) {
     }
 }
 
-fn views() -> MutexGuard<'static, BTreeMap<IpAddr, Arc<View>>> {
+fn views() -> MutexGuard<'static, BTreeMap<(IpAddr, Viewer), Arc<View>>> {
     VIEWS.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -3,13 +3,14 @@
 use crate::system_file::absolute;
 use harness::{
     nearest,
-    test::{CommandKind, Commands},
+    system::{Profile, System},
+    test::{CommandKind, Commands, Test},
 };
 use std::{
     fs::{self, File},
     io::Read,
     os::unix::fs::PermissionsExt,
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 /// The default of `--rate`. Each operation starts a program.
@@ -17,12 +18,44 @@ pub(crate) const RATE: f64 = 10.0;
 const HELPER: &str = "helper_";
 const COMMANDS_MAX: usize = 1000;
 
-pub(crate) fn read(folder: &Path) -> Result<Commands, String> {
-    let names = names(folder).map_err(|error| format!("--commands {}: {error}", folder.display()))?;
-    Ok(Commands { folder: fs::canonicalize(folder).unwrap_or_else(|_| absolute(folder)), names })
+/// Returns the commands in this folder, and in those of the system's roles. `draft` is any test of the system.
+pub(crate) fn read(folder: &Path, system: &dyn System, draft: &Test) -> Result<Commands, String> {
+    let refuse = |error: String| format!("--commands {}: {error}", folder.display());
+    let mut commands = Commands { folder: real(folder), names: Vec::new() };
+    let mut test = Test { commands: Some(commands.clone()), ..draft.clone() };
+    test.adopt(Profile::of(system, &test).conventions);
+    // An interpreter may be in another root folder, or in a mount. Its lack then shows at the start of the command.
+    let sees_machine = test.shown_paths().is_empty();
+    let mut folders = vec![commands.folder.clone()];
+    commands.names = names(folder, sees_machine).map_err(refuse)?;
+    for (role, of_role) in test.command_folders() {
+        let refuse = |error: String| format!("`commands` of the role `{role}`, {}: {error}", of_role.display());
+        if folders.contains(&real(&of_role)) {
+            return Err(refuse(
+                "the test has this folder already; `on` in [commands] can name several roles".to_owned(),
+            ));
+        }
+        folders.push(real(&of_role));
+        for name in names(&of_role, sees_machine).map_err(refuse)? {
+            if commands.names.contains(&name) {
+                return Err(refuse(format!("another folder has a command {name}, too")));
+            }
+            commands.names.push(name);
+        }
+    }
+    commands.names.sort();
+    if commands.of(&[CommandKind::DRIVERS, &[CommandKind::Anytime]].concat()).is_empty() {
+        let kinds = "parallel_driver_, serial_driver_, singleton_driver_ or anytime_";
+        return Err(refuse(format!("it has no file whose name begins with {kinds}")));
+    }
+    Ok(commands)
 }
 
-fn names(folder: &Path) -> Result<Vec<String>, String> {
+fn real(folder: &Path) -> PathBuf {
+    fs::canonicalize(folder).unwrap_or_else(|_| absolute(folder))
+}
+
+fn names(folder: &Path, sees_machine: bool) -> Result<Vec<String>, String> {
     let mut names = Vec::new();
     for entry in fs::read_dir(folder).map_err(|error| error.to_string())? {
         let path = entry.map_err(|error| error.to_string())?.path();
@@ -37,7 +70,7 @@ fn names(folder: &Path) -> Result<Vec<String>, String> {
             }
             None => {}
             Some(_) => {
-                check_start(&folder.join(&name), is_executable)
+                check_start(&folder.join(&name), is_executable, sees_machine)
                     .map_err(|error| format!("{name} cannot start: {error}"))?;
                 names.push(name);
             }
@@ -46,14 +79,10 @@ fn names(folder: &Path) -> Result<Vec<String>, String> {
             return Err(format!("it has more than {COMMANDS_MAX} commands"));
         }
     }
-    names.sort();
-    let has_work =
-        names.iter().any(|name| CommandKind::is(name, &[CommandKind::DRIVERS, &[CommandKind::Anytime]].concat()));
-    let none = "it has no file whose name begins with parallel_driver_, serial_driver_, singleton_driver_ or anytime_";
-    if has_work { Ok(names) } else { Err(none.to_owned()) }
+    Ok(names)
 }
 
-fn check_start(file: &Path, is_executable: bool) -> Result<(), String> {
+fn check_start(file: &Path, is_executable: bool, sees_machine: bool) -> Result<(), String> {
     if !file.is_file() {
         return Err("it is no file".to_owned());
     }
@@ -62,15 +91,17 @@ fn check_start(file: &Path, is_executable: bool) -> Result<(), String> {
     let text = String::from_utf8_lossy(&start);
     let line = text.split('\n').next().unwrap_or_default();
     match line.strip_prefix("#!").and_then(|rest| rest.split_whitespace().next()) {
-        _ if !is_executable => Err("it is not executable; use chmod +x".to_owned()),
-        _ if line.starts_with("\x7fELF") => Ok(()),
+        _ if line.starts_with("\x7fELF") && is_executable => Ok(()),
+        _ if line.starts_with("\x7fELF") => Err("it is not executable; use chmod +x".to_owned()),
         _ if line.starts_with(['\u{feff}', '\u{fffd}']) => {
             Err("it begins with a byte order mark; save it as plain UTF-8".to_owned())
         }
         _ if line.contains('\r') => {
             Err("its lines end with a carriage return; save it with the line ends of Unix".to_owned())
         }
-        Some(program) if !Path::new(program).is_file() => Err(format!("its interpreter {program} does not exist")),
+        Some(program) if sees_machine && !Path::new(program).is_file() => {
+            Err(format!("its interpreter {program} does not exist"))
+        }
         Some(_) => Ok(()),
         None => Err("its first line names no interpreter, such as #!/bin/sh".to_owned()),
     }

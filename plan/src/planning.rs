@@ -108,7 +108,7 @@ pub(crate) fn validated(
         (true, Some(_)) if !profile.has_addresses || settings.network == Some(NetworkKind::Proxies) => {
             return Err("--commands needs nodes in a sandbox, where commands can reach them by their names".to_owned());
         }
-        (true, Some(folder)) => Some(commands::read(&folder)?),
+        (true, Some(folder)) => Some(commands::read(&folder, system, &draft)?),
     };
     let network = settings.network.or(profile.network).or(commands.as_ref().map(|_| NetworkKind::Sandbox));
     let roles = system.roles();

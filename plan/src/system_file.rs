@@ -30,7 +30,17 @@ pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), Stri
     let path = absolute(Path::new(value));
     let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
     let file = SystemFile { path, text };
-    Ok((of_file(&file).map_err(refuse)?, Some(file)))
+    let system = of_file(&file).map_err(refuse)?;
+    check_paths(&file).map_err(refuse)?;
+    Ok((system, Some(file)))
+}
+
+/// Looks for the files that a description names. Reports of earlier runs do not need them, so this is no part of parsing.
+fn check_paths(file: &SystemFile) -> Result<(), String> {
+    // A file for Maelstrom is no description.
+    let Ok(description) = toml_text::parse::<Description>(&file.text) else { return Ok(()) };
+    let checked = description.check_paths(file.path.parent().unwrap_or(Path::new("/")));
+    checked.map_err(|mistake| toml_text::at(&file.text, &mistake.path, &mistake.sentence))
 }
 
 /// Returns the system of a test.

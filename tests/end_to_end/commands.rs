@@ -33,7 +33,7 @@ fn a_file_that_cannot_start_is_refused() {
     ] {
         assert_says(&machine("", &[(name, "")]).file(&format!("c/{name}"), text), "", 254, &[sentence]);
     }
-    assert_says(&machine("", &[]).file("c/anytime_a", "#!/bin/sh"), "", 254, &["chmod +x"]);
+    assert_says(&machine("", &[]).file("c/anytime_a", "\x7fELF"), "", 254, &["chmod +x"]);
 }
 
 #[test]

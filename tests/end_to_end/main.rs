@@ -36,6 +36,8 @@ mod hosts;
 mod identity;
 mod inside_faults;
 #[cfg(target_arch = "x86_64")]
+mod layouts;
+#[cfg(target_arch = "x86_64")]
 mod leases;
 mod log;
 mod machine;

@@ -62,6 +62,19 @@ pub(super) fn defect(program: &Path, folder: &Path, search_path: &OsStr) -> Opti
     Lookup { folder, search_path }.check(program, INTERPRETERS_MAX).err()
 }
 
+/// Returns the words with which Linux would start a script that is not executable: its interpreter, and at most one
+/// argument. Returns `None` for all other files.
+pub(crate) fn words_before_script(script: &Path) -> Option<Vec<String>> {
+    if is_executable(script) || !script.is_file() {
+        return None;
+    }
+    let mut start = Vec::new();
+    File::open(script).ok()?.take(START_BYTES).read_to_end(&mut start).ok()?;
+    let start = String::from_utf8_lossy(&start);
+    let line = start.lines().next()?.strip_prefix("#!")?.trim();
+    (!line.is_empty()).then(|| line.splitn(2, [' ', '\t']).map(|word| word.trim().to_owned()).collect())
+}
+
 struct Lookup<'a> {
     folder: &'a Path,
     search_path: &'a OsStr,

@@ -4,23 +4,24 @@
 
 mod file;
 
-pub(crate) use file::interpreter;
-
 use crate::{
     lock,
     own_failure::{FirstError, OwnFailure, Part},
-    program, view,
+    program,
+    view::{self, View, Viewer},
 };
 use file::Defect;
+pub(crate) use file::{interpreter, words_before_script};
 use nix::errno::Errno;
 use std::{
     collections::BTreeMap,
     env,
     ffi::OsString,
     io,
+    net::IpAddr,
     path::{Path, PathBuf},
     process::{Command, ExitStatus},
-    sync::{Mutex, OnceLock},
+    sync::{Arc, Mutex, OnceLock},
     time::Instant,
 };
 
@@ -67,6 +68,12 @@ pub struct CannotStart {
     pub cause: String,
 }
 
+impl CannotStart {
+    pub(crate) fn new(name: String, cause: String) -> CannotStart {
+        CannotStart { name, node: None, time: Instant::now(), cause }
+    }
+}
+
 /// One start of a program.
 #[derive(Clone, Debug)]
 pub(crate) struct Launch {
@@ -74,8 +81,10 @@ pub(crate) struct Launch {
     node: Option<String>,
     program: PathBuf,
     folder: PathBuf,
-    /// The value of `PATH`.
-    search_path: OsString,
+    /// The value of `PATH`, if the command sets one.
+    search_path: Option<OsString>,
+    /// The files that the program sees, if they differ from those of the machine.
+    view: Option<Arc<View>>,
 }
 
 impl Launch {
@@ -86,12 +95,30 @@ impl Launch {
             node: None,
             program: program::readable(command).into(),
             folder: command.get_current_dir().unwrap_or(Path::new(".")).to_owned(),
-            search_path: own_path.map(OsString::from).or_else(|| env::var_os("PATH")).unwrap_or_default(),
+            search_path: own_path.map(OsString::from),
+            view: None,
         }
     }
 
     pub fn on(self, node: &str) -> Launch {
         Launch { node: Some(node.to_owned()), ..self }
+    }
+
+    pub fn in_view(self, address: IpAddr, viewer: Viewer) -> Launch {
+        Launch { view: view::find(address, viewer).filter(|view| view.changes.is_some()), ..self }
+    }
+
+    fn root(&self) -> Option<&Path> {
+        self.view.as_ref()?.root()
+    }
+
+    /// Runs a function that looks at files where the program would find them.
+    fn examine<T: Send>(&self, look: impl Fn() -> Option<T> + Sync) -> Option<T> {
+        match &self.view {
+            // Without a thread, the files of the machine could lead to a wrong cause.
+            Some(view) => view.run(|| Ok(look())).ok()?,
+            None => look(),
+        }
     }
 
     /// Returns the start of the program that the command becomes, in this folder.
@@ -100,7 +127,8 @@ impl Launch {
     }
 
     fn mistake(&self, cause: String) -> CannotStart {
-        CannotStart { name: self.name.clone(), node: self.node.clone(), time: Instant::now(), cause }
+        let place = self.root().map(|root| format!(" (in the root folder {})", root.display())).unwrap_or_default();
+        CannotStart { node: self.node.clone(), ..CannotStart::new(self.name.clone(), cause + &place) }
     }
 
     /// Returns the mistake behind an error of the start, unless the machine is to blame.
@@ -108,11 +136,11 @@ impl Launch {
         if !is_about_file(error) || self.is_data_program(&self.program) {
             return None;
         }
-        Some(self.mistake(match self.defect(&self.program) {
-            _ if !self.folder.is_dir() => format!("its folder {} does not exist", self.folder.display()),
-            Some(defect) => defect.to_string(),
-            None => format!("{}: {error}", self.program.display()),
-        }))
+        let cause = self.examine(|| match self.defect(&self.program) {
+            _ if !self.folder.is_dir() => Some(format!("its folder {} does not exist", self.folder.display())),
+            defect => defect.map(|defect| defect.to_string()),
+        });
+        Some(self.mistake(cause.unwrap_or_else(|| format!("{}: {error}", self.program.display()))))
     }
 
     /// Returns the mistake behind an end, if the program or one that it needs has never run.
@@ -122,7 +150,8 @@ impl Launch {
         }
         let is_from_shell = status.code().is_some_and(|code| [NOT_EXECUTED, NOT_FOUND, MISUSED].contains(&code));
         // A build may have replaced the file after its start, so most defects count only if the end fits.
-        if let Some(defect) = self.defect(&self.program).filter(|defect| is_from_shell || defect.crashes()) {
+        let defect = self.examine(|| self.defect(&self.program));
+        if let Some(defect) = defect.filter(|defect| is_from_shell || defect.crashes()) {
             return Some(self.mistake(defect.to_string()));
         }
         let is_missing = |line: &&str| {
@@ -131,7 +160,8 @@ impl Launch {
         // Only a few known lines may follow. After others, the program has gone on without the module.
         let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
         let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
-        if let Some(line) = last.filter(is_missing).filter(|line| !line.contains(view::NODES)) {
+        let names_data = |line: &str| self.data_folders().any(|folder| line.contains(&*folder.to_string_lossy()));
+        if let Some(line) = last.filter(is_missing).filter(|line| !names_data(line)) {
             return Some(self.mistake(line.to_owned()));
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
@@ -142,14 +172,21 @@ impl Launch {
             return None;
         }
         // A shell also says `not found` if only the interpreter or the loader is missing.
-        let existing = names.iter().map(Path::new).filter(|name| self.folder.join(name).is_file());
-        let defect = existing.filter_map(|name| self.defect(name)).next_back();
+        let defect = self.examine(|| {
+            let existing = names.iter().map(Path::new).filter(|name| self.folder.join(name).is_file());
+            existing.filter_map(|name| self.defect(name)).next_back()
+        });
         Some(self.mistake(defect.map_or_else(|| line.to_owned(), |defect| format!("{line} ({defect})"))))
     }
 
     /// A fault may take a program away that is among the data of a node, and the system may be to blame for that.
     fn is_data(&self, path: &Path) -> bool {
-        self.folder.join(path).starts_with(view::NODES)
+        self.data_folders().any(|folder| self.folder.join(path).starts_with(folder))
+    }
+
+    fn data_folders(&self) -> impl Iterator<Item = &Path> {
+        let mounted = self.view.iter().flat_map(|view| &view.changes).flat_map(|changes| &changes.data);
+        mounted.map(PathBuf::as_path).chain([Path::new(view::NODES)])
     }
 
     fn is_data_program(&self, program: &Path) -> bool {
@@ -158,7 +195,9 @@ impl Launch {
     }
 
     fn defect(&self, program: &Path) -> Option<Defect> {
-        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &self.search_path))?
+        let usual = || if self.root().is_some() { Some(view::SEARCH_PATH.into()) } else { env::var_os("PATH") };
+        let search_path = self.search_path.clone().or_else(usual).unwrap_or_default();
+        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &search_path))?
     }
 }
 
@@ -184,6 +223,11 @@ impl FailedStarts {
             self.note_own_error(launch.node.as_deref(), error);
         }
         self.note(launch.refused(error))
+    }
+
+    /// Notes the mistake behind the error of a start. Returns whether there is one.
+    pub(crate) fn note_refusal(&self, launch: &Launch, error: &io::Error) -> bool {
+        self.note(launch.refused(error)).is_some()
     }
 
     pub(crate) fn note_own_error(&self, node: Option<&str>, error: &io::Error) {

@@ -54,10 +54,13 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     }
 
     let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
-    let simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
+    let mut simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
     let paths = paths_inside(&record);
+    let mut test = record.job.test.clone();
+    test.change_paths(|path| paths.get(path).map_or(path, PathBuf::as_path).to_owned());
     enter_namespaces(&record)?;
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
+    sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
     let outcome = simulation.run_noting(used.as_mut()).map_err(|error| Obstacle::of_simulation(error).to_string())?;
     record.fingerprint = Some(outcome.fingerprint);

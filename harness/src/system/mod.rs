@@ -104,6 +104,11 @@ pub trait System: Send + Sync {
         CommandRules::default()
     }
 
+    /// Returns all roles on whose nodes the files of [`Test::commands`] run. [`CommandRules::on`] is the first of them.
+    fn roles_of_commands(&self) -> Vec<String> {
+        self.command_rules().on.into_iter().collect()
+    }
+
     /// Returns a program with the environment that the files of [`Test::commands`] get for this node.
     fn test_command(&self, program: &str, _test: &Test, _node: &NodeSpec) -> Command {
         Command::new(program)

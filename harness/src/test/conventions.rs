@@ -1,6 +1,6 @@
 //! The part of a system's profile that a test carries, because workloads and reports see no system.
 
-use super::{Limits, Test};
+use super::{Layouts, Limits, Test};
 use crate::span::Span;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};
@@ -18,6 +18,10 @@ pub struct Conventions {
     /// Whether each node in a sandbox has a `/run` for itself, which a power failure empties.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_own_locks: bool,
+    /// The root folders and the mounts of programs in a sandbox.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Layouts::is_empty")]
+    pub layouts: Layouts,
 
     /// A key is this text and a number.
     pub key_prefix: String,
@@ -67,6 +71,7 @@ impl Default for Conventions {
             first_node_number: 1,
             host_names: BTreeMap::new(),
             has_own_locks: false,
+            layouts: Layouts::default(),
             key_prefix: "k".to_owned(),
             first_key_number: 1,
             key_count: None,

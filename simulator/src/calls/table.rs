@@ -33,7 +33,7 @@ const PASSED: Calls = calls!(
     SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
     SYS_sched_rr_get_interval SYS_ioprio_get
     SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality
-    SYS_pkey_alloc SYS_pkey_free SYS_pkey_mprotect
+    SYS_pkey_alloc SYS_pkey_free SYS_pkey_mprotect SYS_chroot SYS_pivot_root
 );
 
 /// These only advise the real kernel on scheduling and paging, and succeed without an effect.
@@ -80,7 +80,7 @@ const OTHERS: Calls = calls!(
     SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_io_setup
     SYS_io_destroy SYS_io_submit SYS_io_cancel SYS_io_getevents SYS_io_pgetevents
 
-    SYS_ptrace SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_ptrace SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 

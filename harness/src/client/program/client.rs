@@ -128,6 +128,7 @@ impl ProgramClient {
         let ProgramCommand { program, arguments, folder } = &self.command;
         let mut command = Command::new(program);
         command.args(arguments).current_dir(folder);
+        crate::view::choose(command.as_std_mut(), crate::view::Viewer::Client);
         crate::view::enter(self.spec.nodes[self.spec.home()].address.ip(), command.as_std_mut());
         let log = self.log.clone().map(|log| (log, format!("c{} at {}", self.spec.process, self.home())));
         let launch = Launch::of("the client program".to_owned(), command.as_std());

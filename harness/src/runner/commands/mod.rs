@@ -3,6 +3,7 @@
 
 mod evidence;
 mod exits;
+mod place;
 mod process;
 mod quiet;
 
@@ -30,6 +31,7 @@ use crate::{
     world::ProcessState,
 };
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use place::Place;
 use process::Started;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
@@ -58,8 +60,8 @@ pub(super) struct CommandRunner<'a> {
     rules: CommandRules,
     /// The folder for output, requests and the notes of the commands.
     folder: PathBuf,
-    /// The nodes on which commands run, or whose placeholders they get.
-    nodes: Vec<String>,
+    /// The place of each command, by its name.
+    places: BTreeMap<String, Place>,
     state: Mutex<State>,
 }
 
@@ -81,22 +83,20 @@ struct State {
 
 impl<'a> CommandRunner<'a> {
     pub fn new(commands: &'a Commands, cluster: &'a Cluster, run: &RunDir) -> io::Result<CommandRunner<'a>> {
-        let (rules, test, folder) = (cluster.system().command_rules(), cluster.test(), run.commands());
-        let mut nodes = match &rules.on {
-            Some(role) => test.nodes_of(role).unwrap_or_else(|| test.node_names()),
-            None => cluster.client_endpoints().into_iter().map(|node| node.name).collect(),
-        };
-        nodes.retain(|node| cluster.nodes().contains(node));
+        let rules = cluster.system().command_rules();
+        let places = place::places(commands, cluster);
+        let folder = run.commands();
         fs::create_dir_all(folder.join(process::NOTES))?;
         quiet::install(&folder)?;
-        Ok(CommandRunner { commands, cluster, rules, folder, nodes, state: Mutex::default() })
+        Ok(CommandRunner { commands, cluster, rules, folder, places, state: Mutex::default() })
     }
 
     /// Runs one of the commands `first_`. Returns why the workload cannot begin, if it cannot.
     pub async fn begin(&self) -> io::Result<Option<String>> {
         let Some(name) = self.commands.one_of(&[First], self.cluster.test().seed) else { return Ok(None) };
-        let Some(started) = self.start(name, &self.nodes[0])? else {
-            return Ok(Some(format!("{name} did not run, because {} is down", self.nodes[0])));
+        let node = &self.places[name].nodes[0];
+        let Some(started) = self.start(name, node)? else {
+            return Ok(Some(format!("{name} did not run, because {node} is down")));
         };
         let pid = started.pid();
         let completion = started.end(self.timeout()).await?;
@@ -110,7 +110,7 @@ impl<'a> CommandRunner<'a> {
     pub fn record_first(&self, clients: &Clients) -> io::Result<()> {
         let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
         clients.invoke(0, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, 0, (&name, &self.nodes[0], pid), completion).map(drop)
+        self.complete(clients, 0, (&name, &self.places[&name].nodes[0], pid), completion).map(drop)
     }
 
     async fn timeout(&self) -> String {
@@ -129,7 +129,7 @@ impl<'a> CommandRunner<'a> {
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
         state.has_unfinished |= completion.outcome == Outcome::Info;
-        let node = self.rules.on.as_ref().map(|_| node.to_owned());
+        let node = self.places[name].is_on_node.then(|| node.to_owned());
         let event = clients.history.complete(Process::Client(process), name, completion, node)?;
         if event.kind == EventType::Fail {
             state.failed.insert(event.index, pid);
@@ -184,8 +184,7 @@ impl<'a> CommandRunner<'a> {
                 None => {}
             }
             if let Some(name) = &due
-                && let Some(node) =
-                    Vec::from_iter(self.nodes.iter().filter(|node| self.can_start(node))).choose(&mut rng)
+                && let Some(node) = self.open_nodes(&self.places[name]).choose(&mut rng)
                 && let Some(started) = self.start(name, node)?
             {
                 let is_singleton = CommandKind::is(name, &[Singleton]);
@@ -217,8 +216,12 @@ impl<'a> CommandRunner<'a> {
         Ok(next_process)
     }
 
-    fn can_start(&self, node: &str) -> bool {
-        self.rules.on.is_none() || self.cluster.state(node) == ProcessState::Running
+    fn open_nodes<'p>(&self, place: &'p Place) -> Vec<&'p String> {
+        place.nodes.iter().filter(|node| self.can_start(place, node)).collect()
+    }
+
+    fn can_start(&self, place: &Place, node: &str) -> bool {
+        !place.is_on_node || self.cluster.state(node) == ProcessState::Running
     }
 
     /// Waits for as long as a command may go on after the faults. A driver may run for ever, so it gets the whole timeout
@@ -251,16 +254,14 @@ impl<'a> CommandRunner<'a> {
     ) -> io::Result<Option<String>> {
         let kinds: &[CommandKind] =
             if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        let (names, copies) = match self.rules.endings {
-            Endings::One => (Vec::from_iter(self.commands.one_of(kinds, self.cluster.test().seed)), 1),
-            Endings::All => (
-                kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
-                self.rules.on.as_ref().map_or(1, |_| usize::MAX),
-            ),
+        let names = match self.rules.endings {
+            Endings::One => Vec::from_iter(self.commands.one_of(kinds, self.cluster.test().seed)),
+            Endings::All => kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
         };
-        let nodes = Vec::from_iter(self.nodes.iter().filter(|node| healed.contains(node)).take(copies));
         for name in names {
-            for node in &nodes {
+            let place = &self.places[name];
+            let copies = if place.is_on_node && self.rules.endings == Endings::All { usize::MAX } else { 1 };
+            for node in place.nodes.iter().filter(|node| healed.contains(node)).take(copies) {
                 let (Some(started), begun) = (self.start(name, node)?, self.cluster.now()) else { continue };
                 let event =
                     self.perform(clients, process, started, Box::pin(unless(interrupt, self.timeout()))).await?;

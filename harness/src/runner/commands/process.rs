@@ -1,12 +1,12 @@
 //! One start of a command, and the meaning of its end.
 
-use super::{CommandRunner, POLL, quiet};
+use super::{CommandRunner, POLL, Place, quiet};
 use crate::{
     assertions::{Followed, Source},
     crash,
     disk::{Refusal, refusal},
     history::Outcome,
-    launch::Launch,
+    launch::{Launch, words_before_script},
     lock,
     mask::plain,
     outcome::Completion,
@@ -35,8 +35,9 @@ use tokio::time::sleep;
 pub(super) const NOTES: &str = "notes";
 const LOG: &str = "output.txt";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
-/// can miss it, and it never sees the empty folder below a disk without power.
-const GATE: &str = r#"read -r _ && cd "$1" && exec "$0" </dev/null"#;
+/// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
+/// an interpreter.
+const GATE: &str = r#"read -r _ && cd "$1" && shift && exec "$@" "$0" </dev/null"#;
 /// How much of the end of its output the log keeps of each command, and the size after which it keeps only failures.
 const OUTPUT_BYTES: u64 = 64 << 10;
 const LOG_BYTES_MAX: u64 = 16 << 20;
@@ -65,6 +66,7 @@ impl Drop for Group {
 pub(super) struct Started<'a> {
     pub name: String,
     pub node: &'a str,
+    place: &'a Place,
     runner: &'a CommandRunner<'a>,
     child: Child,
     group: Group,
@@ -88,8 +90,11 @@ struct Harm {
 }
 
 impl CommandRunner<'_> {
-    fn harm(&self, node: &str) -> Harm {
-        let (cluster, Some(_)) = (self.cluster, &self.rules.on) else { return Harm::default() };
+    fn harm(&self, place: &Place, node: &str) -> Harm {
+        if !place.is_on_node {
+            return Harm::default();
+        }
+        let cluster = self.cluster;
         let counts = cluster.disk(node).into_iter().flat_map(|disk| disk.counts());
         Harm {
             main: cluster.pid(node),
@@ -99,9 +104,11 @@ impl CommandRunner<'_> {
         }
     }
 
-    /// Returns `None` if the node does not run.
+    /// Returns `None` if the node does not run, or if the shell cannot start.
     pub(super) fn start<'a>(&'a self, name: &str, node: &'a str) -> io::Result<Option<Started<'a>>> {
-        let (cluster, is_on_node) = (self.cluster, self.rules.on.is_some());
+        let cluster = self.cluster;
+        let place = &self.places[name];
+        let is_on_node = place.is_on_node;
         let number = {
             let mut state = lock(&self.state);
             state.left_behind.retain(Group::exists);
@@ -114,10 +121,13 @@ impl CommandRunner<'_> {
         let log_error = Arc::default();
         let log = Output::open(&output, &log_error)?;
         let mut command = cluster.system().test_command("/bin/sh", cluster.test(), cluster.spec(node));
-        let program = self.commands.folder.join(name);
-        command.args(["-c", GATE]).arg(&program).arg(&folder);
+        let file = place.folder.join(name);
+        let interpreter = words_before_script(&file).unwrap_or_default();
+        command.args(["-c", GATE]).arg(&file).arg(&folder).args(&interpreter);
         command.stdin(Stdio::piped()).stdout(log.stream()?).stderr(log.stream()?);
-        let launch = Launch::of(format!("the command {name}"), &command).becoming(program, folder);
+        let shell = Launch::of(format!("the command {name}"), &command).in_view(host, place.viewer);
+        let launch = shell.clone().becoming(interpreter.first().map_or(file, PathBuf::from), folder);
+        view::choose(&mut command, place.viewer);
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
         let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
@@ -128,15 +138,24 @@ impl CommandRunner<'_> {
             false => Source { node: None, name: name.to_owned() },
         };
         let assertions = cluster.assertions().map(|all| all.direct(&mut command, source));
-        let (before, begun) = (self.harm(node), cluster.now());
-        let mut child = if is_on_node {
-            cluster.spawn_on(node, command)?
+        let (before, begun) = (self.harm(place, node), cluster.now());
+        let spawned = if is_on_node {
+            cluster.spawn_on(node, command)
         } else {
             view::enter(host, &mut command);
-            command.process_group(0).spawn()?
+            command.process_group(0).spawn()
+        };
+        let mut child = match spawned {
+            Ok(child) => child,
+            // A root folder may lack the shell. The runner ends the test when it sees that mistake.
+            Err(error) if cluster.failed_starts().is_some_and(|all| all.note_refusal(&shell, &error)) => {
+                assertions.inspect(|file| file.retire());
+                return fs::remove_file(output).map(|()| None);
+            }
+            Err(error) => return Err(error),
         };
         let group = Group(child.id());
-        let is_in_time = self.can_start(node) && self.harm(node).main == before.main;
+        let is_in_time = self.can_start(place, node) && self.harm(place, node).main == before.main;
         if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
             assertions.inspect(|file| file.retire());
             return child.kill().and(child.wait()).and(fs::remove_file(output)).map(|()| None);
@@ -144,6 +163,7 @@ impl CommandRunner<'_> {
         Ok(Some(Started {
             name: name.to_owned(),
             node,
+            place,
             runner: self,
             child,
             group,
@@ -214,13 +234,13 @@ impl Started<'_> {
 
     /// Returns why a command that did not succeed has not failed by itself.
     fn excuse(&self, status: ExitStatus, refused: Option<Refusal>) -> Option<String> {
-        let Started { runner, node, before, .. } = self;
+        let Started { runner, place, node, before, .. } = self;
         if is_killed(status)
-            && (threads::was_killed(self.child.id(), self.begun) || runner.harm(node).main != before.main)
+            && (threads::was_killed(self.child.id(), self.begun) || runner.harm(place, node).main != before.main)
         {
             return Some(format!("it was killed with {node}"));
         }
-        let (now, disk) = (runner.harm(node), runner.cluster.disk(node).filter(|_| runner.rules.on.is_some()));
+        let (now, disk) = (runner.harm(place, node), runner.cluster.disk(node).filter(|_| place.is_on_node));
         if now.terminations > before.terminations {
             Some(format!("it was asked to end with {node} ({status})"))
         } else if let Some(failure) = disk.and_then(|disk| disk.own_failure(node)) {

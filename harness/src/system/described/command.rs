@@ -5,7 +5,7 @@ use crate::{
     launch::{FailedStarts, Launch},
     output::share_pipes,
     span::Span,
-    view,
+    view::{self, Viewer},
 };
 use serde::Deserialize;
 use std::{
@@ -97,7 +97,7 @@ impl Errand {
     /// Runs the command, and returns its output whether or not it has succeeded.
     pub async fn output(mut self, limit: Duration) -> io::Result<Output> {
         let (name, program) = (self.name, self.command.get_program().display().to_string());
-        let launch = Launch::of(format!("the command `{name}`"), &self.command);
+        let launch = Launch::of(format!("the command `{name}`"), &self.command).in_view(self.view, Viewer::Node);
         share_pipes(&mut self.command);
         view::enter(self.view, self.command.stdin(Stdio::null()));
         let mut command = tokio::process::Command::from(self.command);

@@ -6,7 +6,7 @@ use crate::{
     nearest::find_named,
     span::Span,
     system::{ActionTarget, Endings, LogRules},
-    test::{Needs, RaftSettings, Role},
+    test::{FIRST_ROLE, Needs, RaftSettings, Role, Source},
 };
 use serde::{
     Deserialize, Deserializer,
@@ -16,10 +16,7 @@ use serde::{
     },
 };
 use serde_json::Value;
-use std::{collections::BTreeMap, fmt, marker::PhantomData, sync::Arc};
-
-/// The name of the first role if the file gives none.
-const FIRST_ROLE: &str = "node";
+use std::{collections::BTreeMap, fmt, marker::PhantomData, path::PathBuf, sync::Arc};
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, remote = "Self")]
@@ -106,11 +103,22 @@ pub struct ClusterDescription {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct CommandsDescription {
-    /// The role on whose nodes they run; `None` for beside the nodes, if these have a server.
-    pub on: Option<String>,
+    /// The roles on whose nodes they run; `None` for beside the nodes, if these have a server.
+    #[serde(deserialize_with = "one_or_more")]
+    pub on: Option<Vec<String>>,
+    pub root: Option<PathBuf>,
+    pub(super) mounts: BTreeMap<PathBuf, Source>,
     pub environment: BTreeMap<String, Template>,
     pub timeout: Option<Span>,
     pub endings: Endings,
+}
+
+/// Deserializes a name, or a list of names.
+fn one_or_more<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String>>, D::Error> {
+    Ok(Some(match Either::deserialize(deserializer)? {
+        Either::List(names) => names,
+        Either::Other(name) => vec![name],
+    }))
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -202,6 +210,13 @@ pub struct NodeDescription {
     pub(super) start_limit: Option<Span>,
     /// Whether the commands must not see themselves as root.
     pub(super) ordinary_user: Option<bool>,
+    /// The root folder of the commands, if it is not that of the machine.
+    pub(super) root: Option<PathBuf>,
+    /// The source for each path at which the commands see other files.
+    #[serde(default)]
+    pub(super) mounts: BTreeMap<PathBuf, Source>,
+    /// A folder with more commands of the workload, which run on these nodes.
+    pub(super) commands: Option<PathBuf>,
     /// The name of the first role.
     pub(super) role: Option<String>,
     /// The number of nodes of another role.

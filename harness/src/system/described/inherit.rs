@@ -34,7 +34,7 @@ impl Description {
 impl NodeDescription {
     /// A role with a command of its own is another program, so the files and the set-up of the first role do not fit it.
     fn inherit(&mut self, first: &NodeDescription) {
-        fn merged<T: Clone>(own: &mut BTreeMap<String, T>, inherited: &BTreeMap<String, T>) {
+        fn merged<K: Clone + Ord, T: Clone>(own: &mut BTreeMap<K, T>, inherited: &BTreeMap<K, T>) {
             *own = inherited.clone().into_iter().chain(own.clone()).collect();
         }
         if self.ready == Ready::Missing {
@@ -44,6 +44,8 @@ impl NodeDescription {
             merged(&mut self.files, &first.files);
             merged(&mut self.processes, &first.processes);
             merged(&mut self.environment, &first.environment);
+            merged(&mut self.mounts, &first.mounts);
+            self.root = self.root.take().or_else(|| first.root.clone());
             self.setup = self.setup.take().or_else(|| first.setup.clone());
             self.peers = self.peers.take().or_else(|| first.peers.clone());
             self.separator = self.separator.take().or_else(|| first.separator.clone());

@@ -17,7 +17,7 @@ pub struct Mistake {
     pub sentence: String,
 }
 
-fn mistake<T>(path: &[&str], sentence: impl Into<String>) -> Result<T, Mistake> {
+pub(super) fn mistake<T>(path: &[&str], sentence: impl Into<String>) -> Result<T, Mistake> {
     Err(Mistake { path: path.iter().map(|key| (*key).to_owned()).collect(), sentence: sentence.into() })
 }
 
@@ -30,6 +30,7 @@ impl Description {
         self.check_parts()?;
         self.check_roles()?;
         self.check_variants()?;
+        self.check_layouts()?;
         // The time to recover is twice that of a fail-over, and may be a day.
         let limits = Duration::from_millis(1)..=Duration::from_secs(12 * 3600);
         for (field, time) in [("fail_over", self.node.fail_over), ("start_limit", self.node.start_limit)] {
@@ -83,7 +84,16 @@ impl Description {
         if let Some(time) = self.commands.timeout.filter(|time| time.0.is_zero() || time.0 > TIME_LIMIT_MAX) {
             return mistake(&["commands", "timeout"], format!("`timeout` {time} is not between 1ns and 24h"));
         }
-        self.commands.on.iter().try_for_each(|role| self.check_role(&["commands", "on"], role))?;
+        let roles = self.roles_of_commands();
+        if self.commands.on.is_some() && roles.is_empty() {
+            return mistake(&["commands", "on"], "`on` names no role; without it, commands run beside the nodes");
+        }
+        for (position, role) in roles.iter().enumerate() {
+            self.check_role(&["commands", "on"], role)?;
+            if roles[..position].contains(role) {
+                return mistake(&["commands", "on"], format!("`on` names the role `{role}` twice"));
+            }
+        }
         let mut variables = self.commands.environment.iter();
         variables.try_for_each(|(name, text)| self.check_text(&["commands", "environment", name], text))
     }

@@ -4,6 +4,7 @@ mod command;
 mod description;
 mod http;
 mod inherit;
+mod layout;
 mod log;
 mod mistake;
 mod node;
@@ -148,7 +149,12 @@ impl System for DescribedSystem {
         let raft = self.description.raft.as_ref().and_then(RaftSettings::if_on);
         let mut conventions = test.implied_conventions();
         conventions.has_client_programs &= !matches!(self.description.client.access, Access::Http(_));
-        conventions.has_own_locks = test.commands.is_some() && self.command_rules().on.is_some();
+        let layouts = self.description.layouts(test.commands.is_some());
+        let has_commands_on_nodes =
+            test.commands.is_some() && self.command_rules().on.is_some() || !layouts.command_folders.is_empty();
+        // The programs of an image expect `/run` for themselves, as in a container.
+        conventions.has_own_locks = has_commands_on_nodes || layouts.roles.values().any(|it| it.root.is_some());
+        conventions.layouts = layouts;
         for (role, described) in self.description.nodes() {
             let nodes = test.nodes_of(role).unwrap_or_else(|| test.node_names());
             conventions.host_names.extend(nodes.into_iter().zip(described.host_names.clone()));
@@ -299,10 +305,14 @@ impl System for DescribedSystem {
     }
 
     fn command_rules(&self) -> CommandRules {
-        let Description { commands, has_server, .. } = &self.description;
-        let on = commands.on.clone().or_else(|| (!has_server).then(|| self.description.first_role().to_owned()));
+        let commands = &self.description.commands;
+        let on = self.roles_of_commands().into_iter().next();
         let timeout = commands.timeout.map_or(CommandRules::default().timeout, |Span(time)| time);
         CommandRules { on, timeout, endings: commands.endings }
+    }
+
+    fn roles_of_commands(&self) -> Vec<String> {
+        self.description.roles_of_commands()
     }
 
     fn test_command(&self, program: &str, test: &Test, node: &NodeSpec) -> Command {

@@ -40,7 +40,7 @@ impl Member {
         failed_starts: &Arc<FailedStarts>,
     ) -> Member {
         let output = [run.node_stdout(&spec.name), run.node_stderr(&spec.name)];
-        let main = NodeProcess::new(&spec.name, format!("node {}", spec.name), output.clone(), pipes, failed_starts);
+        let main = NodeProcess::new(&spec, format!("node {}", spec.name), output.clone(), pipes, failed_starts);
         let main = Arc::new(main.with_record(run.node_states(&spec.name)));
         Member {
             spec,
@@ -73,7 +73,7 @@ impl Member {
                 let file = |path: &PathBuf| path.with_file_name(format!("{}-{name}", file_name(path)));
                 let title = format!("the process `{name}` of {}", self.spec.name);
                 Arc::new(NodeProcess::new(
-                    &self.spec.name,
+                    &self.spec,
                     title,
                     self.output.each_ref().map(file),
                     None,

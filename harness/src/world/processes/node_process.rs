@@ -9,7 +9,9 @@ use crate::{
     own_failure::{FirstError, OwnFailure, Part},
     program,
     store::StateChange,
+    test::NodeSpec,
     threads::is_stopped,
+    view::Viewer,
     world::{Ended, OwnEnd, ProcessState, UnexpectedExit, WorldError, process::is_crash},
 };
 use nix::{
@@ -18,6 +20,7 @@ use nix::{
 };
 use std::{
     fs, io,
+    net::IpAddr,
     os::unix::process::ExitStatusExt,
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Stdio},
@@ -33,6 +36,8 @@ pub(super) const SIGNAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// A process of a node.
 pub(super) struct NodeProcess {
     node: String,
+    /// The address by which the views of the node are found.
+    address: IpAddr,
     /// The words for the process in a message.
     title: String,
     stdout: PathBuf,
@@ -115,14 +120,15 @@ impl Asked {
 impl NodeProcess {
     /// Creates a process that was not started yet. `stdout` and `stderr` are the files for its output.
     pub fn new(
-        node: &str,
+        node: &NodeSpec,
         title: String,
         [stdout, stderr]: [PathBuf; 2],
         pipes: Option<Connect>,
         failed_starts: &Arc<FailedStarts>,
     ) -> NodeProcess {
         NodeProcess {
-            node: node.to_owned(),
+            node: node.name.clone(),
+            address: node.client.ip(),
             title,
             stdout,
             stderr,
@@ -160,7 +166,7 @@ impl NodeProcess {
             None => command.stdin(Stdio::null()).stdout(stdout).stderr(stderr),
         };
         let program = program::readable(&command);
-        let launch = Launch::of(self.title.clone(), &command).on(&self.node);
+        let launch = Launch::of(self.title.clone(), &command).on(&self.node).in_view(self.address, Viewer::Node);
         self.record(ProcessState::Running);
         let mut child = launcher.spawn(command).map_err(|source| {
             self.record(ProcessState::Dead);

@@ -13,12 +13,14 @@ mod namespace;
 mod namespaces;
 mod netlink;
 mod obstacle;
+mod roots;
 mod round_trip;
 mod tun;
 mod users;
 
 pub use crate::test::PEER_PORT;
 pub use obstacle::Obstacle;
+pub(crate) use roots::build_for_simulation as build_roots;
 pub use round_trip::measure_round_trips;
 pub(crate) use users::enter_as as enter_user_namespace;
 
@@ -29,6 +31,7 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{self, NodeDisk},
+    launch::CannotStart,
     lock,
     net::{Links, Subnet, Switch},
     store::RunDir,
@@ -170,7 +173,7 @@ impl SwitchedNetwork {
         Ok(())
     }
 
-    fn add_views(&mut self, test: &Test, run: &RunDir) -> Result<(), Obstacle> {
+    fn add_views(&mut self, test: &Test, run: &RunDir) -> Result<(), WorldError> {
         self.has_own_locks = test.conventions().has_own_locks;
         let host = |(name, _): &(String, Namespace)| Host {
             name: name.clone(),
@@ -178,8 +181,10 @@ impl SwitchedNetwork {
             control: self.control_address(name).ip(),
         };
         let views = mounts::create(&self.nodes.iter().map(host).collect::<Vec<_>>(), test, run);
-        self.views =
-            views.map_err(|error| Obstacle::new("mount the files of a node in /run, /etc and /dev/shm", error))?;
+        self.views = views.map_err(|error| match error.get_ref().is_some_and(|it| it.is::<CannotStart>()) {
+            true => WorldError::Unprepared(error),
+            false => Obstacle::new("mount the files of a node", error).into(),
+        })?;
         Ok(())
     }
 

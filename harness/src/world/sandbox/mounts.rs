@@ -1,12 +1,12 @@
 //! Builds the [views](crate::view) of a cluster. No file of the machine is changed.
 
-use super::{hosts, namespace::on_thread};
+use super::{hosts, roots};
 use crate::{
     disk::NodeDisk,
-    mounts::{bind, cover, set_propagation, show_text},
+    mounts::{bind, cover, on_thread, set_propagation, show_text},
     store::RunDir,
-    test::Test,
-    view::{self, ASSERTIONS, NODES, Registration},
+    test::{Layout, Source, Test},
+    view::{self, ASSERTIONS, Changes, NODES, Registration, Viewer},
 };
 use nix::{
     mount::MsFlags,
@@ -30,7 +30,7 @@ pub(super) struct Host {
     pub control: IpAddr,
 }
 
-/// Creates a view for each address of each node. In that of a control address, names stand for control addresses.
+/// Creates the views for each address of each node. In those of a control address, names stand for control addresses.
 pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Vec<Registration>> {
     let Some(first) = nodes.first() else { return Ok(Vec::new()) };
     let folder = run.node(&first.name).with_file_name("");
@@ -44,8 +44,13 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
         names.extend(nodes.iter().filter_map(|node| Some((address(node), second.get(&node.name)?.as_str()))));
         replace("/etc/hosts", |old| hosts::with_nodes(old, &names))
     };
+    let layouts = test.conventions().layouts;
+    let data_of = |name: &str| {
+        let node = nodes.iter().find(|node| node.name == name)?;
+        Some(Path::new(NODES).join(run.node_data(&node.name).strip_prefix(&folder).ok()?))
+    };
     let create_views = |node: &Host| {
-        let data = Path::new(NODES).join(run.node_data(&node.name).strip_prefix(&folder).map_err(io::Error::other)?);
+        let data = data_of(&node.name).ok_or(io::ErrorKind::NotFound)?;
         if Path::new(SHARED_MEMORY).exists() {
             cover(SHARED_MEMORY, "mode=1777", is_needed)?;
         }
@@ -56,15 +61,32 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
             cover(LOCKS, "mode=1777", |_| false)?;
         }
         replace("/etc/hostname", |_| format!("{}\n", node.name))?;
-        let view = |address: fn(&Host) -> IpAddr| {
-            in_copy(|| name_all(address).and_then(|()| view::register(address(node), data.clone())))
+        let of_node = layouts.of_node(test, &node.name).map(|layout| (Viewer::Node, node.name.as_str(), layout));
+        let of_commands = layouts.commands.as_ref().map(|layout| (Viewer::Command, roots::COMMANDS, layout));
+        let views_at = |address: fn(&Host) -> IpAddr, with_layouts: &[Option<(Viewer, &str, &Layout)>]| {
+            in_copy(|| {
+                name_all(address)?;
+                let mut views = vec![view::register(address(node), Viewer::Client, data.clone(), None)?];
+                for (viewer, owner, layout) in with_layouts.iter().flatten() {
+                    views.push(in_copy(|| {
+                        roots::enter(test, owner, layout, |name| data_of(name.unwrap_or(&node.name)))?;
+                        view::register(address(node), *viewer, data.clone(), Some(changes_of(layout)))
+                    })?);
+                }
+                Ok(views)
+            })
         };
-        Ok([view(|node| node.address)?, view(|node| node.control)?])
+        let mut views = views_at(|node| node.address, &[of_node, of_commands])?;
+        views.extend(views_at(|node| node.control, &[of_node])?);
+        Ok(views)
     };
     in_copy(|| {
         // Disks that the harness mounts and unmounts still arrive here, but nothing goes back.
         set_propagation(MsFlags::MS_SLAVE)?;
         cover("/run", "mode=755", |entry| entry != Path::new(NAME_CACHE))?;
+        if layouts.all().next().is_some() && !simulator::guest::is_inside() {
+            roots::build(test, run.path(), &Path::to_owned)?;
+        }
         if test.commands.is_some() && !simulator::guest::is_inside() {
             // Scripts often keep their state at fixed paths there, and a search has several runs at a time.
             cover("/tmp", "mode=1777", |_| true)?;
@@ -79,25 +101,37 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
     })
 }
 
+fn changes_of(layout: &Layout) -> Changes {
+    let data = layout.mounts.iter().filter(|(_, source)| matches!(source, Source::Data(_)));
+    Changes { root: layout.root.clone(), data: data.map(|(target, _)| target.clone()).collect() }
+}
+
 /// Removes what the node with this address has put into its folders in memory.
 pub(super) fn clear_memory(address: IpAddr, has_own_locks: bool) -> io::Result<()> {
     let folders: &[&str] = if has_own_locks { &[SHARED_MEMORY, LOCKS, "/run"] } else { &[SHARED_MEMORY] };
     let of_machine = Vec::from_iter(fs::read_dir("/run")?.flatten().map(|entry| entry.path()));
-    on_thread(|| {
-        view::join(address)?;
-        for folder in folders {
-            let own_device = fs::metadata(folder)?.dev();
-            for entry in fs::read_dir(folder)? {
-                let path = entry?.path();
-                match fs::symlink_metadata(&path)? {
-                    entry if entry.dev() != own_device || of_machine.contains(&path) => {}
-                    entry if entry.is_dir() => fs::remove_dir_all(path)?,
-                    _ => fs::remove_file(path)?,
+    let view = view::find(address, Viewer::Node).ok_or(io::ErrorKind::NotFound)?;
+    view.run(|| {
+        folders.iter().map(Path::new).try_for_each(|folder| clear(folder, fs::metadata(folder)?.dev(), &of_machine))
+    })
+}
+
+/// Empties a folder on a device, except for the kept paths and for mounts, which may show files of the user.
+fn clear(folder: &Path, device: u64, kept: &[PathBuf]) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        match fs::symlink_metadata(&path)? {
+            entry if entry.dev() != device || kept.contains(&path) => {}
+            entry if entry.is_dir() => {
+                clear(&path, device, kept)?;
+                if fs::read_dir(&path)?.next().is_none() {
+                    fs::remove_dir(path)?;
                 }
             }
+            _ => fs::remove_file(path)?,
         }
-        Ok(())
-    })
+    }
+    Ok(())
 }
 
 /// Mounts a served disk where no other thread sees it.
@@ -116,6 +150,8 @@ fn needed_paths(test: &Test, run: &RunDir) -> Vec<PathBuf> {
     let paths = programs
         .chain(system)
         .chain(test.commands.iter().map(|it| it.folder.clone()))
+        .chain(test.command_folders().into_iter().map(|(_, folder)| folder))
+        .chain(test.shown_paths().into_iter().map(|(source, _)| source))
         .chain(env::current_dir())
         .chain([run.path().to_owned()]);
     paths.filter_map(|path| path.canonicalize().ok()).filter(|path| path.starts_with(SHARED_MEMORY)).collect()

@@ -1,7 +1,7 @@
 //! The namespaces of one node: a network with a device that leads to the switch, a host name, and objects for IPC.
 
 use super::{netlink, tun};
-use crate::lock;
+use crate::{lock, mounts::on_thread};
 use nix::{
     errno::Errno,
     libc,
@@ -18,7 +18,6 @@ use std::{
     },
     process::Command,
     sync::{Arc, Mutex},
-    thread,
 };
 
 /// More than the kernel's counters of all protocols need.
@@ -108,14 +107,6 @@ impl Namespace {
         let length = statistics.read_at(&mut text, 0)?;
         Ok(checksum_errors(&String::from_utf8_lossy(&text[..length])))
     }
-}
-
-/// Runs a function that enters a namespace, which only its thread does.
-pub(super) fn on_thread<T: Send>(work: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
-    thread::scope(|scope| {
-        let thread = thread::Builder::new().name("namespace".to_owned()).spawn_scoped(scope, work)?;
-        thread.join().unwrap_or_else(|_| Err(io::Error::other("a thread panicked")))
-    })
 }
 
 fn enter_new_ipc() -> io::Result<Arc<File>> {
