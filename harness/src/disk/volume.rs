@@ -50,6 +50,8 @@ struct State {
     next: u64,
     /// While the node is being set up, the file that appears when that is done.
     setup_mark: Option<PathBuf>,
+    /// The deleted files that a power failure could bring back, each with the bytes that it takes.
+    deleted: BTreeMap<u64, u64>,
 }
 
 struct Inode {
@@ -124,8 +126,13 @@ impl Volume {
     pub fn create(folder: PathBuf, root: Metadata, file_system: FileSystem) -> io::Result<Volume> {
         let backing = Arc::new(Backing::create(folder)?);
         let root = Inode::new(Metadata { number: ROOT, ..root }, Data::None);
-        let state =
-            State { names: Names::default(), inodes: BTreeMap::from([(ROOT, root)]), next: ROOT + 1, setup_mark: None };
+        let state = State {
+            names: Names::default(),
+            inodes: BTreeMap::from([(ROOT, root)]),
+            next: ROOT + 1,
+            setup_mark: None,
+            deleted: BTreeMap::new(),
+        };
         let (faults, watch, usage) = Default::default();
         Ok(Volume {
             backing,
@@ -240,6 +247,7 @@ impl Volume {
         let file = state.names.find(directory, name).ok_or(Errno::ENOENT)?;
         state.check_empty(file)?;
         state.names.change(&[(directory, name, None)]);
+        self.note_removal(&mut state, file);
         Ok(())
     }
 
@@ -247,12 +255,14 @@ impl Volume {
     pub fn rename(&self, from: (u64, &OsStr), to: (u64, &OsStr)) -> Result<(), Errno> {
         let mut state = self.state();
         let file = state.names.find(from.0, from.1).ok_or(Errno::ENOENT)?;
-        if let Some(replaced) = state.names.find(to.0, to.1) {
+        let replaced = state.names.find(to.0, to.1);
+        if let Some(replaced) = replaced {
             state.check_empty(replaced)?;
             self.note_replacement(&mut state, file);
         }
         self.usage().note_change(to.0);
         state.names.change(&[(from.0, from.1, None), (to.0, to.1, Some(file))]);
+        replaced.into_iter().for_each(|file| self.note_removal(&mut state, file));
         Ok(())
     }
 
@@ -468,6 +478,7 @@ impl Volume {
         let is_left = file != ROOT && state.inodes.get(&file).is_some_and(|inode| inode.references == 0);
         if is_left && !state.names.is_used(file) {
             state.names.forget(file);
+            state.deleted.remove(&file);
             if let Some(Inode { data: Data::Bytes(_), .. }) = state.inodes.remove(&file) {
                 self.backing.remove(file);
             }

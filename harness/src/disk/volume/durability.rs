@@ -15,6 +15,9 @@ use std::{
 const JOURNAL_AGE_MAX: Duration = Duration::from_secs(5);
 /// The age at which ext4 has stored a write: `vm.dirty_expire_centisecs`, `vm.dirty_writeback_centisecs`, and `commit`.
 const WRITE_AGE_MAX: Duration = Duration::from_secs(30 + 5 + 5);
+/// The space that deleted files may take while their deletion is not stored, and the least that each of them counts.
+const DELETED_BYTES_MAX: u64 = 256 << 20;
+const DELETED_FILE_BYTES_MIN: u64 = 64 << 10;
 
 /// A sync that has begun.
 pub struct Sync {
@@ -104,6 +107,17 @@ impl Volume {
         }
     }
 
+    /// Notes that a file has lost a name. A file system stores its journal early if it needs the space of deleted files.
+    pub(super) fn note_removal(&self, state: &mut State, file: u64) {
+        let Some(metadata) = state.metadata(file).ok().filter(|metadata| metadata.links == 0) else { return };
+        state.deleted.insert(file, metadata.length.max(DELETED_FILE_BYTES_MIN));
+        if state.deleted.values().copied().fold(0, u64::saturating_add) > DELETED_BYTES_MAX {
+            let entries = state.names.journal.all();
+            self.store(state, &[], &entries);
+            state.deleted.clear();
+        }
+    }
+
     /// Notes that a descriptor of a file is closed. A file that was emptied and written again has replaced itself.
     pub fn close(&self, file: u64) {
         let mut state = self.state();
@@ -155,6 +169,7 @@ impl Volume {
         self.store(&mut state, &[], &survivors);
         state.undo_attributes();
         state.names.lose_power();
+        state.deleted.clear();
         for (file, inode) in &mut state.inodes {
             (inode.references, inode.is_touched, inode.was_emptied) = (0, false, false);
             if let Data::Bytes(content) = &inode.data {

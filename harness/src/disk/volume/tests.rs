@@ -88,3 +88,18 @@ fn ext4_keeps_the_first_blocks_of_what_was_appended() {
     assert_eq!(ext4.iter().map(String::len).collect::<Vec<_>>(), [3, 4096, 8192, 9003]);
     assert_eq!([ext4, posix].map(|texts| texts.iter().any(|text| text.contains('\0'))), [false, true]);
 }
+
+#[test]
+fn deleted_files_free_their_space_without_a_sync() {
+    let folder = tempfile::tempdir().unwrap();
+    let volume = Volume::create(folder.path().join("disk"), Metadata::new(libc::S_IFDIR, 0, 0), Posix).unwrap();
+    let kept = [(); 4].map(|()| {
+        let name = OsStr::new("large");
+        let file = volume.make(ROOT, name, Metadata::new(libc::S_IFREG, 0, 0)).unwrap().number;
+        volume.set_length(file, 100 << 20).unwrap();
+        volume.forget(file, 1);
+        volume.remove(ROOT, name).unwrap();
+        fs::read_dir(&volume.backing.folder).unwrap().count()
+    });
+    assert_eq!(kept, [1, 2, 0, 1]);
+}
