@@ -3,7 +3,7 @@
 use std::{path::Path, process::Command};
 
 const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
-const SIMULATOR: &str = concat!(env!("CARGO_BIN_EXE_simulator"), " 1");
+const SIMULATOR: &str = env!("CARGO_BIN_EXE_simulator");
 
 /// Returns the standard output and error of a line of the shell, in new namespaces.
 fn shell(line: &str) -> [String; 2] {
@@ -15,7 +15,7 @@ fn shell(line: &str) -> [String; 2] {
 }
 
 fn simulate(prelude: &str, function: &str) -> [String; 2] {
-    shell(&format!("{prelude} {SIMULATOR} python3 -uB machine.py {function}"))
+    shell(&format!("{prelude} {SIMULATOR} 1 python3 -uB machine.py {function}"))
 }
 
 #[test]
@@ -68,10 +68,16 @@ fn sanitizers_report_mistakes_and_nothing_else() {
         compiler.arg(format!("-fsanitize={sanitizer}")).args(["-pthread", "sanitized.c", "-o"]).arg(&program);
         assert!(compiler.current_dir(TESTS).status().expect("a C compiler").success());
         let directory = env!("CARGO_TARGET_TMPDIR");
-        let run = |word| shell(&format!("cd '{directory}' && {SIMULATOR} ./sanitized-{sanitizer} {word}")).concat();
-        assert!(run("none").starts_with("Exited(0)"), "{sanitizer}: {}", run("none"));
-        let found = run(mistake);
+        let run = |seed, word| {
+            shell(&format!("cd '{directory}' && {SIMULATOR} {seed} ./sanitized-{sanitizer} {word}")).concat()
+        };
+        // The threads of a leak check meet in another order with each seed.
+        for seed in 1..=if sanitizer == "leak" { 30 } else { 1 } {
+            let end = run(seed, "none");
+            assert!(end.starts_with("Exited(0)"), "{sanitizer}, seed {seed}: {end}");
+        }
+        let found = run(1, mistake);
         assert!(found.contains(report) && !found.contains("not exact"), "{sanitizer}: {found}");
-        assert_eq!(found, run(mistake), "{sanitizer}");
+        assert_eq!(found, run(1, mistake), "{sanitizer}");
     }
 }

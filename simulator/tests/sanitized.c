@@ -25,6 +25,8 @@ int main(int count, char **words) {
   pthread_t thread;
   char byte;
   if (count != 2 || pipe(ready) != 0) return 2;
+  // A program that hangs ends with a signal.
+  alarm(10);
   pthread_create(&thread, NULL, keep_memory, strcmp(words[1], "race") == 0 ? &shared : NULL);
   shared++;
   if (read(ready[0], &byte, 1) != 1) return 2;

@@ -60,7 +60,7 @@ impl Kernel {
         second: Pointer<u32>,
         third_value: u32,
     ) -> Reply {
-        let pid = self.thread().pid;
+        let pid = self.memory_owner();
         let may_be_shared = operation & FUTEX_PRIVATE_FLAG == 0;
         let word = |pointer| Word { pid, pointer, may_be_shared, origin: OnceCell::new() };
         let command = operation & FUTEX_CMD_MASK;

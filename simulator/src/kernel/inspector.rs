@@ -30,6 +30,12 @@ impl Kernel {
         self.call.number == SYS_clone && self.call.arguments[0] & (FLAGS | CLONE_THREAD as u64) == FLAGS
     }
 
+    /// Returns the process whose memory the current thread uses. An inspector shares futexes with it.
+    pub fn memory_owner(&mut self) -> Tid {
+        let pid = self.thread().pid;
+        self.process().inspection.as_ref().map_or(pid, |inspection| inspection.target)
+    }
+
     pub fn sys_ptrace(&mut self, request: u32, tid: Tid, kind: u64, data: Pointer<u8>) -> Reply {
         let inspector = self.thread().pid;
         let target = self.process().inspection.as_ref().map(|inspection| inspection.target);

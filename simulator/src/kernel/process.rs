@@ -3,9 +3,9 @@
 use super::{FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, turn::CALL_TIME};
 use crate::{
     End,
-    calls::Limits,
+    calls::{Limits, argument::registers},
     clock::NEVER,
-    linux::{self, Event, Memory, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
+    linux::{self, Event, Memory, Pointer, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
     net::HostId,
 };
 use nix::libc::*;
@@ -156,27 +156,29 @@ impl Kernel {
     }
 
     fn install_clock(&mut self) -> Option<()> {
-        let (memory, hides_rdrand) = (self.memory, self.recorder.so_far.hides_rdrand);
+        let memory = self.memory;
+        let hides_rdrand = self.recorder.so_far.hides_rdrand;
         let vector = fs::read(format!("/proc/{}/auxv", self.current)).ok()?;
         let entries = vector.as_chunks().0.as_chunks().0.iter().map(|entry| entry.map(u64::from_le_bytes));
         let find = |wanted| entries.clone().find_map(|[key, value]| (key == wanted).then_some(value));
-        let (vdso, random) = (find(AT_SYSINFO_EHDR)?, find(AT_RANDOM)?);
+        let vdso = find(AT_SYSINFO_EHDR)?;
+        let random = Pointer::<u8>::new(find(AT_RANDOM)?);
         self.vdso.replace(self.current, vdso).ok()?;
         // The place of the 16 random bytes is free until the program starts.
-        memory.put(random, format!("{SHARED_MEMORY}\0").as_bytes()).ok()?;
+        memory.write_array(random, format!("{SHARED_MEMORY}\0").as_bytes()).ok()?;
         let instruction = vdso + self.vdso.call_offset;
         self.thread().tracee.prepare(instruction, SYS_getcpu, |tracee| {
-            let file = tracee.execute(SYS_open, &[random, O_RDWR as u64])? as u64;
-            let (rights, flags) =
-                ((PROT_READ | PROT_WRITE | PROT_EXEC) as u64, (MAP_SHARED | MAP_FIXED_NOREPLACE) as u64);
-            let address = tracee.execute(SYS_mmap, &[vdso::ADDRESS, vdso::BYTES, rights, flags, file])?;
+            let file = tracee.execute(SYS_open, registers![random, O_RDWR])? as u64;
+            let rights = PROT_READ | PROT_WRITE | PROT_EXEC;
+            let flags = MAP_SHARED | MAP_FIXED_NOREPLACE;
+            let address = tracee.execute(SYS_mmap, registers![vdso::ADDRESS, vdso::BYTES, rights, flags, file])?;
             tracee.execute(SYS_close, &[file])?;
             if hides_rdrand {
                 tracee.execute(SYS_arch_prctl, &[ARCH_SET_CPUID, 0])?;
             }
             (address as u64 == vdso::ADDRESS).then_some(())
         })?;
-        memory.put(random, &self.random_bytes(16)).ok()
+        memory.write_array(random, &self.random_bytes(16)).ok()
     }
 
     /// Ends what belongs to the old program of a process, which has ended or has loaded another one.

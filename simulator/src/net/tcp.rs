@@ -209,7 +209,9 @@ impl Connection {
         if count > 0 {
             self.is_fin_acknowledged |= self.is_write_shut && count > self.outgoing.len();
             self.outgoing.drain(..count.min(self.outgoing.len()));
-            (self.oldest, self.attempts, self.tried) = (header.acknowledged, 0, now);
+            self.oldest = header.acknowledged;
+            self.attempts = 0;
+            self.tried = now;
             [self.sent, self.resent, self.doubtful] =
                 [self.sent, self.resent, self.doubtful].map(|numbers| numbers.saturating_sub(count));
             if let Some((_, since)) = self.timed.take_if(|(number, _)| distance(*number, header.acknowledged) >= 0) {
@@ -254,7 +256,9 @@ impl Connection {
 
     fn begin_waiting(&mut self, now: i64) {
         if !self.is_waiting() {
-            (self.waiting_since, self.tried, self.attempts) = (now, now, 0);
+            self.waiting_since = now;
+            self.tried = now;
+            self.attempts = 0;
         }
     }
 
@@ -278,14 +282,16 @@ impl Connection {
 
     /// Sends a segment with the first of these sequence numbers, and returns its end.
     fn emit_part(&mut self, Range { start, end }: Range<usize>) -> usize {
-        let (end, length) = (end.min(start + SEGMENT_BYTES_MAX), self.outgoing.len());
+        let end = end.min(start + SEGMENT_BYTES_MAX);
+        let length = self.outgoing.len();
         self.emit(if end > length { ACK | FIN } else { ACK }, start, copy(&self.outgoing, start..end.min(length)));
         end
     }
 
     fn emit(&mut self, flags: u8, offset: usize, data: Vec<u8>) {
         self.announced_window = self.window();
-        let (sequence, window) = (self.oldest.wrapping_add(offset as u32), self.announced_window as u32);
+        let sequence = self.oldest.wrapping_add(offset as u32);
+        let window = self.announced_window as u32;
         self.output.push((Header { flags, sequence, acknowledged: self.expected, window }, data));
     }
 
@@ -318,7 +324,9 @@ impl Connection {
         if now >= give_up {
             self.end(Some(Errno::ETIMEDOUT));
         } else if now >= attempt {
-            (self.attempts, self.tried, self.doubtful) = (self.attempts + 1, now, self.sent);
+            self.attempts += 1;
+            self.tried = now;
+            self.doubtful = self.sent;
             // The time of a long outage says nothing about the round trip.
             self.timed.take_if(|_| self.attempts > 4);
             self.resend();
