@@ -11,6 +11,10 @@ use std::{
 const STEP_NS: i64 = 10_000_000;
 const CHECKPOINTS_MAX: usize = 4096;
 
+/// The name in [`Fingerprint::failed_after`] for a process that cannot work without io_uring.
+#[doc(hidden)]
+pub const IO_URING: &str = "io_uring";
+
 /// A summary of all that happened in a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint {

@@ -89,7 +89,7 @@ impl Simulation {
     /// The caller needs the right to create namespaces, which it has in a user namespace of its own.
     ///
     /// # Errors
-    /// If this machine cannot run simulations.
+    /// If this machine cannot run simulations, or if this process has several threads.
     pub fn run(&self) -> io::Result<Outcome> {
         self.run_noting(None)
     }
@@ -97,7 +97,7 @@ impl Simulation {
     /// As [`run`](Simulation::run), and fills in the files that the programs have used. That does not change the run.
     ///
     /// # Errors
-    /// If this machine cannot run simulations.
+    /// If this machine cannot run simulations, or if this process has several threads.
     #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
     pub fn run_noting(&self, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
         #[cfg(target_arch = "x86_64")]

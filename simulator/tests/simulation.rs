@@ -1,40 +1,109 @@
 //! Runs programs in the simulator: compares them with the real kernel, and with themselves.
 
-use std::process::Command;
+use std::{
+    env,
+    io::{self, Write},
+    process::{Command, Output},
+    sync::mpsc,
+    thread,
+};
 
 const PYTHON: &str = "/usr/bin/python3";
 const CALLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/calls.py");
+/// The exit code of `calls.py` if the real kernel or its file system lacks a family of calls.
+const LACKS_FAMILY: i32 = 77;
+/// With this variable, a test fails if the machine does not allow it.
+const MUST_SIMULATE: &str = "WHITEWATER_MUST_SIMULATE";
 
-/// Returns the standard output and error of Python, on the real kernel or with a seed.
-fn python(seed: Option<u64>, arguments: &[&str]) -> [String; 2] {
+/// Runs Python, on the real kernel or with a seed.
+fn run_python(seed: Option<u64>, arguments: &[&str]) -> io::Result<Output> {
     let mut command = Command::new("unshare");
     command.args(["--map-current-user", "--keep-caps"]);
     if let Some(seed) = seed {
         command.arg(env!("CARGO_BIN_EXE_simulator")).arg(seed.to_string());
     }
-    let output = command.args([PYTHON, "-uB"]).args(arguments).output().expect("unshare is installed");
+    command.args([PYTHON, "-uB"]).args(arguments).output()
+}
+
+/// Returns the standard output and error of Python.
+fn python(seed: Option<u64>, arguments: &[&str]) -> [String; 2] {
+    let output = run_python(seed, arguments).expect("unshare is installed");
     [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned())
 }
 
-#[test]
-#[ignore = "needs a sandbox and Python"]
-fn simulated_calls_have_the_results_of_the_real_kernel() {
-    for family in
-        "listeners streams resets datagrams readiness futexes timers signals processes locks deadlocks copies files"
-            .split(' ')
-    {
-        let [real, errors] = python(None, &[CALLS, family]);
-        assert!(errors.is_empty() && !real.is_empty(), "{family}: {errors}");
-        let simulated = python(Some(1), &[CALLS, family]);
-        assert!(simulated[1].starts_with("Exited(0)"), "{family}: {simulated:?}");
-        assert_eq!(simulated[0], real, "{family}");
-        assert_eq!(simulated, python(Some(1), &[CALLS, family]), "{family}");
+/// Says that the current test does nothing on this machine. Unlike `eprintln!`, this is shown for a test that passes.
+fn skip(reason: &str) {
+    assert!(env::var_os(MUST_SIMULATE).is_none(), "{MUST_SIMULATE} is set, but {reason}");
+    let test = thread::current().name().unwrap_or_default().to_owned();
+    writeln!(io::stderr(), "NOT COMPARED: {test}: {reason}").expect("the standard error is open");
+}
+
+/// Returns whether this machine has all that the tests need. The simulator has no part in that answer.
+fn can_simulate() -> bool {
+    let needs = "
+import os, re, sys
+release = [int(number) for number in re.findall('[0-9]+', os.uname().release)]
+sys.exit(sys.version_info < (3, 10) or release < [5, 9])";
+    let namespaces =
+        ["--map-current-user", "--keep-caps", "--net", "--pid", "--fork", "--mount-proc", "--uts", "--ipc"];
+    let tried = Command::new("unshare").args(namespaces).args([PYTHON, "-c", needs]).output();
+    let is_possible = cfg!(target_arch = "x86_64") && tried.is_ok_and(|output| output.status.success());
+    if !is_possible {
+        skip("it needs x86-64, Linux 5.9, user namespaces, unshare, and Python 3.10 as /usr/bin/python3");
     }
+    is_possible
+}
+
+/// Checks that a function of `calls.py` prints the same on the real kernel and in two equal simulations.
+fn compare(family: &str) {
+    if !can_simulate() {
+        return;
+    }
+    let real = run_python(None, &[CALLS, family]).expect("unshare is installed");
+    let errors = String::from_utf8_lossy(&real.stderr);
+    if real.status.code() == Some(LACKS_FAMILY) {
+        return skip(errors.trim_end());
+    }
+    assert!(real.status.success() && errors.is_empty() && !real.stdout.is_empty(), "{errors}");
+    let simulated = python(Some(1), &[CALLS, family]);
+    assert!(simulated[1].starts_with("Exited(0)"), "{simulated:?}");
+    assert_eq!(simulated[0], String::from_utf8_lossy(&real.stdout));
+    assert_eq!(simulated, python(Some(1), &[CALLS, family]));
+}
+
+/// Defines a test for each function of `calls.py`.
+macro_rules! families {
+    ($($family:ident)*) => {$(
+        #[test]
+        fn $family() {
+            super::compare(stringify!($family));
+        }
+    )*};
+}
+
+mod calls_have_the_results_of_the_real_kernel {
+    families!(listeners streams resets datagrams readiness futexes timers signals processes locks deadlocks);
+    families!(copies files pipes requests attributes);
 }
 
 #[test]
-#[ignore = "needs a sandbox and Python"]
+fn a_process_with_several_threads_cannot_simulate() {
+    let (end, ended) = mpsc::channel::<()>();
+    let other = thread::spawn(move || ended.recv());
+    let error = simulator::Simulation::default().run().expect_err("a fork would not be safe");
+    assert!(
+        error.to_string().contains(if cfg!(target_arch = "x86_64") { "single thread" } else { "x86-64" }),
+        "{error}"
+    );
+    drop(end);
+    assert!(other.join().is_ok());
+}
+
+#[test]
 fn the_seed_decides_threads_and_random_bytes_and_idle_time_is_skipped() {
+    if !can_simulate() {
+        return;
+    }
     let program = "
 import os, threading, time
 threads = [threading.Thread(target=lambda name=name: [os.write(1, name) for _ in range(300)]) for name in [b'a', b'b']]
@@ -46,8 +115,10 @@ print('', os.urandom(8).hex(), open('/dev/urandom', 'rb').read(8).hex(), hash('a
 }
 
 #[test]
-#[ignore = "needs a sandbox and Python"]
 fn loops_that_spin_or_poll_end_and_repeat() {
+    if !can_simulate() {
+        return;
+    }
     for step in
         ["pass", "time.time()", "time.sleep(0)", "os.sched_yield()", "select.select([], [], [], 0)", "os.stat('/')"]
     {
@@ -65,8 +136,10 @@ fn loops_that_spin_or_poll_end_and_repeat() {
 }
 
 #[test]
-#[ignore = "needs a sandbox and Python"]
 fn a_call_that_cannot_be_served_ends_the_simulation_with_its_name() {
+    if !can_simulate() {
+        return;
+    }
     let [output, end] = python(Some(1), &["-c", "import ctypes; ctypes.CDLL(None).chroot(b'/'); print('on')"]);
     assert!(output.is_empty() && end.contains("`python3` made the call chroot, which"), "{output} {end}");
 }

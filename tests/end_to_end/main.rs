@@ -62,6 +62,8 @@ mod schedules;
 mod search;
 mod serve;
 mod shrink;
+#[cfg(target_arch = "x86_64")]
+mod simulated_calls;
 mod small_system;
 mod snapshots;
 mod starts;

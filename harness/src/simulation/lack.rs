@@ -1,9 +1,12 @@
 //! Tells the failure of a program from one that the simulator has caused, because it lacks a file or a call of Linux.
 
-use crate::verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight};
-use simulator::Fingerprint;
+use crate::exit::{Exit, Failure};
+use crate::verdict::{Evidence, Gap, GapKind, Harm, PROCESSES, Trouble, TroubleKind, Weight};
+use simulator::{Fingerprint, IO_URING};
 use std::path::PathBuf;
 
+const NO_RING: &str =
+    "a program cannot work without io_uring, which the simulator lacks; test it without --deterministic";
 const NAMED_MAX: usize = 5;
 /// Common libraries look into these folders at each start, and expect machines without them.
 const OPTIONAL: [&str; 3] = ["/sys/kernel/mm/", "/sys/fs/", "/sys/devices/system/"];
@@ -32,9 +35,36 @@ fn blames_kernel(said: &str, call: &str) -> bool {
         || [family, "enosys", "not implemented", "not supported", "unsupported"].iter().any(|it| said.contains(it))
 }
 
+/// Returns the failure of a run without results. If a program needs io_uring, the user has made no mistake.
+pub(super) fn explain(run: &Fingerprint, failure: Failure) -> Failure {
+    if failure.exit == Exit::Interrupted || run.failed_after.values().all(|name| name != IO_URING) {
+        return failure;
+    }
+    Failure::trouble(format!("{}\n({NO_RING})", failure.text))
+}
+
+/// Returns the trouble of a process that cannot work without io_uring.
+fn without_ring(id: u32, evidence: &Evidence) -> Trouble {
+    let crash = evidence.accusations.iter().find(|it| it.checker == PROCESSES && it.origin.process == Some(id));
+    let harm = match crash {
+        // The lines of its log have no process.
+        Some(crash) => Harm::Programs { node: crash.origin.node.clone(), since: crash.time.unwrap_or(0) },
+        None => Harm::Process { id },
+    };
+    Trouble::new(TroubleKind::Simulator, harm, NO_RING)
+}
+
 /// Adds a trouble for each lack that a process has failed right after, or that a program has named as its cause. Other
 /// lacks get a warning if a program has failed.
 pub(super) fn add(run: &Fingerprint, evidence: &mut Evidence) {
+    for (id, _) in run.failed_after.iter().filter(|(_, name)| *name == IO_URING) {
+        let trouble = without_ring(*id, evidence);
+        // A command may fail in each of its many starts, and only one of them is accused.
+        let is_new = evidence.troubles.iter().all(|other| other.sentence != trouble.sentence);
+        if is_new || evidence.standing().iter().any(|it| trouble.harm.may_cause(it)) {
+            evidence.troubles.push(trouble);
+        }
+    }
     let files = Vec::from_iter(run.missing_files.keys().filter(|path| exists(path)));
     let is_cause = |(id, name): &(&u32, &String)| match run.missing_calls.contains(*name) {
         // Programs expect kernels that lack a call. One that gives another cause has done without it.

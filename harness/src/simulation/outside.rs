@@ -228,7 +228,7 @@ impl Simulated {
         }
         let _missing = fs::remove_file(self.run.results());
         let text = self.warnings(exit).fold(text, |text, warning| format!("{text}\n({warning})"));
-        Err(Failure { exit, text })
+        Err(lack::explain(&self.fingerprint(), Failure { exit, text }))
     }
 
     /// Reads a file of the run, with the real path of its folder.

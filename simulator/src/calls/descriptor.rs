@@ -11,7 +11,7 @@ impl Kernel {
     /// Lets the real kernel make a call that returns the placeholder for a new file.
     pub(super) fn create(&mut self, kind: Kind, count: u32) -> Reply {
         let descriptor = self.perform()?;
-        let file = self.adopt(descriptor, kind)?;
+        let file = self.adopt(descriptor.into(), kind)?;
         self.file(file).count = count.into();
         Ok(descriptor)
     }
@@ -40,7 +40,7 @@ impl Kernel {
     pub(super) fn sys_dup(&mut self, old: Descriptor) -> Reply {
         let new = self.perform()?;
         let file = self.process().descriptors.get(&old.0).copied();
-        self.assign(new, file);
+        self.assign(new.into(), file);
         Ok(new)
     }
 
@@ -59,6 +59,10 @@ impl Kernel {
             F_OFD_SETLKW => self.retry(registers![descriptor, F_OFD_SETLK, argument], EAGAIN),
             F_SETLEASE | F_NOTIFY => Err(Stop::Unsupported("with F_SETLEASE or F_NOTIFY")),
             F_SETFL if argument as i32 & O_ASYNC != 0 => Err(Stop::Unsupported("with O_ASYNC")),
+            // Before Linux 6.6, files in memory refuse O_DIRECT. It has no effect on them.
+            F_SETFL if argument as i32 & O_DIRECT != 0 && matches!(self.find(descriptor)?, (_, Kind::Private(_))) => {
+                self.execute(SYS_fcntl, registers![descriptor, F_SETFL, argument as i32 & !O_DIRECT])
+            }
             F_SETPIPE_SZ => self.pass(),
             _ => Err(Stop::Pass),
         }

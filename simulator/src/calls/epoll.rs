@@ -60,6 +60,11 @@ impl Epoll {
 }
 
 impl Kernel {
+    /// Serves epoll_create1(2), too.
+    pub(super) fn sys_epoll_create(&mut self) -> Reply {
+        self.create(Kind::Epoll, 0)
+    }
+
     pub(super) fn sys_epoll_ctl(
         &mut self,
         instance: Descriptor,

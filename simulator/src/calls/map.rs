@@ -2,6 +2,7 @@
 //! before each sync, and reports the differences to the watcher.
 
 use super::argument::flags;
+use super::sync::Scope;
 use crate::{
     Change, Moment,
     clock::SECOND,
@@ -208,7 +209,8 @@ impl Kernel {
         let offset =
             |map: &Map, at: u64| map.offset + at.clamp(map.addresses.start, map.addresses.end) - map.addresses.start;
         let ends = || hit.iter().flat_map(|map| [offset(map, address), offset(map, address + length)]);
-        self.sync(first.inode.0, Some(first.inode.1), ends().min().unwrap_or(0)..ends().max().unwrap_or(0), true)
+        let mapped = ends().min().unwrap_or(0)..ends().max().unwrap_or(0);
+        self.sync(Scope { mapped, ..Scope::of_file(first.inode, true) })
     }
 
     /// Reports the writes through the maps of a file, or of all files.

@@ -44,14 +44,16 @@ fn is_missing(name: Name) -> bool {
 
 /// Copies an option that the placeholder has accepted.
 fn copy_option(placeholder: &File, name: Name, options: &mut Options) -> Reply<()> {
-    let value = |(level, name): Name| descriptor::option(placeholder, level, name)[0];
+    let value = |(level, name): Name| descriptor::option::<i32>(placeholder, level, name).map_or(0, i64::from);
     match name {
         (SOL_SOCKET, SO_REUSEADDR) => options.reuses_address = value(name) != 0,
         (SOL_SOCKET, SO_REUSEPORT) => options.reuses_port = value(name) != 0,
         (SOL_SOCKET, SO_BROADCAST) => options.may_broadcast = value(name) != 0,
         (SOL_SOCKET, SO_RCVLOWAT) if value(name) > 1 => return Err(Stop::Unsupported("with SO_RCVLOWAT")),
-        // The option is on, and its time is 0.
-        (SOL_SOCKET, SO_LINGER) => options.resets_on_close = value(name) == 1,
+        (SOL_SOCKET, SO_LINGER) => {
+            let linger = descriptor::option::<linger>(placeholder, SOL_SOCKET, SO_LINGER);
+            options.resets_on_close = linger.is_some_and(|linger| linger.l_onoff != 0 && linger.l_linger == 0);
+        }
         (SOL_IPV6, IPV6_V6ONLY) => options.is_v6_only = value(name) != 0,
         (SOL_IP, IP_MULTICAST_LOOP) => options.skips_own_host = value(name) == 0,
         (SOL_TCP, TCP_USER_TIMEOUT) => options.user_timeout = Some(value(name) * MILLISECOND).filter(|time| *time > 0),
@@ -147,9 +149,10 @@ impl Kernel {
 
     pub(super) fn inherit_options(&mut self, listener: FileId, connection: FileId) {
         for (level, name) in INHERITED {
-            let value = descriptor::option(&self.file(listener).duplicate, level, name);
-            if value != [0; 2] {
-                descriptor::set_option(&self.file(connection).duplicate, level, name, value);
+            // No value is longer than a timeout.
+            let value = descriptor::option::<[u8; size_of::<timeval>()]>(&self.file(listener).duplicate, level, name);
+            if let Some(value) = value.filter(|value| value.iter().any(|byte| *byte != 0)) {
+                descriptor::set_option(&self.file(connection).duplicate, level, name, &value);
             }
         }
     }

@@ -38,7 +38,7 @@ impl Kernel {
             _ => self.read_bytes(file, &transfer.buffers),
         };
         let wants_all = transfer.has(MessageFlags::MSG_WAITALL)
-            && descriptor::read_option(&self.file(file).duplicate, SOL_SOCKET, SO_TYPE) == Some(SOCK_STREAM);
+            && descriptor::option(&self.file(file).duplicate, SOL_SOCKET, SO_TYPE) == Some(SOCK_STREAM);
         if !transfer.has(MessageFlags::MSG_PEEK) {
             return self.end_transfer(reply, file, POLLIN, &transfer, wants_all);
         }
@@ -220,7 +220,7 @@ impl Kernel {
     pub(super) fn block(&mut self, file: FileId, events: i16) -> Reply<()> {
         if !self.call.is_resumed {
             let option = if events == POLLIN { SO_RCVTIMEO } else { SO_SNDTIMEO };
-            let timeout: Option<timeval> = descriptor::read_option(&self.file(file).duplicate, SOL_SOCKET, option);
+            let timeout: Option<timeval> = descriptor::option(&self.file(file).duplicate, SOL_SOCKET, option);
             // A timeout of 0 means none.
             self.set_timeout(timeout.map(Time::to_ns).transpose()?.filter(|ns| *ns > 0));
         }

@@ -48,17 +48,17 @@ pub struct PendingSync {
 impl Kernel {
     pub(super) fn sys_fsync(&mut self, descriptor: Descriptor) -> Reply {
         let inode = self.file_to_sync(descriptor)?;
-        self.sync_scope(Scope::of_file(inode, false))
+        self.sync(Scope::of_file(inode, false))
     }
 
     pub(super) fn sys_fdatasync(&mut self, descriptor: Descriptor) -> Reply {
         let inode = self.file_to_sync(descriptor)?;
-        self.sync_scope(Scope::of_file(inode, true))
+        self.sync(Scope::of_file(inode, true))
     }
 
     pub(super) fn sys_syncfs(&mut self, descriptor: Descriptor) -> Reply {
         let (device, _) = self.file_to_sync(descriptor)?;
-        self.sync_scope(Scope::of_device(device))
+        self.sync(Scope::of_device(device))
     }
 
     /// Syncs the disks that the host of the thread has used, in the order of their watches. It reports no errors.
@@ -82,12 +82,8 @@ impl Kernel {
         }
     }
 
-    pub(super) fn sync(&mut self, device: u64, file: Option<u64>, mapped: Range<u64>, is_data_only: bool) -> Reply {
-        self.sync_scope(Scope { device, file, mapped, is_data_only })
-    }
-
     /// Ends the current call with the result of a sync.
-    pub(super) fn sync_scope(&mut self, scope: Scope) -> Reply {
+    pub(super) fn sync(&mut self, scope: Scope) -> Reply {
         let result = self.progress(0)?;
         self.begin_sync(scope, self.current_asker());
         self.await_answer(Some(result))

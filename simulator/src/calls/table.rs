@@ -1,13 +1,13 @@
-//! All calls of Linux, by the way in which the simulator treats them.
+//! The calls without a handler, by the way in which the simulator treats them.
 
-use super::{aio::SYS_io_pgetevents, error};
+use super::{error, handlers::SERVED};
 use crate::{
     kernel::{Reply, Stop},
     linux::process::Unseen,
 };
 use nix::libc::*;
 
-type Calls = &'static [(i64, &'static str)];
+pub type Calls = &'static [(i64, &'static str)];
 
 macro_rules! calls {
     ($($name:ident)*) => { &[$(($name, stringify!($name))),*] };
@@ -56,31 +56,9 @@ const MISSING: Calls = calls!(
     SYS_request_key SYS_keyctl SYS_fanotify_init SYS_name_to_handle_at SYS_open_by_handle_at SYS__sysctl
 );
 
-/// The names of the other calls. `mod.rs` serves most of them, and the last ones end the simulation.
+/// The names of other calls. Those besides the first two end the simulation.
 const OTHERS: Calls = calls!(
-    SYS_futex SYS_read SYS_readv SYS_pread64 SYS_preadv SYS_write SYS_writev SYS_pwrite64 SYS_pwritev SYS_sendfile
-    SYS_recvfrom SYS_sendto SYS_recvmsg SYS_sendmsg SYS_recvmmsg SYS_sendmmsg SYS_poll SYS_ppoll SYS_select SYS_pselect6
-    SYS_epoll_create SYS_epoll_create1 SYS_epoll_ctl SYS_epoll_wait SYS_epoll_pwait SYS_epoll_pwait2 SYS_socket
-    SYS_accept SYS_accept4 SYS_connect SYS_bind SYS_listen SYS_shutdown SYS_getsockname SYS_getpeername SYS_setsockopt
-    SYS_getsockopt SYS_close SYS_close_range SYS_dup SYS_dup2 SYS_dup3 SYS_fcntl SYS_ioctl SYS_eventfd SYS_eventfd2
-    SYS_flock SYS_msgsnd SYS_msgrcv SYS_semop SYS_semtimedop SYS_open SYS_creat SYS_openat SYS_mkdir SYS_mknod
-    SYS_mkdirat SYS_mknodat SYS_symlink SYS_symlinkat SYS_link SYS_linkat SYS_unlink SYS_rmdir SYS_unlinkat SYS_rename
-    SYS_renameat SYS_renameat2 SYS_truncate SYS_ftruncate SYS_fallocate SYS_fsync SYS_fdatasync SYS_syncfs SYS_sync
-    SYS_mmap SYS_msync SYS_stat SYS_lstat SYS_fstat SYS_newfstatat SYS_statfs SYS_fstatfs SYS_utime SYS_utimes
-    SYS_futimesat SYS_utimensat SYS_setxattr SYS_lsetxattr SYS_fsetxattr SYS_clock_gettime SYS_gettimeofday SYS_time
-    SYS_nanosleep SYS_clock_nanosleep SYS_sched_yield SYS_alarm SYS_setitimer SYS_getitimer SYS_timerfd_create
-    SYS_timer_create SYS_timerfd_settime SYS_timer_settime SYS_timerfd_gettime SYS_timer_gettime SYS_timer_delete
-    SYS_kill SYS_rt_sigqueueinfo SYS_tkill SYS_tgkill SYS_rt_tgsigqueueinfo SYS_pause SYS_rt_sigsuspend
-    SYS_rt_sigtimedwait SYS_signalfd SYS_signalfd4 SYS_clone SYS_unshare SYS_setns SYS_exit SYS_exit_group SYS_wait4
-    SYS_waitid SYS_prctl SYS_getrandom SYS_sched_getaffinity SYS_getcpu SYS_sysinfo SYS_getrusage SYS_times
-    SYS_adjtimex SYS_clock_adjtime SYS_mincore SYS_getpriority SYS_splice SYS_mprotect SYS_statx SYS_copy_file_range
-    SYS_preadv2 SYS_pwritev2 SYS_fchmod SYS_getdents64
-    SYS_readlink SYS_readlinkat SYS_pipe SYS_pipe2 SYS_socketpair SYS_memfd_create SYS_inotify_init SYS_inotify_init1
-    SYS_uname SYS_getrlimit SYS_setrlimit SYS_prlimit64 SYS_tee SYS_vmsplice SYS_mount SYS_getxattr SYS_lgetxattr
-    SYS_fgetxattr SYS_listxattr SYS_llistxattr SYS_flistxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_io_setup
-    SYS_io_destroy SYS_io_submit SYS_io_cancel SYS_io_getevents SYS_io_pgetevents
-
-    SYS_ptrace SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_getpriority SYS_mprotect SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
@@ -91,7 +69,7 @@ pub fn unseen() -> Vec<Unseen> {
     calls.map(|(number, unless)| Unseen { number, unless }).collect()
 }
 
-/// Returns the reply to a call that no function serves.
+/// Returns the reply to a call without a handler.
 pub(super) fn reply(number: i64) -> Reply {
     let is_in = |calls: Calls| calls.iter().any(|call| call.0 == number);
     match number {
@@ -106,6 +84,19 @@ pub(super) fn reply(number: i64) -> Reply {
 }
 
 pub fn name(number: i64) -> String {
-    let found = [OTHERS, PASSED, IGNORED, FORBIDDEN, MISSING].into_iter().flatten().find(|call| call.0 == number);
+    let found =
+        [SERVED, OTHERS, PASSED, IGNORED, FORBIDDEN, MISSING].into_iter().flatten().find(|call| call.0 == number);
     found.map_or_else(|| format!("#{number}"), |(_, name)| name["SYS_".len()..].to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_call_is_treated_in_one_way() {
+        let mut calls = [SERVED, UNSEEN, PASSED, IGNORED, FORBIDDEN, MISSING, OTHERS].concat();
+        calls.sort_unstable();
+        assert_eq!(calls.windows(2).find(|pair| pair[0].0 == pair[1].0), None);
+    }
 }

@@ -42,19 +42,6 @@ impl From<Descriptor> for i64 {
     }
 }
 
-/// These two are for the handlers that do not have typed parameters yet.
-impl From<u64> for Descriptor {
-    fn from(register: u64) -> Descriptor {
-        Descriptor(register as i32)
-    }
-}
-
-impl From<i32> for Descriptor {
-    fn from(number: i32) -> Descriptor {
-        Descriptor(number)
-    }
-}
-
 const SPARE_DESCRIPTORS: u64 = 8;
 /// The major number of devices such as `/dev/null`, and the minor numbers of `/dev/random` and `/dev/urandom`.
 const MEMORY_DEVICES: u32 = 1;
@@ -142,8 +129,7 @@ impl Kernel {
     }
 
     /// Returns the file behind a descriptor of the current process.
-    pub fn find(&mut self, descriptor: impl Into<Descriptor>) -> Reply<(FileId, Kind)> {
-        let descriptor = descriptor.into();
+    pub fn find(&mut self, descriptor: Descriptor) -> Reply<(FileId, Kind)> {
         if let Some(&id) = self.process().descriptors.get(&descriptor.0) {
             return Ok((id, self.file(id).kind));
         }
@@ -167,7 +153,7 @@ impl Kernel {
     }
 
     /// Finds the file of a call that may wait.
-    pub fn hold(&mut self, descriptor: impl Into<Descriptor>) -> Reply<(FileId, Kind)> {
+    pub fn hold(&mut self, descriptor: Descriptor) -> Reply<(FileId, Kind)> {
         if let Some(id) = self.call.file {
             return Ok((id, self.file(id).kind));
         }
@@ -178,8 +164,7 @@ impl Kernel {
     }
 
     /// Enters a descriptor of the current process as a new file.
-    pub fn adopt(&mut self, descriptor: impl Into<Descriptor>, kind: Kind) -> io::Result<FileId> {
-        let descriptor = descriptor.into();
+    pub fn adopt(&mut self, descriptor: Descriptor, kind: Kind) -> io::Result<FileId> {
         let duplicate = descriptor::borrow(&self.process().handle, descriptor.0).inspect_err(|error| {
             if *error != Errno::EBADF {
                 self.fail(format!("the simulator cannot open a file of {}: {}", self.program(), error.desc()));
@@ -217,8 +202,7 @@ impl Kernel {
     }
 
     /// Notes that a descriptor of the current process now stands for this file, or for an unknown one, or for none.
-    pub fn assign(&mut self, descriptor: impl Into<Descriptor>, file: Option<FileId>) {
-        let Descriptor(descriptor) = descriptor.into();
+    pub fn assign(&mut self, Descriptor(descriptor): Descriptor, file: Option<FileId>) {
         let old = self.process().descriptors.remove(&descriptor);
         if let Some(file) = file {
             self.retain(file);
@@ -233,7 +217,7 @@ impl Kernel {
         let process = self.process();
         let known = process.descriptors.range(range).map(|(number, _)| *number);
         let is_closed = |number: &i32| matches!(descriptor::borrow(&process.handle, *number), Err(Errno::EBADF));
-        Vec::from_iter(known.filter(is_closed)).into_iter().for_each(|number| self.assign(number, None));
+        Vec::from_iter(known.filter(is_closed)).into_iter().for_each(|number| self.assign(Descriptor(number), None));
     }
 
     pub fn retain(&mut self, id: FileId) {

@@ -119,6 +119,11 @@ impl Inodes {
         self.deleted.retain(|inode| inode.0 != device);
     }
 
+    /// Returns whether this is a file of the machine that a program has opened.
+    pub fn is_input(&self, inode: Inode) -> bool {
+        self.inputs.contains(&inode)
+    }
+
     pub fn attributes(&self, inode: Inode) -> Option<&BTreeMap<Bytes, Bytes>> {
         self.attributes.get(&inode)
     }

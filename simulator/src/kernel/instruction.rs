@@ -10,9 +10,9 @@ impl Kernel {
     /// Returns `None` if the signal is meant for the program. Otherwise returns for how long the thread has to pause.
     pub(super) fn emulate_instruction(&mut self, signal: i32) -> Option<Option<i64>> {
         let tracee = &mut self.thread().tracee;
-        (signal == SIGSEGV && tracee.signal()[2] == SI_KERNEL).then(|| tracee.load())?;
+        (signal == SIGSEGV && tracee.signal().code == SI_KERNEL).then(|| tracee.load())?;
         let (mut r, mut pause) = (tracee.registers, None);
-        match self.memory.bytes(r.rip, 3).ok()?[..] {
+        match self.memory.read_array(crate::linux::Pointer::<u8>::new(r.rip), 3).ok()?[..] {
             [0x0f, 0xa2, _] => {
                 let question = [r.rax as u32, r.rcx as u32];
                 let answer = self

@@ -75,6 +75,7 @@ pub struct Kernel {
     pub timers: Timers,
     pub disks: Disks,
     pub aio: calls::Aio,
+    pub rings: calls::Rings,
     /// The hosts, with the same numbers as in the network.
     pub hosts: Vec<Host>,
     network: Network,
@@ -100,6 +101,7 @@ pub struct Host {
 }
 
 pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
+    linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
     sysfs::create()?;
@@ -125,6 +127,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         timers: Timers::default(),
         disks: Disks::default(),
         aio: calls::Aio::default(),
+        rings: calls::Rings::default(),
         hosts: Vec::new(),
         network: Network::new(Xoshiro256PlusPlus::seed_from_u64(rng.random())),
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
@@ -178,7 +181,7 @@ impl Kernel {
         self.add_process(tracee.tid, None)?;
         self.add_thread(tracee, self.first, host);
         for output in [1, 2] {
-            self.adopt(output, Kind::Output)?;
+            self.adopt(Descriptor(output), Kind::Output)?;
         }
         self.begin_program();
         Ok(())

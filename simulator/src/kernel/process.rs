@@ -229,12 +229,15 @@ impl Kernel {
         }
         self.leave_program(pid, true);
         let Some(process) = self.processes.remove(&pid) else { return };
-        let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code) && process.lineage.len() == 2;
+        let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code);
         let is_recent = |missed: &Missed| process.used - missed.used < LAST_STEPS && self.now - missed.time < LAST_WAIT;
-        if let Some(Missed { name, .. }) = process.missed.filter(|missed| has_failed && is_recent(missed)) {
+        if let Some(Missed { name, .. }) =
+            process.missed.filter(|missed| has_failed && process.lineage.len() == 2 && is_recent(missed))
+        {
             self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
             self.recorder.so_far.failed_after.insert(pid as u32, name);
         }
+        self.judge_suspect(&process.lineage, has_failed);
         self.end_openings(false);
         process.descriptors.into_values().for_each(|file| self.release(file));
         threads.into_iter().for_each(|tid| self.remove_thread(tid));

@@ -1,4 +1,4 @@
-//! A thread, its call, and the ways in which a call waits.
+//! A thread, and the ways in which a call waits.
 //!
 //! The function that serves a call never blocks. It returns [`Stop::Park`], and runs again from its beginning when the
 //! thread is woken. That may happen without a reason.
@@ -19,6 +19,10 @@ const SLACK: Range<i64> = 50 * MICROSECOND..150 * MICROSECOND;
 /// So many polls in a row may find nothing, before each further one takes twice as long, up to a limit.
 const FUTILE_MAX: u32 = 8;
 const BACKOFF_MAX: i64 = 2 * MILLISECOND;
+/// The errors from ERESTARTSYS to ERESTART_RESTARTBLOCK, which only a tracer sees.
+const RESTART_CODES: Range<i64> = 512..517;
+/// A result down to the negative of this number is an error.
+const ERRNO_MAX: i64 = 4095;
 
 pub struct Thread {
     pub tracee: Tracee,
@@ -87,10 +91,23 @@ impl From<io::Error> for Stop {
 
 impl Kernel {
     pub(super) fn add_thread(&mut self, tracee: Tracee, pid: Tid, host: HostId) {
-        let (tid, (call, alarm, borrower, is_signalled, futile, pace, lap, used)) = (tracee.tid, Default::default());
-        let thread =
-            Thread { tracee, pid, host, call, is_parked: true, alarm, borrower, is_signalled, futile, pace, lap, used };
-        self.threads.insert(tid, thread);
+        let tid = tracee.tid;
+        let thread = Thread {
+            tracee,
+            pid,
+            host,
+            call: None,
+            is_parked: true,
+            alarm: None,
+            borrower: None,
+            is_signalled: false,
+            futile: 0,
+            pace: Default::default(),
+            lap: None,
+            used: 0,
+        };
+        let earlier = self.threads.insert(tid, thread);
+        assert!(earlier.is_none(), "each thread has its own ID");
         self.processes.entry(pid).and_modify(|process| process.threads.push(tid));
         self.wake(tid);
     }
@@ -119,8 +136,8 @@ impl Kernel {
                 self.fail_for_outside_kill();
                 Err(Stop::Gone)
             }
-            Some(code @ -516..=-512) => Err(Stop::Signal(-code)),
-            Some(error @ -4095..0) => Err(self.real_error(Errno::from_raw(-error as i32))),
+            Some(result) if RESTART_CODES.contains(&result.wrapping_neg()) => Err(Stop::Signal(-result)),
+            Some(result) if (-ERRNO_MAX..0).contains(&result) => Err(self.real_error(Errno::from_raw(-result as i32))),
             Some(result) => Ok(result),
         }
     }

@@ -166,9 +166,10 @@ impl Kernel {
         let mut signal = self.thread().tracee.signal();
         if number == SIGCHLD {
             // These are the real processor times of the child.
-            signal[8..12].fill(0);
+            signal.user_time = 0;
+            signal.system_time = 0;
             self.thread().tracee.set_signal(signal);
-        } else if number == SIGSYS && signal[2] == SYS_SECCOMP {
+        } else if number == SIGSYS && signal.code == SYS_SECCOMP {
             self.fail(format!("{} made a 32-bit call, which the simulator cannot serve", self.program()));
         }
         number

@@ -82,8 +82,8 @@ pub fn peek(stream: &File, most: usize) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Returns `None` if the file lacks the option.
-pub fn read_option<T: Plain>(socket: &File, level: i32, name: i32) -> Option<T> {
+/// Returns the value of a socket's option, followed by zeros, or `None` if the file lacks the option.
+pub fn option<T: Plain>(socket: &File, level: i32, name: i32) -> Option<T> {
     let mut value = T::zeroed();
     let mut length = size_of::<T>() as socklen_t;
     // SAFETY: the kernel writes at most `length` bytes, and each pattern of bits is valid.
@@ -91,26 +91,18 @@ pub fn read_option<T: Plain>(socket: &File, level: i32, name: i32) -> Option<T> 
     (result == 0).then_some(value)
 }
 
-/// Returns the value of a socket's option, followed by zeros. It has only zeros if the file lacks the option.
-pub fn option(socket: &File, level: i32, name: i32) -> [i64; 2] {
-    let (mut value, mut length) = ([0; 2], 16);
-    // SAFETY: the kernel writes at most `length` bytes.
-    unsafe { getsockopt(socket.as_raw_fd(), level, name, value.as_mut_ptr().cast(), &mut length) };
-    value
-}
-
-pub fn set_option(socket: &File, level: i32, name: i32, value: [i64; 2]) {
-    // SAFETY: the kernel reads at most the 16 bytes of the value.
-    unsafe { setsockopt(socket.as_raw_fd(), level, name, value.as_ptr().cast(), 16) };
+pub fn set_option(socket: &File, level: i32, name: i32, value: &[u8]) {
+    // SAFETY: the kernel reads at most the bytes of the value.
+    unsafe { setsockopt(socket.as_raw_fd(), level, name, value.as_ptr().cast(), value.len() as socklen_t) };
 }
 
 /// Starts the loopback device in the network namespace of this thread.
 pub fn start_loopback() -> Result<(), Errno> {
     // SAFETY: the call takes numbers, and returns a new descriptor.
     let socket = unsafe { own(socket(AF_INET, SOCK_DGRAM, 0).into()) }?;
-    let mut request = [0_u8; size_of::<ifreq>()];
-    request[..2].copy_from_slice(b"lo");
-    request[IFNAMSIZ] = IFF_UP as u8;
+    let mut request = ifreq::zeroed();
+    request.ifr_name[..2].copy_from_slice(&b"lo".map(u8::cast_signed));
+    request.ifr_ifru.ifru_flags = IFF_UP as i16;
     // SAFETY: the kernel reads a `struct ifreq`.
-    Errno::result(unsafe { ioctl(socket.as_raw_fd(), SIOCSIFFLAGS, request.as_ptr()) }).map(drop)
+    Errno::result(unsafe { ioctl(socket.as_raw_fd(), SIOCSIFFLAGS, &raw const request) }).map(drop)
 }

@@ -2,7 +2,7 @@
 
 use super::{Buffer, Buffers, Plain, Pointer, Tid, Unpadded};
 use nix::{errno::Errno, libc};
-use std::{array, mem::MaybeUninit, ptr, slice};
+use std::{mem::MaybeUninit, ptr, slice};
 
 const PAGE_BYTES: u64 = 4096;
 
@@ -110,43 +110,4 @@ impl Memory {
 /// Returns the bytes of an array.
 fn extent<T>(first: Pointer<T>, count: usize) -> [Buffer; 1] {
     [Buffer { start: first.cast(), length: count * size_of::<T>() }]
-}
-
-/// Untyped access, for the handlers that do not have typed parameters yet.
-#[allow(dead_code)]
-impl Memory {
-    pub fn bytes(self, address: u64, count: usize) -> Result<Vec<u8>, Errno> {
-        self.read_array(Pointer::new(address), count)
-    }
-
-    pub fn put(self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
-        self.write_array(Pointer::new(address), bytes)
-    }
-
-    pub fn words<const N: usize>(self, address: u64) -> Result<[i64; N], Errno> {
-        let bytes = self.bytes(address, 8 * N)?;
-        Ok(array::from_fn(|index| i64::from_le_bytes(bytes.as_chunks().0[index])))
-    }
-
-    /// Does nothing for the address 0, with which a caller declines a result.
-    pub fn put_words(self, address: u64, words: &[i64]) -> Result<(), Errno> {
-        if address == 0 {
-            Ok(())
-        } else {
-            self.put(address, &Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes())))
-        }
-    }
-
-    pub fn int(self, address: u64) -> Result<i32, Errno> {
-        Ok(i32::from_le_bytes(self.bytes(address, 4)?.as_chunks().0[0]))
-    }
-
-    /// Does nothing for the address 0.
-    pub fn put_int(self, address: u64, value: i32) -> Result<(), Errno> {
-        if address == 0 { Ok(()) } else { self.put(address, &value.to_le_bytes()) }
-    }
-
-    pub fn path(self, address: u64) -> Result<Vec<u8>, Errno> {
-        self.read_string(Pointer::new(address))
-    }
 }

@@ -10,6 +10,7 @@ mod plain;
 mod pointer;
 pub mod process;
 pub mod processor;
+mod request;
 mod tracee;
 pub mod vdso;
 

@@ -115,6 +115,9 @@ layouts!(Unpadded:
 );
 layouts!(Plain:
     siginfo_t = 128,
+    super::request::SignalInfo = 128,
+    super::process::TimerSignal = 128,
+    user_fpregs_struct = 512,
     sysinfo = 112,
     timex = 208,
 );

@@ -1,14 +1,16 @@
 //! Starts and signals processes, and receives the signals of this one.
 
-use super::{Tid, Tracee};
+use super::{Plain, Tid, Tracee};
 use nix::{errno::Errno, libc::*};
 use std::{
+    fs,
     io::{self, Read},
     mem::{self, offset_of},
     os::unix::process::CommandExt,
     process::Command,
     ptr,
     sync::atomic::{AtomicBool, AtomicI32, Ordering::Relaxed},
+    thread,
     time::Duration,
 };
 
@@ -51,9 +53,22 @@ pub fn is_asked_to_end() -> bool {
     IS_ASKED_TO_END.swap(false, Relaxed)
 }
 
+/// Fails unless this process has a single thread. Then no other thread can start one, or hold a lock during a fork.
+pub fn ensure_single_thread() -> io::Result<()> {
+    // A thread that was just joined is still listed for a moment.
+    for _ in 0..1000 {
+        if fs::read_dir("/proc/self/task")?.count() == 1 {
+            return Ok(());
+        }
+        thread::sleep(Duration::from_millis(1));
+    }
+    Err(io::Error::other("a simulation needs a process with a single thread"))
+}
+
 /// Returns in a child process, which is killed when the caller ends. The caller passes SIGTERM on to it, and ends with its
-/// exit code. This process must have a single thread.
+/// exit code.
 pub fn continue_in_child() -> io::Result<()> {
+    ensure_single_thread()?;
     let (reader, writer) = io::pipe()?;
     catch(SIGTERM);
     // SAFETY: with a single thread, no other one can hold a lock. The other calls take numbers, or a local set.
@@ -81,11 +96,24 @@ pub fn send(pid: Tid, signal: i32) -> Result<(), Errno> {
     Errno::result(unsafe { kill(pid, signal) }).map(drop)
 }
 
+/// A `siginfo_t` with the fields of a timer, which `libc` cannot set.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub(super) struct TimerSignal {
+    number: i32,
+    error: i32,
+    code: i32,
+    padding: i32,
+    timer: i32,
+    overruns: i32,
+    value: i64,
+    rest: [u64; 12],
+}
+
 /// Sends the signal of a timer, with its value, to a process or to one of its threads.
 pub fn send_for_timer(pid: Tid, tid: Option<Tid>, signal: i32, timer: i32, value: i64) {
-    let mut info = [0_i64; 16];
-    info[..4].copy_from_slice(&[signal.into(), (SI_TIMER as u32).into(), timer.into(), value]);
-    // SAFETY: the kernel reads a `siginfo_t`, which has the size of the array.
+    let info = TimerSignal { number: signal, code: SI_TIMER, timer, value, ..TimerSignal::zeroed() };
+    // SAFETY: the kernel reads a `siginfo_t`, which has the size of the structure.
     unsafe {
         match tid {
             Some(tid) => syscall(SYS_rt_tgsigqueueinfo, pid, tid, signal, &info),
@@ -132,9 +160,11 @@ fn filter(unseen: &[Unseen]) -> Vec<sock_filter> {
 }
 
 /// Starts a traced program with the same addresses and signal actions in each run. A filter stops all of its calls but
-/// these. This process must have a single thread.
+/// these.
 pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
-    let (mut steps, (mut is_traced, tracing)) = (filter(unseen), io::pipe()?);
+    ensure_single_thread()?;
+    let mut steps = filter(unseen);
+    let (mut is_traced, tracing) = io::pipe()?;
     // SAFETY: with a single thread, no other one can hold a lock. The kernel only reads the structures that it gets.
     unsafe {
         let child = Errno::result(fork())?;

@@ -1,6 +1,6 @@
 //! A thread under ptrace(2).
 
-use super::Tid;
+use super::{Plain, Tid, request::*};
 use nix::{errno::Errno, libc::*};
 use std::mem;
 
@@ -59,38 +59,24 @@ impl Event {
 
 impl Tracee {
     pub fn new(tid: Tid) -> Tracee {
-        // SAFETY: the structure consists of integers.
-        Tracee { tid, registers: unsafe { mem::zeroed() }, has_returned: false }
+        Tracee { tid, registers: user_regs_struct::zeroed(), has_returned: false }
     }
 
     /// Traces this thread and all that it starts. They end with this process.
     pub fn seize(&self) -> Result<(), Errno> {
         let children = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK;
         let options = children | PTRACE_O_TRACEEXEC | PTRACE_O_TRACESECCOMP | PTRACE_O_TRACESYSGOOD | PTRACE_O_EXITKILL;
-        Errno::result(self.command(PTRACE_SEIZE, options)).map(drop)
-    }
-
-    /// Makes a request that uses no memory of this process.
-    fn command(&self, request: c_uint, number: i32) -> i64 {
-        // SAFETY: the callers pass only requests that take a number.
-        unsafe { ptrace(request, self.tid, 0_u64, number as u64) }
-    }
-
-    /// Makes a request that reads or fills a value.
-    fn exchange<T>(&self, request: c_uint, address: usize, value: &mut T) -> i64 {
-        // SAFETY: each caller passes integers of the size that its request uses.
-        unsafe { ptrace(request, self.tid, address, value as *mut T) }
+        Command::Seize.send(self.tid, options)
     }
 
     /// Reads the registers after a stop.
     pub fn load(&mut self) {
-        let mut registers = self.registers;
-        self.exchange(PTRACE_GETREGS, 0, &mut registers);
-        (self.registers, self.has_returned) = (registers, false);
+        GET_REGISTERS.send(self.tid, &mut self.registers);
+        self.has_returned = false;
     }
 
     pub fn store(&self, mut registers: user_regs_struct) {
-        self.exchange(PTRACE_SETREGS, 0, &mut registers);
+        SET_REGISTERS.send(self.tid, &mut registers);
     }
 
     /// Returns the number and the arguments of the thread's call.
@@ -101,20 +87,18 @@ impl Tracee {
 
     /// Returns the registers for floating point and for vectors, without the upper halves of the latter.
     pub fn vectors(&self) -> Vec<u64> {
-        let mut vectors = [0_u64; 64];
-        self.exchange(PTRACE_GETFPREGS, 0, &mut vectors);
-        vectors[4..52].to_vec()
+        let vectors = GET_VECTORS.get(self.tid);
+        let halves = [&vectors.st_space[..], &vectors.xmm_space].concat();
+        halves.as_chunks().0.iter().map(|[low, high]| u64::from(*high) << 32 | u64::from(*low)).collect()
     }
 
     /// Returns the ID of the thread that this one has just started.
     pub fn child(&self) -> Tid {
-        let mut tid = 0_u64;
-        self.exchange(PTRACE_GETEVENTMSG, 0, &mut tid);
-        tid as Tid
+        GET_EVENT_MESSAGE.get(self.tid) as Tid
     }
 
     pub fn resume(&self, signal: i32) {
-        self.command(PTRACE_CONT, signal);
+        let _killed = Command::Continue.send(self.tid, signal);
     }
 
     pub fn wait(&self) -> Event {
@@ -127,9 +111,9 @@ impl Tracee {
     }
 
     /// Runs until the next event besides a late effect of [`Tracee::interrupt`].
-    fn go(&self, request: c_uint) -> Event {
+    fn go(&self, command: Command) -> Event {
         loop {
-            if self.command(request, 0) < 0 {
+            if command.send(self.tid, 0).is_err() {
                 return Event::Ended(128 + SIGKILL);
             }
             match self.wait() {
@@ -141,12 +125,12 @@ impl Tracee {
 
     /// Runs one instruction. Returns the event that it has caused, if any.
     pub fn step(&self) -> Option<Event> {
-        Some(self.go(PTRACE_SINGLESTEP)).filter(|event| *event != Event::Signal(SIGTRAP))
+        Some(self.go(Command::Step)).filter(|event| *event != Event::Signal(SIGTRAP))
     }
 
     /// Stops the running thread, and returns why it has stopped.
     pub fn interrupt(&mut self) -> Event {
-        self.command(PTRACE_INTERRUPT, 0);
+        let _killed = Command::Interrupt.send(self.tid, 0);
         let event = self.wait();
         if event != Event::Call {
             return event;
@@ -154,7 +138,7 @@ impl Tracee {
         // The interruption may still be pending, and would disturb the call.
         self.load();
         self.rewind();
-        self.go(PTRACE_CONT)
+        self.go(Command::Continue)
     }
 
     /// Lets the thread make its call again when it goes on.
@@ -167,23 +151,24 @@ impl Tracee {
     fn enter(&mut self) -> Option<()> {
         if mem::take(&mut self.has_returned) {
             let mut blocked = self.blocked();
-            self.exchange(PTRACE_SETSIGMASK, 8, &mut !0_u64);
+            SET_BLOCKED.send(self.tid, &mut !0);
             self.rewind();
-            (self.go(PTRACE_CONT) == Event::Call).then_some(())?;
-            self.exchange(PTRACE_SETSIGMASK, 8, &mut blocked);
+            (self.go(Command::Continue) == Event::Call).then_some(())?;
+            SET_BLOCKED.send(self.tid, &mut blocked);
         }
         Some(())
     }
 
     /// Lets a thread that is in a call make any call that does not wait. Returns its result, or `None` if the thread was killed.
     pub fn execute(&mut self, number: i64, arguments: &[u64]) -> Option<i64> {
+        assert!(arguments.len() <= 6, "a call has six registers");
         self.enter()?;
         let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|index| arguments.get(index).copied().unwrap_or(0));
         let mut registers = user_regs_struct { orig_rax: number as u64, rdi, rsi, rdx, r10, r8, r9, ..self.registers };
         self.store(registers);
-        (self.go(PTRACE_SYSCALL) == Event::Returned).then_some(())?;
+        (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
         self.has_returned = true;
-        self.exchange(PTRACE_GETREGS, 0, &mut registers);
+        GET_REGISTERS.send(self.tid, &mut registers);
         Some(registers.rax as i64)
     }
 
@@ -213,11 +198,12 @@ impl Tracee {
         trapped: i64,
         calls: impl FnOnce(&mut Tracee) -> Option<()>,
     ) -> Option<()> {
-        (self.go(PTRACE_SYSCALL) == Event::Returned).then_some(())?;
+        (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
         self.load();
         let first = self.registers;
-        (self.registers.rip, self.registers.orig_rax, self.has_returned) =
-            (instruction + CALL_BYTES, trapped as u64, true);
+        self.registers.rip = instruction + CALL_BYTES;
+        self.registers.orig_rax = trapped as u64;
+        self.has_returned = true;
         calls(self)?;
         self.store(first);
         Some(())
@@ -225,36 +211,29 @@ impl Tracee {
 
     /// Returns the blocked signals. Bit 0 stands for signal 1.
     pub fn blocked(&self) -> u64 {
-        let mut mask = 0;
-        self.exchange(PTRACE_GETSIGMASK, 8, &mut mask);
-        mask
+        GET_BLOCKED.get(self.tid)
     }
 
     /// Returns the signals that wait for the thread or for its process.
     pub fn pending(&self) -> u64 {
-        let of_queue = |flags| {
-            let (query, mut signals) = (ptrace_peeksiginfo_args { off: 0, flags, nr: 64 }, [[0_i32; 32]; 64]);
-            let count = self.exchange(PTRACE_PEEKSIGINFO, (&raw const query).expose_provenance(), &mut signals);
-            signals[..count.max(0) as usize].iter().fold(0, |set, signal| set | 1 << (signal[0] - 1))
-        };
-        of_queue(0) | of_queue(1)
+        const PTRACE_PEEKSIGINFO_SHARED: u32 = 1;
+        let signals = queued_signals(self.tid, 0).chain(queued_signals(self.tid, PTRACE_PEEKSIGINFO_SHARED));
+        signals.fold(0, |set, signal| set | 1 << (signal - 1))
     }
 
-    /// Returns the `siginfo_t` of the signal that the thread is about to get.
-    pub fn signal(&self) -> [i32; 32] {
-        let mut signal = [0; 32];
-        self.exchange(PTRACE_GETSIGINFO, 0, &mut signal);
-        signal
+    /// Returns the signal that the thread is about to get.
+    pub fn signal(&self) -> SignalInfo {
+        GET_SIGNAL.get(self.tid)
     }
 
-    pub fn set_signal(&self, mut signal: [i32; 32]) {
-        self.exchange(PTRACE_SETSIGINFO, 0, &mut signal);
+    pub fn set_signal(&self, mut signal: SignalInfo) {
+        SET_SIGNAL.send(self.tid, &mut signal);
     }
 
     /// Ends the tracing, and leaves the thread stopped.
     pub fn detach(&self) {
         // SAFETY: the call takes numbers.
         unsafe { syscall(SYS_tkill, self.tid, SIGSTOP) };
-        self.command(PTRACE_DETACH, 0);
+        let _killed = Command::Detach.send(self.tid, 0);
     }
 }

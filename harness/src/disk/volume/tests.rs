@@ -7,8 +7,10 @@ use crate::disk::{
 };
 use std::{collections::BTreeSet, time::Duration};
 
+const TAG: &str = "user.tag";
+
 /// Carries out steps on a disk that has the synced files `a` and `log`, each with the text `old`. Returns the text that a
-/// power failure leaves at a path, or `-`.
+/// power failure leaves at a path, followed by its attribute, or `-`.
 fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let volume = Volume::create(folder.path().join("disk"), Metadata::new(libc::S_IFDIR, 0, 0), file_system).unwrap();
@@ -27,6 +29,8 @@ fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String 
             "overwrite" => volume.write(file, 0, text.as_bytes()).unwrap(),
             "empty" => volume.set_length(file, 0).unwrap(),
             "punch" => volume.allocate(file, 1..2, libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE).unwrap(),
+            "tag" => volume.set_attribute(file, OsStr::new(TAG), Some(text.as_bytes()), 0).unwrap(),
+            "untag" => volume.set_attribute(file, OsStr::new(TAG), None, 0).unwrap(),
             "close" => volume.close(file),
             "rename" => volume.rename((directory, name), (ROOT, OsStr::new(text))).unwrap(),
             "fsync" | "fdatasync" => volume.finish_sync(volume.begin_sync(file, verb == "fdatasync")).unwrap(),
@@ -36,7 +40,9 @@ fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String 
         }
     }
     volume.lose_power(loss).unwrap();
-    find(path).map_or("-".to_owned(), |file| String::from_utf8(volume.read(file, 0, usize::MAX).unwrap()).unwrap())
+    let Some(file) = find(path) else { return "-".to_owned() };
+    let tag = volume.attribute(file, OsStr::new(TAG)).unwrap_or_default();
+    String::from_utf8([volume.read(file, 0, usize::MAX).unwrap(), tag].concat()).unwrap()
 }
 
 #[test]
@@ -58,6 +64,12 @@ fn each_file_system_keeps_what_it_promises_and_no_more() {
         ("mkdir d, make d/c, append d/c x, fsync d/c, rename d/c a, fsync", "a", ["x", "x", "x"]),
         ("punch a", "a", ["old"; 3]),
         ("punch a, fdatasync a", "a", ["o\0d"; 3]),
+        ("tag a 1", "a", ["old"; 3]),
+        ("tag a 1, fdatasync a", "a", ["old"; 3]),
+        ("tag a 1, fsync a, tag a 2, untag a", "a", ["old1"; 3]),
+        ("tag a 1, sync, untag a, fsync a", "a", ["old"; 3]),
+        ("tag a 1, fsync b", "a", ["old1", "old", "old"]),
+        ("tag a 1, wait 6", "a", ["old1", "old", "old"]),
         ("wait 6", "b", ["", "-", "-"]),
         ("wait 41", "b", ["new", "-", "-"]),
     ] {
@@ -102,4 +114,12 @@ fn deleted_files_free_their_space_without_a_sync() {
         fs::read_dir(&volume.backing.folder).unwrap().count()
     });
     assert_eq!(kept, [1, 2, 0, 1]);
+}
+
+#[test]
+fn an_attribute_has_one_of_its_values_after_a_power_failure() {
+    for file_system in [Ext4, Posix, Ordered] {
+        let values = outcomes(file_system, "tag a 1, sync, tag a 2, tag a 3", &["a"]);
+        assert_eq!(Vec::from_iter(values), ["old1", "old2", "old3"]);
+    }
 }

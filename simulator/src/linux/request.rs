@@ -1,0 +1,86 @@
+//! The requests of ptrace(2), each with the type of its data.
+
+use super::{Plain, Tid};
+use nix::{errno::Errno, libc::*};
+use std::marker::PhantomData;
+
+/// The requests whose data is a number.
+#[derive(Clone, Copy)]
+#[repr(u32)]
+pub enum Command {
+    Seize = PTRACE_SEIZE,
+    Continue = PTRACE_CONT,
+    Step = PTRACE_SINGLESTEP,
+    FinishCall = PTRACE_SYSCALL,
+    Interrupt = PTRACE_INTERRUPT,
+    Detach = PTRACE_DETACH,
+}
+
+impl Command {
+    pub fn send(self, tid: Tid, number: i32) -> Result<(), Errno> {
+        // SAFETY: these requests use no memory of this process.
+        Errno::result(unsafe { ptrace(self as c_uint, tid, 0_u64, number as u64) }).map(drop)
+    }
+}
+
+/// A request that reads or fills exactly one `T`. Only this file can create one.
+pub struct Request<T>(c_uint, PhantomData<T>);
+
+pub const GET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_GETREGS, PhantomData);
+pub const SET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_SETREGS, PhantomData);
+pub const GET_VECTORS: Request<user_fpregs_struct> = Request(PTRACE_GETFPREGS, PhantomData);
+pub const GET_EVENT_MESSAGE: Request<u64> = Request(PTRACE_GETEVENTMSG, PhantomData);
+pub const GET_SIGNAL: Request<SignalInfo> = Request(PTRACE_GETSIGINFO, PhantomData);
+pub const SET_SIGNAL: Request<SignalInfo> = Request(PTRACE_SETSIGINFO, PhantomData);
+pub const GET_BLOCKED: Request<u64> = Request(PTRACE_GETSIGMASK, PhantomData);
+pub const SET_BLOCKED: Request<u64> = Request(PTRACE_SETSIGMASK, PhantomData);
+
+impl<T: Plain> Request<T> {
+    /// Has no effect if the thread was killed.
+    pub fn send(self, tid: Tid, value: &mut T) {
+        // SAFETY: the request uses one `T`, for which each pattern of bits is valid. Those for the blocked signals take
+        // its size as their address, and the others ignore that.
+        let result = unsafe { ptrace(self.0, tid, size_of::<T>(), &raw mut *value) };
+        check(result, self.0);
+    }
+
+    /// Returns zeros if the thread was killed.
+    pub fn get(self, tid: Tid) -> T {
+        let mut value = T::zeroed();
+        self.send(tid, &mut value);
+        value
+    }
+}
+
+/// Returns the first signals that wait for a thread, or with PTRACE_PEEKSIGINFO_SHARED for its process.
+pub fn queued_signals(tid: Tid, flags: u32) -> impl Iterator<Item = i32> {
+    let mut signals = [SignalInfo::zeroed(); 64];
+    let query = ptrace_peeksiginfo_args { off: 0, flags, nr: signals.len() as i32 };
+    // SAFETY: the kernel reads the query, and writes at most `nr` signals.
+    let count = unsafe { ptrace(PTRACE_PEEKSIGINFO, tid, &raw const query, signals.as_mut_ptr()) };
+    check(count, PTRACE_PEEKSIGINFO);
+    signals.into_iter().take(count.max(0) as usize).map(|signal| signal.number)
+}
+
+/// A request to a stopped thread fails only if that was killed.
+fn check(result: i64, request: c_uint) {
+    let result = Errno::result(result);
+    assert!(matches!(result, Ok(_) | Err(Errno::ESRCH)), "the request {request:#x} of ptrace has failed: {result:?}");
+}
+
+/// A `siginfo_t` with the fields of SIGCHLD. `libc` cannot change those. The first three are the same for all signals.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct SignalInfo {
+    pub number: i32,
+    error: i32,
+    pub code: i32,
+    padding: i32,
+    child: Tid,
+    user: u32,
+    status: i32,
+    more_padding: i32,
+    pub user_time: clock_t,
+    pub system_time: clock_t,
+    rest: [u64; 10],
+}
