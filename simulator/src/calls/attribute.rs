@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     Clock, Subject,
-    kernel::{Descriptor, Kernel, Kind, Reply, Stop},
+    kernel::{Descriptor, Inode, Kernel, Kind, Reply, Stop},
     linux::{Pointer, descriptor, vdso::SCRATCH},
 };
 use bytes::Bytes;
@@ -107,7 +107,7 @@ impl Kernel {
     fn change_attribute(&mut self, target: Target, name: Pointer<u8>, value: Option<Bytes>, flags: SetFlags) -> Reply {
         let name = self.attribute_name(name)?;
         let Found { inode, .. } = self.file_in_memory(target)?;
-        let (device, file) = inode;
+        let Inode { device, number: file } = inode;
         if !name.starts_with(NAMESPACE) {
             // Programs that copy files try to set access lists, and expect file systems without them.
             return if self.disks.has(device) && value.is_some() { error(EOPNOTSUPP) } else { Err(Stop::Pass) };

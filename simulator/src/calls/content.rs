@@ -40,7 +40,7 @@ impl Kernel {
         transfer: &Transfer,
         asker: Asker,
     ) -> Reply<Written> {
-        let (device, file) = inode;
+        let Inode { device, number: file } = inode;
         let flags = self.flags_for_write(id, inode) | transfer.mode;
         let bytes = Bytes::from(self.outgoing(transfer, usize::MAX)?);
         let mut duplicate = &self.file(id).duplicate;
@@ -124,7 +124,7 @@ impl Kernel {
         if self.appended.has(inode) {
             return Ok(0);
         }
-        let (device, file) = inode;
+        let Inode { device, number: file } = inode;
         self.change(device, Change::SetLength { file, length }, |kernel, _| kernel.perform())
     }
 
@@ -135,7 +135,9 @@ impl Kernel {
         offset: u64,
         length: u64,
     ) -> Reply {
-        let (id, Kind::Private((device, file))) = self.find(descriptor)? else { return Err(Stop::Pass) };
+        let (id, Kind::Private(Inode { device, number: file })) = self.find(descriptor)? else {
+            return Err(Stop::Pass);
+        };
         let Some(end) = offset.checked_add(length).filter(|end| length > 0 && i64::try_from(*end).is_ok()) else {
             return error(EINVAL);
         };

@@ -176,7 +176,7 @@ impl Kernel {
             Change::Close(_) | Change::Sync { .. } | Change::Space => unreachable!("{change:?} changes no file"),
         };
         for &file in files {
-            self.touch((device, file));
+            self.touch(Inode { device, number: file });
             if let Some(disk) = self.disks.0.get_mut(&device) {
                 disk.mapped.entry(file).and_modify(|mapped| mapped.follow(change));
             }
@@ -202,7 +202,7 @@ impl Kernel {
         reply
     }
 
-    pub fn note_close(&mut self, (device, file): Inode) {
+    pub fn note_close(&mut self, Inode { device, number: file }: Inode) {
         if self.disks.0.get_mut(&device).is_some_and(|disk| disk.written.remove(&file)) {
             self.tell(device, Moment::Past, Change::Close(file));
         }

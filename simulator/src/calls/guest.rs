@@ -99,7 +99,7 @@ impl Kernel {
                 Ok(descriptor)
             }
             NewFile::Watch { folder } => {
-                let (device, _) = self.inode_in_memory(folder)?;
+                let device = self.inode_in_memory(folder)?.device;
                 let (descriptor, watch) = self.open_placeholder(Kind::Watch(device), 0)?;
                 self.add_watch(device, watch);
                 self.write_back_regularly(watch);

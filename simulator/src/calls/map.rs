@@ -50,7 +50,11 @@ pub fn maps(pid: Tid) -> Vec<Map> {
         let mut words = addresses.split('-').chain(rest[5..].split([' ', ':']));
         let [start, end, offset, major, minor, inode] =
             [16, 16, 16, 16, 16, 10].map(|radix| u64::from_str_radix(words.next()?, radix).ok());
-        Some(Map { addresses: start?..end?, inode: (makedev(major? as u32, minor? as u32), inode?), offset: offset? })
+        Some(Map {
+            addresses: start?..end?,
+            inode: Inode { device: makedev(major? as u32, minor? as u32), number: inode? },
+            offset: offset?,
+        })
     };
     String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/maps")).unwrap_or_default())
         .lines()
@@ -132,7 +136,7 @@ impl Kernel {
         descriptor: Descriptor,
     ) -> Reply {
         let found = if flags.contains(MapFlags::MAP_ANONYMOUS) { None } else { self.find(descriptor).ok() };
-        let Some((id, Kind::Private((device, number)))) = found else { return Err(Stop::Pass) };
+        let Some((id, Kind::Private(Inode { device, number }))) = found else { return Err(Stop::Pass) };
         let mode = descriptor::flags(&self.file(id).duplicate);
         // A file from O_TMPFILE may still get a name.
         let is_deleted = mode & O_TMPFILE != O_TMPFILE && self.file(id).duplicate.metadata()?.nlink() == 0;
@@ -160,7 +164,7 @@ impl Kernel {
 
     /// Closes a mapped file that has lost its last name, and drops its copy. No program can count on its later writes after a
     /// power failure. The real kernel frees the space when the last map ends.
-    pub(super) fn forget_if_deleted(&mut self, (device, number): Inode) {
+    pub(super) fn forget_if_deleted(&mut self, Inode { device, number }: Inode) {
         if let Some(disk) = self.disks.0.get_mut(&device)
             && disk.mapped.get(&number).is_some_and(|it| it.file.metadata().is_ok_and(|status| status.nlink() == 0))
         {
@@ -174,7 +178,7 @@ impl Kernel {
         let threads = self.processes.values().filter_map(|process| process.threads.first());
         let in_use = BTreeSet::from_iter(threads.flat_map(|thread| maps(*thread)).map(|map| map.inode));
         let files = self.disks.0[&device].mapped.keys().copied();
-        let unmapped = Vec::from_iter(files.filter(|file| !in_use.contains(&(device, *file))));
+        let unmapped = Vec::from_iter(files.filter(|file| !in_use.contains(&Inode { device, number: *file })));
         for file in &unmapped {
             self.write_back(device, Some(*file), WHOLE);
         }
@@ -190,7 +194,10 @@ impl Kernel {
             for (number, mapped) in
                 disk.mapped.iter_mut().filter(|(_, it)| it.known.is_none() && it.readable.iter().any(overlaps))
             {
-                if maps(self.current).iter().any(|map| map.inode == (*device, *number) && overlaps(&map.addresses)) {
+                if maps(self.current)
+                    .iter()
+                    .any(|map| map.inode == Inode { device: *device, number: *number } && overlaps(&map.addresses))
+                {
                     mapped.make_writable();
                 }
             }
@@ -200,8 +207,9 @@ impl Kernel {
     pub(super) fn sys_msync(&mut self, address: u64, length: u64, flags: MsFlags) -> Reply {
         self.perform()?;
         let is_hit = |map: &Map| map.addresses.start < address + length && address < map.addresses.end;
-        let hit =
-            Vec::from_iter(maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.0)));
+        let hit = Vec::from_iter(
+            maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.device)),
+        );
         let Some(first) = hit.first().filter(|_| flags.contains(MsFlags::MS_SYNC)) else { return Ok(0) };
         if hit.iter().any(|map| map.inode != first.inode) {
             return Err(Stop::Unsupported("for several files"));

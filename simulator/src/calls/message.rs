@@ -2,11 +2,10 @@
 
 use super::transfer::{MessageFlags, Transfer};
 use crate::{
-    kernel::{Descriptor, FileId, Kernel, Kind, Reply, Stop},
+    kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, Stop},
     linux::{Buffer, Plain, Pointer, ResultBuffer, field},
 };
 use nix::libc::*;
-use std::os::unix::fs::MetadataExt;
 
 impl Kernel {
     fn transfer_of(&self, descriptor: Descriptor, message: Pointer<msghdr>, flags: MessageFlags) -> Reply<Transfer> {
@@ -63,8 +62,7 @@ impl Kernel {
     fn reunite(&mut self, descriptor: Descriptor) -> Reply<()> {
         let (received, _) = self.find(descriptor)?;
         let in_flight = self.files.in_flight.clone();
-        let mut inode =
-            |file: FileId| self.file(file).duplicate.metadata().map(|status| (status.dev(), status.ino())).ok();
+        let mut inode = |file: FileId| self.file(file).duplicate.metadata().map(|status| Inode::from(&status)).ok();
         if let Some(position) = in_flight.into_iter().position(|file| inode(file) == inode(received)) {
             let file = self.files.in_flight.remove(position);
             self.assign(descriptor, Some(file));

@@ -42,7 +42,7 @@ pub struct Found {
 
 impl Found {
     fn new(status: stat) -> Found {
-        Found { inode: (status.st_dev, status.st_ino), status }
+        Found { inode: Inode::of(&status), status }
     }
 
     pub fn file_type(&self) -> u32 {
@@ -82,7 +82,7 @@ impl Kernel {
         }
         let (parent, name) = path.split_at(path.iter().rposition(|byte| *byte == b'/').map_or(0, |slash| slash + 1));
         let parent = PathAt { path: self.lend_path(parent)?, ..at };
-        let (device, directory) = self.look_up(parent, AtFlags::AT_EMPTY_PATH)?.inode;
+        let Inode { device, number: directory } = self.look_up(parent, AtFlags::AT_EMPTY_PATH)?.inode;
         Ok((device, Name(directory, Bytes::copy_from_slice(name))))
     }
 
@@ -216,7 +216,7 @@ impl Kernel {
         let covered = self.look_up(PathAt::here(target), AtFlags::empty())?.status.st_dev;
         self.perform()?;
         // A path such as "." still leads to the covered directory.
-        if let Ok(Found { inode: (device, _), .. }) = self.look_up(PathAt::here(target), AtFlags::empty())
+        if let Ok(Found { inode: Inode { device, .. }, .. }) = self.look_up(PathAt::here(target), AtFlags::empty())
             && device != covered
         {
             self.forget_device(device);

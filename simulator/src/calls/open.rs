@@ -3,7 +3,7 @@
 use super::{argument::registers, error, name::PathAt};
 use crate::{
     Change, Name,
-    kernel::{Descriptor, Kernel, Progress, Reply, Restart, Stop},
+    kernel::{Descriptor, Inode, Kernel, Progress, Reply, Restart, Stop},
     linux::{Pointer, descriptor},
 };
 use bytes::Bytes;
@@ -73,7 +73,7 @@ impl Kernel {
     fn open_watched(&mut self, at: PathAt, flags: OFlag, mode: mode_t) -> Reply {
         let Some((device, change)) = self.effect_of_open(at, flags)? else { return self.open_file(at, flags, mode) };
         // A program finds its log under names such as `/dev/stderr`.
-        if matches!(change, Change::SetLength { file, .. } if self.appended.has((device, file))) {
+        if matches!(change, Change::SetLength { file, .. } if self.appended.has(Inode { device, number: file })) {
             return self.open_file(at, appending(flags), mode);
         }
         self.change(device, change, |kernel, change| {
@@ -96,7 +96,7 @@ impl Kernel {
             return Ok(None);
         }
         if let Ok(found) = self.look_up(at, AtFlags::empty()) {
-            let (device, file) = found.inode;
+            let Inode { device, number: file } = found.inode;
             if is_unnamed {
                 return Ok(Some((device, make(Name(file, Bytes::new())))));
             }

@@ -9,7 +9,7 @@
 use crate::{
     IO_URING,
     clock::{MILLISECOND, SECOND},
-    kernel::{Descriptor, Kernel, Kind},
+    kernel::{Descriptor, Inode, Kernel, Kind},
     linux::Tid,
 };
 use nix::{libc::*, sys::stat::stat};
@@ -84,7 +84,7 @@ impl Kernel {
                 match self.find(descriptor) {
                     Ok((_, Kind::Socket(_))) => true,
                     // A report with a stack trace needs files of the machine, and the made-up ones in `/sys`.
-                    Ok((_, Kind::Private(inode @ (device, _)))) => {
+                    Ok((_, Kind::Private(inode @ Inode { device, .. }))) => {
                         !self.inodes.is_input(inode) && stat("/sys").is_ok_and(|made_up| made_up.st_dev != device)
                     }
                     _ => false,

@@ -95,12 +95,12 @@ impl Kernel {
     }
 
     pub(super) fn sys_statfs(&mut self, path: Pointer<u8>, result: Pointer<statfs64>) -> Reply {
-        let (device, _) = self.look_up(PathAt::here(path), AtFlags::empty())?.inode;
+        let device = self.look_up(PathAt::here(path), AtFlags::empty())?.inode.device;
         self.space(device, result)
     }
 
     pub(super) fn sys_fstatfs(&mut self, descriptor: Descriptor, result: Pointer<statfs64>) -> Reply {
-        let (device, _) = self.look_up_descriptor(descriptor)?.inode;
+        let device = self.look_up_descriptor(descriptor)?.inode.device;
         self.space(device, result)
     }
 

@@ -28,7 +28,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    pub fn of_file((device, file): Inode, is_data_only: bool) -> Scope {
+    pub fn of_file(Inode { device, number: file }: Inode, is_data_only: bool) -> Scope {
         Scope { device, file: Some(file), mapped: WHOLE, is_data_only }
     }
 
@@ -57,7 +57,7 @@ impl Kernel {
     }
 
     pub(super) fn sys_syncfs(&mut self, descriptor: Descriptor) -> Reply {
-        let (device, _) = self.file_to_sync(descriptor)?;
+        let device = self.file_to_sync(descriptor)?.device;
         self.sync(Scope::of_device(device))
     }
 

@@ -141,9 +141,7 @@ impl Kernel {
         };
         let kind = match (status.mode() & S_IFMT, major(status.rdev()), minor(status.rdev())) {
             _ if self.inodes.is_anonymous(status.dev()) => Kind::Stream,
-            (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).duplicate) => {
-                Kind::Private((status.dev(), status.ino()))
-            }
+            (S_IFREG | S_IFDIR, ..) if is_in_memory(&self.file(id).duplicate) => Kind::Private(Inode::from(&status)),
             (S_IFCHR, MEMORY_DEVICES, RANDOM | URANDOM) => Kind::Random,
             (S_IFREG | S_IFDIR | S_IFLNK | S_IFBLK, ..) | (S_IFCHR, MEMORY_DEVICES, _) => Kind::Plain,
             _ => Kind::Stream,

@@ -23,7 +23,28 @@ use std::{
 };
 
 /// The real numbers of a device and of a file on it.
-pub type Inode = (u64, u64);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Inode {
+    pub device: u64,
+    pub number: u64,
+}
+
+impl Inode {
+    pub fn of(status: &stat) -> Inode {
+        Inode { device: status.st_dev, number: status.st_ino }
+    }
+
+    /// Returns the inode that stands for a device itself. No file has the number 0.
+    pub fn of_device(device: u64) -> Inode {
+        Inode { device, number: 0 }
+    }
+}
+
+impl From<&fs::Metadata> for Inode {
+    fn from(status: &fs::Metadata) -> Inode {
+        Inode { device: status.dev(), number: status.ino() }
+    }
+}
 
 /// The hash of a longer input covers only its beginning and its length.
 const HASHED_BYTES_MAX: u64 = 1 << 30;
@@ -65,7 +86,7 @@ pub struct Inodes {
     shared: Vec<u64>,
     anonymous: u64,
     pub proc: u64,
-    /// The numbers that programs see, in the order of their first use. File 0 stands for the device.
+    /// The numbers that programs see, in the order of their first use.
     numbers: FxHashMap<Inode, u64>,
     numbered: u64,
     times: FxHashMap<Inode, Times>,
@@ -112,11 +133,11 @@ impl Inodes {
 
     /// Forgets a file system, whose number the real kernel may give to another one.
     pub fn forget_device(&mut self, device: u64) {
-        self.numbers.remove(&(device, 0));
-        self.times.retain(|inode, _| inode.0 != device);
-        self.seen.retain(|inode, _| inode.0 != device);
-        self.attributes.retain(|inode, _| inode.0 != device);
-        self.deleted.retain(|inode| inode.0 != device);
+        self.numbers.remove(&Inode::of_device(device));
+        self.times.retain(|inode, _| inode.device != device);
+        self.seen.retain(|inode, _| inode.device != device);
+        self.attributes.retain(|inode, _| inode.device != device);
+        self.deleted.retain(|inode| inode.device != device);
     }
 
     /// Returns whether this is a file of the machine that a program has opened.
@@ -153,7 +174,7 @@ impl Kernel {
     /// Changes a real status so that it is the same in each run.
     pub fn virtualize_status(&mut self, status: &mut stat) {
         let device = status.st_dev;
-        let inode = (device, status.st_ino);
+        let inode = Inode::of(status);
         let times = self.times_to_show(status);
         status.st_atime = times.accessed.div_euclid(SECOND);
         status.st_atime_nsec = times.accessed.rem_euclid(SECOND);
@@ -165,7 +186,7 @@ impl Kernel {
             // The C library gives a stream a buffer of the size of a block, so it then keeps no line back.
             status.st_blksize = 1;
         }
-        status.st_dev = self.inodes.number((device, 0));
+        status.st_dev = self.inodes.number(Inode::of_device(device));
         if device == self.inodes.proc {
             status.st_ino = 1;
             status.st_nlink = 1;
@@ -183,7 +204,7 @@ impl Kernel {
         if status.st_dev == self.inodes.proc {
             return Times::all(now / SECOND * SECOND);
         }
-        let inode = (status.st_dev, status.st_ino);
+        let inode = Inode::of(status);
         let links = if status.st_mode & S_IFMT == S_IFREG { status.st_nlink } else { 0 };
         let present = Unwatched { links, mode: status.st_mode, user: status.st_uid, group: status.st_gid };
         if self.inodes.seen.insert(inode, present).is_some_and(|seen| seen != present) {
@@ -210,14 +231,14 @@ impl Kernel {
         if status.st_nlink > 1 && status.st_mode & S_IFMT != S_IFDIR {
             return;
         }
-        self.inodes.deleted.push((status.st_dev, status.st_ino));
+        self.inodes.deleted.push(Inode::of(status));
         if !self.inodes.deleted.len().is_multiple_of(DELETED_STEP) {
             return;
         }
         // The simulator knows only the descriptors that were used, so the real kernel has to list them.
         let folders = self.processes.keys().filter_map(|pid| fs::read_dir(format!("/proc/{pid}/fd")).ok());
         let open = folders.flatten().filter_map(|entry| fs::metadata(entry.ok()?.path()).ok());
-        let open = FxHashSet::from_iter(open.map(|status| (status.dev(), status.ino())));
+        let open = FxHashSet::from_iter(open.map(|status| Inode::from(&status)));
         let Inodes { deleted, times, seen, attributes, .. } = &mut self.inodes;
         for inode in deleted.extract_if(.., |inode| !open.contains(inode)) {
             times.remove(&inode);
@@ -230,7 +251,7 @@ impl Kernel {
     pub fn note_input(&mut self, file: &File) {
         let Ok(status) = file.metadata() else { return };
         if self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec()))
-            && self.inodes.inputs.insert((status.dev(), status.ino()))
+            && self.inodes.inputs.insert(Inode::from(&status))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
             // The hash of a private file would help to guess the password in it.

@@ -154,7 +154,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
     }
     if let Some(used) = used {
         used.paths = kernel.used_paths.unwrap_or_default();
-        used.read = kernel.inodes.inputs.into_iter().collect();
+        used.read = kernel.inodes.inputs.into_iter().map(|inode| (inode.device, inode.number)).collect();
     }
     Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     calls::argument::registers,
-    kernel::{Descriptor, Kernel, Reply, Stop},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
     linux::{Pointer, vdso::SCRATCH},
 };
 use nix::libc::*;
@@ -37,7 +37,7 @@ impl Kernel {
             return Err(Stop::Pass);
         }
         let status = self.memory.read(place)?;
-        let mut target = format!("{kind}{}]", self.inodes.number((status.st_dev, status.st_ino)));
+        let mut target = format!("{kind}{}]", self.inodes.number(Inode::of(&status)));
         target.truncate(size as usize);
         self.memory.write_array(buffer, target.as_bytes())?;
         Ok(target.len() as i64)

@@ -1,7 +1,7 @@
 //! The files of `/proc/net`, with the interfaces, routes and sockets of a host. Tools read them by columns.
 
 use crate::{
-    kernel::Kernel,
+    kernel::{Inode, Kernel},
     linux::Tid,
     net::{Family, Host, HostId, Listed, Traffic},
 };
@@ -97,7 +97,7 @@ impl Kernel {
             // A connection has no file before it is accepted, and after it is closed.
             let status = owner.and_then(|file| self.file(file).duplicate.metadata().ok());
             let user = status.as_ref().map_or(0, MetadataExt::uid);
-            let inode = status.map_or(0, |status| self.inodes.number((status.dev(), status.ino())));
+            let inode = status.map_or(0, |status| self.inodes.number(Inode::from(&status)));
             let details = if is_stream { "20 0 0 10 -1" } else { "0" };
             text += &format!(
                 "{position:4}: {local} {peer} {:02X} {unacknowledged:08X}:{unread:08X} 00:00000000 00000000 {user:5}        0 \
@@ -129,7 +129,7 @@ impl Kernel {
         sockets.sort();
         let mut text = format!("{head}\n");
         for UnixSocket { inode, state, path } in sockets {
-            let inode = if inode == 0 { 0 } else { self.inodes.number((device, inode)) };
+            let inode = if inode == 0 { 0 } else { self.inodes.number(Inode { device, number: inode }) };
             text += format!("0000000000000000: 00000002 {state} {inode:5} {path}").trim_end();
             text.push('\n');
         }
