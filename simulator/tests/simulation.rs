@@ -140,6 +140,6 @@ fn a_call_that_cannot_be_served_ends_the_simulation_with_its_name() {
     if !can_simulate() {
         return;
     }
-    let [output, end] = python(Some(1), &["-c", "import ctypes; ctypes.CDLL(None).chroot(b'/'); print('on')"]);
-    assert!(output.is_empty() && end.contains("`python3` made the call chroot, which"), "{output} {end}");
+    let [output, end] = python(Some(1), &["-c", "import ctypes; ctypes.CDLL(None).mq_unlink(b'/a'); print('on')"]);
+    assert!(output.is_empty() && end.contains("`python3` made the call mq_unlink, which"), "{output} {end}");
 }

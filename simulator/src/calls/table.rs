@@ -58,7 +58,7 @@ const MISSING: Calls = calls!(
 
 /// The names of other calls. Those besides the first two end the simulation.
 const OTHERS: Calls = calls!(
-    SYS_getpriority SYS_mprotect SYS_chroot SYS_pivot_root SYS_mq_open SYS_mq_unlink SYS_modify_ldt
+    SYS_getpriority SYS_mprotect SYS_mq_open SYS_mq_unlink SYS_modify_ldt
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
