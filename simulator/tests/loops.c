@@ -1,5 +1,6 @@
 // Loops of each kind that the simulator has to recognize. The argument names one.
 #define _GNU_SOURCE
+#include <cpuid.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -8,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -247,6 +249,21 @@ static long watch_cycles(void) {
     return 1;
 }
 
+// A loop that draws numbers from the CPU, if that says that it has them.
+
+__attribute__((target("rdrnd"))) static long draw_from_cpu(void) {
+    unsigned long long number, sum = 0;
+    unsigned short small;
+    unsigned eax, ebx, ecx, edx;
+    __cpuid(1, eax, ebx, ecx, edx);
+    if (!(ecx & bit_RDRND)) return *(long *)getauxval(AT_RANDOM);
+    for (int round = 0; round < 10; round++) {
+        while (!_rdrand64_step(&number) || !_rdrand16_step(&small)) {}
+        sum += number + small;
+    }
+    return sum;
+}
+
 // A loop that cannot be recognized.
 
 static void *draw_numbers(void *unused) {
@@ -289,6 +306,7 @@ int main(int count, char **arguments) {
     LOOP(print_errors);
     LOOP(watch_clock);
     LOOP(watch_cycles);
+    LOOP(draw_from_cpu);
     LOOP(shuffle);
     return count;
 }

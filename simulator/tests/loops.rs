@@ -116,3 +116,9 @@ fn a_thread_that_has_to_be_stopped_anywhere_is_named() {
     let warning = "(`shuffler`) of `loops-name-O2` ran for 20 s without a system call, at offset 0x";
     assert!(summary.contains(warning) && summary.contains("/loops-name-O2, "), "{summary}");
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn random_numbers_of_the_cpu_repeat() {
+    assert_ne!(simulate_twice(&compile("draw", "-O2"), "draw_from_cpu").result, 0);
+}

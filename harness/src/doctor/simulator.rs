@@ -20,7 +20,7 @@ pub(super) fn check() -> (String, Result<(), String>) {
     let tried = try_in_child().unwrap_or_else(|error| Err(format!("the trial has failed: {error}")));
     let name = match tried {
         Ok(true) => "simulations, which can answer `cpuid`",
-        Ok(false) => "simulations, but they cannot answer `cpuid` here, so programs see the real CPU and its `rdrand`",
+        Ok(false) => "simulations, but they cannot answer `cpuid` here, so programs see the real CPU",
         Err(_) => "simulations",
     };
     (name.to_owned(), tried.map(drop))

@@ -250,8 +250,11 @@ impl Kernel {
     /// Adds a file to the inputs, if it is one of the machine.
     pub fn note_input(&mut self, file: &File) {
         let Ok(status) = file.metadata() else { return };
-        if self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec()))
-            && self.inodes.inputs.insert(Inode::from(&status))
+        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec())) {
+            return;
+        }
+        self.note_code(file, Inode::from(&status));
+        if self.inodes.inputs.insert(Inode::from(&status))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
             // The hash of a private file would help to guess the password in it.

@@ -30,7 +30,7 @@ impl Kernel {
                 (r.rcx, r.rip) = if second == 0x01 { (0, r.rip + 3) } else { (r.rcx, r.rip + 2) };
                 pause = self.pause_after_rdtsc();
             }
-            _ => return None,
+            _ => return self.emulate_random_instruction(),
         }
         self.thread().tracee.store(r);
         Some(pause)

@@ -13,6 +13,7 @@ mod pace;
 mod place;
 mod process;
 pub mod processor;
+mod rdrand;
 mod schedule;
 mod spin;
 mod step;
@@ -90,6 +91,7 @@ pub struct Kernel {
     vdso: Vdso,
     /// The answers to `cpuid` so far.
     processor: FxHashMap<[u32; 2], [u32; 4]>,
+    random_code: rdrand::RandomCode,
     ticks: u64,
     end: Option<End>,
 }
@@ -137,6 +139,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         log,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
         processor: FxHashMap::default(),
+        random_code: rdrand::RandomCode::default(),
         ticks: 0,
         end: None,
     };

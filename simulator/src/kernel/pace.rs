@@ -96,11 +96,13 @@ impl Pace {
         match effect {
             Effect::None => {}
             Effect::Print => self.silent = 0,
-            Effect::Work => {
-                self.silent = 0;
-                self.workless = 0;
-            }
+            Effect::Work => self.note_work(),
         }
+    }
+
+    pub(super) fn note_work(&mut self) {
+        self.silent = 0;
+        self.workless = 0;
     }
 
     pub(super) fn begin_wait(&mut self, now: i64) {
@@ -109,7 +111,7 @@ impl Pace {
 
     pub(super) fn end_wait(&mut self, now: i64) {
         let Some(since) = self.waits_since.take() else { return };
-        self.note(Effect::Work);
+        self.note_work();
         if now - since >= REST_MIN {
             self.calls = 0;
             self.paused = 0;

@@ -1,17 +1,40 @@
-//! Names a thread and the code in which it stands, for a warning.
+//! Finds the files in the memory of a thread, and names the thread and its place in the code for a warning.
 
 use super::{Kernel, real_status};
-use std::fs;
+use crate::linux::Tid;
+use std::{fs, ops::Range};
 
-/// Returns the file that a line of `/proc/PID/maps` has at an address, and the offset in it.
-fn locate(line: &str, address: u64) -> Option<(&str, u64)> {
-    let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
-    let mut fields = line.split(' ');
-    let (start, end) = fields.next()?.split_once('-')?;
-    let addresses = hexadecimal(start)?..hexadecimal(end)?;
-    let offset = hexadecimal(fields.nth(1)?)?;
-    let path = &line[line.find('/')?..];
-    addresses.contains(&address).then(|| (path, offset + address - addresses.start))
+/// A part of a file in the memory of a process.
+pub struct Mapping {
+    addresses: Range<u64>,
+    /// The offset in the file of the first address.
+    offset: u64,
+    pub is_private_code: bool,
+    pub path: String,
+}
+
+impl Mapping {
+    /// Reads a line of `/proc/PID/maps`.
+    fn parse(line: &str) -> Option<Mapping> {
+        let hexadecimal = |text| u64::from_str_radix(text, 16).ok();
+        let mut fields = line.split(' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        Some(Mapping {
+            addresses: hexadecimal(start)?..hexadecimal(end)?,
+            is_private_code: fields.next()?.ends_with("xp"),
+            offset: hexadecimal(fields.next()?)?,
+            path: line[line.find('/')?..].to_owned(),
+        })
+    }
+
+    pub fn address_of(&self, offset: u64) -> Option<u64> {
+        Some(self.addresses.start + offset.checked_sub(self.offset)?).filter(|address| self.addresses.contains(address))
+    }
+}
+
+pub fn mappings(tid: Tid) -> Vec<Mapping> {
+    let text = fs::read(format!("/proc/{tid}/maps")).unwrap_or_default();
+    String::from_utf8_lossy(&text).lines().filter_map(Mapping::parse).collect()
 }
 
 impl Kernel {
@@ -25,9 +48,10 @@ impl Kernel {
         let tracee = &mut self.thread().tracee;
         tracee.load();
         let address = tracee.registers.rip;
-        let maps = fs::read(format!("/proc/{}/maps", self.current)).unwrap_or_default();
-        match String::from_utf8_lossy(&maps).lines().find_map(|line| locate(line, address)) {
-            Some((path, offset)) => format!("at offset {offset:#x} of {path}"),
+        match mappings(self.current).into_iter().find(|mapping| mapping.addresses.contains(&address)) {
+            Some(Mapping { addresses, offset, path, .. }) => {
+                format!("at offset {:#x} of {path}", offset + address - addresses.start)
+            }
             None => format!("in generated code at {address:#x}"),
         }
     }

@@ -149,6 +149,7 @@ impl Kernel {
         self.leave_program(pid, false);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe")) {
             self.note_input(&program);
+            self.trap_random_instructions();
         }
         if self.install_clock().is_none() {
             self.fail(format!("the simulator cannot give {} its clock; is that a 64-bit program?", self.program()));

@@ -73,12 +73,11 @@ fn writes(access: OpAccess) -> bool {
     matches!(access, OpAccess::Write | OpAccess::CondWrite | OpAccess::ReadWrite | OpAccess::ReadCondWrite)
 }
 
-fn decode(memory: Memory, address: u64) -> Option<Instruction> {
+/// Returns the bytes of the instruction at an address, and some that follow.
+pub fn read_code(memory: Memory, address: u64) -> Option<Vec<u8>> {
+    let read = |count| memory.read_array(Pointer::new(address), count).ok();
     // The next page may not exist.
-    let code = memory
-        .read_array(Pointer::new(address), INSTRUCTION_BYTES_MAX)
-        .or_else(|_| memory.read_array(Pointer::new(address), (PAGE_BYTES - address % PAGE_BYTES) as usize));
-    Some(Decoder::with_ip(64, &code.ok()?, address, DecoderOptions::NONE).decode())
+    read(INSTRUCTION_BYTES_MAX).or_else(|| read((PAGE_BYTES - address % PAGE_BYTES) as usize))
 }
 
 impl Step {
@@ -87,7 +86,8 @@ impl Step {
         tracee.load();
         let registers = tracee.registers;
         let memory = Memory(tracee.tid);
-        let instruction = decode(memory, registers.rip)?;
+        let code = read_code(memory, registers.rip)?;
+        let instruction = Decoder::with_ip(64, &code, registers.rip, DecoderOptions::NONE).decode();
         let enters_kernel = [Mnemonic::Syscall, Mnemonic::Int, Mnemonic::Int3].contains(&instruction.mnemonic());
         if enters_kernel || instruction.is_invalid() || registers.orig_rax.cast_signed() >= 0 {
             return None;

@@ -10,7 +10,7 @@ use crate::{
         vdso::{self, READING_TIME, Reading},
     },
 };
-use nix::libc::{SIGCHLD, SIGSYS, SYS_execve, SYS_execveat, SYS_mprotect};
+use nix::libc::{SIGCHLD, SIGSYS, SYS_close, SYS_execve, SYS_execveat, SYS_mprotect};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
@@ -91,6 +91,9 @@ impl Kernel {
             return None;
         }
         thread.call = Some(Call { number, arguments, ..Call::default() });
+        if number == SYS_close {
+            self.trap_random_instructions();
+        }
         self.recorder.so_far.calls += 1;
         self.spend(CALL_TIME);
         self.pause_before_call()

@@ -4,6 +4,7 @@
 
 pub mod aio;
 pub mod descriptor;
+pub mod elf;
 pub mod limit;
 mod memory;
 mod plain;

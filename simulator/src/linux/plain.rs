@@ -114,6 +114,8 @@ layouts!(Unpadded:
     user_regs_struct = 216,
 );
 layouts!(Plain:
+    Elf64_Ehdr = 64,
+    Elf64_Phdr = 56,
     siginfo_t = 128,
     super::request::SignalInfo = 128,
     super::process::TimerSignal = 128,
