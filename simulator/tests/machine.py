@@ -3,7 +3,6 @@
 The real kernel and the simulator have to print the same for `interfaces`, `sockets` and `limits`.
 """
 
-import ctypes
 import errno
 import fcntl
 import os
@@ -82,14 +81,9 @@ def limits():
     print([attempt(os.dup, 0) for _ in range(9)], attempt(os.pipe), attempt(os.dup2, 0, 10))
 
 
-def node():
-    # The request of a guest that opens a device with the address 10.1.0.1.
-    ctypes.CDLL(None).prctl(int.from_bytes(b"WSIM", "big"), 1, 0x0A010001, 0, 0)
-    print(socket.if_nameindex(), run("hostname -I; ip -brief address show eth0; ip route; cat /sys/class/net/eth0/mtu"))
-
-
 def fixed():
     print(run("ulimit -n 65536; ulimit -n; uname -r; cat /proc/sys/vm/max_map_count; nproc; grep -c sse2 /proc/cpuinfo"))
+    os.system("stat -c %y /sys/devices/system/cpu/online /sys/class/net/lo/mtu >&2")
 
 
 def exhausted():

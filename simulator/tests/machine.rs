@@ -1,6 +1,7 @@
 //! Tests what programs learn about the machine, and that sanitizers work.
 
-use std::{path::Path, process::Command};
+use simulator::guest;
+use std::{env, net::Ipv4Addr, path::Path, process::Command};
 
 const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
 const SIMULATOR: &str = env!("CARGO_BIN_EXE_simulator");
@@ -32,13 +33,28 @@ fn interfaces_sockets_and_limits_are_those_of_the_real_kernel() {
 }
 
 #[test]
-#[ignore = "needs a sandbox, Python and iproute2"]
+#[ignore = "needs a sandbox and iproute2"]
 fn a_node_has_an_interface_with_its_address_and_a_route() {
-    let [output, end] = simulate("", "node");
-    let output = Vec::from_iter(output.split_whitespace()).join(" ");
-    let start =
-        "[(1, 'lo'), (2, 'eth0')] 10.1.0.1 eth0 UNKNOWN 10.1.0.1/16 10.1.0.0/16 dev eth0 proto kernel scope link";
-    assert!(output.starts_with(start) && output.ends_with(" 1500"), "{output} {end}");
+    // This test runs itself in a simulation, where it can give its host a device.
+    if !guest::is_inside() {
+        let program = env::current_exe().expect("a path");
+        let test = "a_node_has_an_interface_with_its_address_and_a_route";
+        let program = program.display();
+        let [output, end] =
+            shell(&format!("cd \"$(dirname '{program}')\" && {SIMULATOR} 1 '{program}' --ignored {test}"));
+        return assert!(output.contains(" 1 passed"), "{output} {end}");
+    }
+    let _device = guest::open_device(Ipv4Addr::new(10, 1, 0, 1)).expect("a device");
+    for (command, answer) in [
+        ("hostname -I", "10.1.0.1"),
+        ("ip -brief address show eth0", "eth0 UNKNOWN 10.1.0.1/16"),
+        ("ip route show 10.1.0.0/16", "10.1.0.0/16 dev eth0 proto kernel scope link src 10.1.0.1"),
+        ("ip route get 10.1.0.2", "10.1.0.2 dev eth0 src 10.1.0.1 cache"),
+        ("ls /sys/class/net", "eth0 lo"),
+    ] {
+        let output = Command::new("sh").args(["-c", command]).output().expect("a shell");
+        assert_eq!(Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" "), answer);
+    }
 }
 
 #[test]

@@ -106,7 +106,6 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
     linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
-    sysfs::create()?;
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
     let mut kernel = Kernel {
         now: START_NS,
@@ -164,6 +163,8 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
 
 impl Kernel {
     fn start(&mut self, simulation: &Simulation) -> io::Result<()> {
+        // Files from before the kernel was created would count as inputs, and show their real times.
+        sysfs::create()?;
         let (program, arguments) = simulation.command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let mut command = Command::new(program);
         command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);

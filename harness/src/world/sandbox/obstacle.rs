@@ -43,7 +43,7 @@ impl Obstacle {
     }
 }
 
-const TRACE: &str = "trace a program in namespaces of its own";
+const TRACE: &str = "trace a program in namespaces of its own with ptrace";
 pub(super) const KEEP_ROOT: &str = "keep the user root in a namespace";
 /// The steps that need drivers of the kernel.
 pub(super) const CREATE_DEVICE: &str = "create a network device";
