@@ -107,6 +107,19 @@ fn files_appear_at_any_path_and_the_machine_keeps_its_own() {
 }
 
 #[test]
+#[ignore = "needs a sandbox"]
+fn a_replay_is_exact_whether_or_not_the_machine_has_the_mount_point() {
+    let system = machine("node.mounts.'/var/cache/whitewater-test/a' = 'c'", &[("anytime_a", "")]);
+    system.test(&format!("--deterministic {CALM}"), 0);
+    let other_machine = r#"mount -t tmpfs other /var/cache && mkdir -p /var/cache/whitewater-test/a && exec "$@""#;
+    let mut replay = Command::new("unshare");
+    replay.args(["--map-root-user", "--mount", "sh", "-c", other_machine, "sh", env!("CARGO_BIN_EXE_whitewater")]);
+    replay.args(["replay", "runs/latest"]).current_dir(system.folder());
+    let said = stdout(&replay.output().expect("util-linux is installed"));
+    assert!(said.contains("exact: the same fingerprint"), "{said}");
+}
+
+#[test]
 #[ignore = "needs a sandbox, FUSE and Python"]
 fn data_at_another_path_keeps_only_what_was_synced() {
     for (sync, code) in [("os.fsync", 0), ("lambda _: None", 1)] {
@@ -155,8 +168,14 @@ fn a_node_in_a_root_folder_gets_faults_and_leaves_the_folder_as_it_is() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn commands_in_a_root_folder_share_their_files_and_may_use_its_interpreter() {
-    let scripts = [("first_a", "echo >/var/log/first"), ("anytime_a", "in-image && test -f /var/log/first")];
-    let system = with_image(machine(&format!("{IDLE}commands.root = 'image'"), &scripts));
+    let scripts = [
+        ("first_a", "echo >/var/log/first >/tmp/whitewater-first"),
+        ("anytime_a", "in-image && test -f /var/log/first -a -f /tmp/whitewater-first"),
+    ];
+    let system = with_image(machine(
+        &format!("{IDLE}commands = {{ root = 'image', mounts.'/tmp/whitewater-c' = 'c' }}"),
+        &scripts,
+    ));
     let system = system.file("c/anytime_b", "#!/usr/sbin/in-image\n");
     for world in WORLDS {
         system.test(&format!("{world} --nodes 3 {CALM}"), 0);

@@ -91,6 +91,7 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
             // Scripts often keep their state at fixed paths there, and a search has several runs at a time.
             cover("/tmp", "mode=1777", |_| true)?;
         }
+        layouts.all().try_for_each(|layout| roots::make_temporary_mount_points(test, layout))?;
         fs::create_dir_all(NODES)?;
         bind(&folder, Path::new(NODES))?;
         fs::create_dir_all(ASSERTIONS)?;

@@ -196,6 +196,17 @@ fn as_executable(source: File, copy: &Path) -> io::Result<File> {
     mounts::open(copy)
 }
 
+/// Makes the mount points of a layout in the temporary folders. If each view made its own, the commands for different
+/// nodes would not share the new files there.
+pub(super) fn make_temporary_mount_points(test: &Test, layout: &Layout) -> io::Result<()> {
+    for (target, source) in &layout.mounts {
+        if target.starts_with("/tmp") || target.starts_with("/var/tmp") {
+            mount_point(target, !matches!(source, Source::Path(path) if !test.resolve(path).is_dir()))?;
+        }
+    }
+    Ok(())
+}
+
 /// Moves this thread's mount namespace into the root folder of an owner. `data` returns the data folder of the named node,
 /// or of the view's own one.
 pub(super) fn enter(
