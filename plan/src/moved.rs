@@ -24,8 +24,7 @@ impl Recorded {
             if named.is_some() {
                 return Err(format!("--system: this run has no system file, because {} is built in", self.test.system));
             }
-            self.test.change_paths(|path| find(path, &places).next().unwrap_or_else(|| path.to_owned()));
-            return Ok(self.test.project().map(|folder| format!("commands: {}", folder.display())));
+            return Ok(find_missing(&mut self.test, &places));
         };
         let file = match named {
             Some(named) => named_file(named, &earlier, &self.test)?,
@@ -41,6 +40,21 @@ impl Recorded {
     fn places(&self) -> Vec<PathBuf> {
         env::current_dir().into_iter().chain(self.folder.ancestors().skip(1).map(Path::to_owned)).collect()
     }
+}
+
+/// Looks for those commands and programs of a built-in system that are not at their old paths. Returns a sentence with the
+/// paths to use, if the test has any.
+fn find_missing(test: &mut Test, places: &[PathBuf]) -> Option<String> {
+    let commands = test.commands.as_ref().map(|commands| commands.folder.clone());
+    let mut used = Vec::new();
+    test.change_paths(|path| {
+        let is_folder = commands.as_deref() == Some(path);
+        let moved = find(path, places).find(|found| !path.exists() && found.is_dir() == is_folder);
+        let path = moved.unwrap_or_else(|| path.to_owned());
+        used.push(path.display().to_string());
+        path
+    });
+    (!used.is_empty()).then(|| format!("system: {}, with {}", test.system, used.join(" and ")))
 }
 
 /// Gives a test the path of its system file in another checkout. The other paths follow if their files exist there.
@@ -62,18 +76,13 @@ fn find<'a>(earlier: &'a Path, places: &'a [PathBuf]) -> impl Iterator<Item = Pa
     let names = earlier.components().count();
     let ends = (1..names).map(|skipped| PathBuf::from_iter(earlier.components().skip(skipped)));
     let files = places.iter().flat_map(move |place| ends.clone().map(move |end| place.join(end)));
-    files.filter(move |file| file.exists() && file.is_dir() == is_folder(earlier, file))
-}
-
-/// A path that is gone does not tell its type.
-fn is_folder(earlier: &Path, found: &Path) -> bool {
-    if earlier.exists() { earlier.is_dir() } else { found.is_dir() }
+    files.filter(|file| file.exists())
 }
 
 /// Prefers a file with the text of the earlier one, because another project may have a file of the same name.
 fn at_hand(earlier: &SystemFile, places: &[PathBuf]) -> Result<PathBuf, String> {
     let is_copy_in_run = |file: &Path| file.parent().is_some_and(|folder| RunDir::new(folder).test().exists());
-    let files = Vec::from_iter(find(&earlier.path, places).filter(|file| !is_copy_in_run(file)));
+    let files = Vec::from_iter(find(&earlier.path, places).filter(|file| file.is_file() && !is_copy_in_run(file)));
     let same = files.iter().find(|file| read_text(file).is_ok_and(|text| text == earlier.text));
     let unmoved = earlier.path.parent().is_some_and(|folder| folder.join(".").is_dir()).then_some(&earlier.path);
     same.or(unmoved).or(files.first()).cloned().ok_or_else(|| {

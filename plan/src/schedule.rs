@@ -11,7 +11,7 @@ use harness::{
     nearest,
     nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets},
     store::read_text,
-    test::Test,
+    test::{StartTime, Test, User},
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
@@ -80,6 +80,9 @@ pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32))
     // The file is meant to be kept beside the system's own.
     options.system = options.system.map(|system| from_here(Path::new(&system)).display().to_string());
     options.commands = options.commands.map(|folder| from_here(&folder).to_owned());
+    // It is also meant to run next year, when new certificates would not be valid at today's start.
+    options.start_time = options.start_time.filter(|time| *time != StartTime::usual());
+    options.user = options.user.filter(|user| *user != User::usual());
     let settings = Table::try_from(&options).map(|settings| Table::from_iter([(SETTINGS.to_owned(), settings.into())]));
     let schedule = Schedule { epoch: None, ..Schedule::of(0, &round.faults, &BTreeMap::new()) };
     let printable = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));

@@ -23,6 +23,7 @@ mod described_system;
 mod descriptions;
 mod deterministic;
 mod disks;
+mod elsewhere;
 mod endings;
 mod events;
 mod evidence;

@@ -20,7 +20,11 @@ const VOLATILE: &str = "_ PWD OLDPWD SHLVL TMPDIR HOSTNAME TERM TERM_* COLORTERM
     GITHUB_* RUNNER_* ACTIONS_* CI CI_* SLURM_* WHITEWATER_CALLS";
 /// The values of these are saved, and a replay uses them again.
 const SAVED: &str = "PATH HOME USER LOGNAME SHELL LANG TZ LD_LIBRARY_PATH PYTHONPATH PYTHONHOME VIRTUAL_ENV JAVA_HOME CLASSPATH \
-    NODE_PATH GEM_PATH GOROOT RUST_BACKTRACE LC_ALL LC_COLLATE LC_CTYPE LC_MESSAGES LC_MONETARY LC_NUMERIC LC_TIME";
+    NODE_PATH GEM_PATH GOROOT RUST_BACKTRACE LC_ALL LC_COLLATE LC_CTYPE LC_MESSAGES LC_MONETARY LC_NUMERIC LC_TIME \
+    LANGUAGE RUST_LOG PYTHONHASHSEED PYTHONIOENCODING PYTHONWARNINGS PYENV_VERSION GODEBUG GOGC GOMAXPROCS GOMEMLIMIT \
+    GOTRACEBACK NODE_ENV MALLOC_* GLIBC_TUNABLES ASAN_OPTIONS LSAN_OPTIONS TSAN_OPTIONS UBSAN_OPTIONS";
+/// A value that is one of these words is no secret.
+const SWITCHES: [&str; 9] = ["", "0", "1", "true", "false", "yes", "no", "on", "off"];
 /// The variable with which the executable of a Rust test acts as this program. The supervisor needs it in any case.
 const OWN: &str = "WHITEWATER_*";
 
@@ -36,6 +40,11 @@ pub(super) struct Environment {
 
 fn is_in(patterns: &str, name: &str) -> bool {
     patterns.split_whitespace().any(|pattern| matches(pattern, name))
+}
+
+/// Returns whether a value is a switch or the path of a file. Many runtimes start in another way if such a variable is set.
+fn is_harmless(value: &str) -> bool {
+    SWITCHES.iter().any(|word| value.eq_ignore_ascii_case(word)) || value.starts_with('/') && Path::new(value).exists()
 }
 
 /// Returns a list such as `PATH` with the paths that the folders of the project have in a simulation.
@@ -55,7 +64,9 @@ impl Environment {
                 _ if is_in(VOLATILE, &name) => {}
                 Some(earlier) if !earlier.names().any(|known| *known == name) && !is_in(OWN, &name) => {}
                 None if name == "HOME" => _ = new.saved.insert(name, value),
-                None if is_in(SAVED, &name) => _ = new.saved.insert(name, with_paths_inside(&value, project)),
+                None if is_in(SAVED, &name) || is_harmless(&value) && !is_in(OWN, &name) => {
+                    _ = new.saved.insert(name, with_paths_inside(&value, project))
+                }
                 _ => _ = new.unsaved.insert(name),
             }
         }
@@ -120,6 +131,12 @@ mod tests {
         let new = Environment::new(Some(&older), None);
         assert!(new.hashed.is_empty() && new.variables(User::Root).contains_key(std::ffi::OsStr::new("PATH")));
         assert_eq!(Vec::from_iter(new.missing_since(&older)), ["GONE_SINCE"]);
+    }
+
+    #[test]
+    fn only_switches_and_paths_of_files_are_harmless() {
+        assert!(["1", "False", "", "/etc"].into_iter().all(is_harmless));
+        assert!(!["1234", "hunter2", "/wJalrXUtnFEMI/K7MDENG", "."].into_iter().any(is_harmless));
     }
 
     #[test]

@@ -60,12 +60,12 @@ impl Project {
     /// Returns the files and folders to show, each with its path in a simulation.
     pub fn mounts(&self, is_named: impl Fn(&Path) -> bool) -> Vec<(PathBuf, PathBuf)> {
         let mut mounts = vec![(self.0.clone(), PathBuf::from(PROJECT))];
-        for (real, inside) in self.levels().skip(1) {
+        for (real, inside) in self.levels().skip(1).filter(|(real, _)| !is_of_kernel(real)) {
             let mut entries = Vec::from_iter(fs::read_dir(real).into_iter().flatten().flatten().map(|it| it.path()));
             if is_private(real) || entries.len() > ENTRIES_MAX {
                 entries.retain(|entry| is_named(entry));
             }
-            entries.retain(|entry| !is_private(entry) && !OF_KERNEL.iter().any(|folder| entry == Path::new(folder)));
+            entries.retain(|entry| !is_private(entry) && !is_of_kernel(entry));
             entries.sort();
             for entry in entries {
                 let target = inside.join(entry.file_name().unwrap_or_default());
@@ -81,6 +81,10 @@ impl Project {
 /// Returns whether a path is that of the project in a simulation, or of a file around it.
 pub(super) fn is_inside(path: &Path) -> bool {
     Path::new(PROJECT).ancestors().take(1 + LEVELS).any(|level| path.starts_with(level))
+}
+
+fn is_of_kernel(folder: &Path) -> bool {
+    OF_KERNEL.iter().any(|of_kernel| folder == Path::new(of_kernel))
 }
 
 fn is_private(folder: &Path) -> bool {

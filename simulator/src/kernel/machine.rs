@@ -82,8 +82,8 @@ fn mount_folders(simulation: &Simulation) -> io::Result<()> {
         if source.metadata()?.is_dir() { fs::create_dir_all(target) } else { create(target, &[]) }?;
         let source = format!("/proc/self/fd/{}", source.as_raw_fd());
         match mount(Some(source.as_str()), target, none, MsFlags::MS_BIND | MsFlags::MS_REC, none) {
-            // Another program has deleted the file just now.
-            Err(Errno::ENOENT) => {}
+            // Another program has deleted the file just now, or it is a link to a pipe.
+            Err(Errno::ENOENT | Errno::EINVAL) => {}
             mounted => mounted?,
         }
     }
