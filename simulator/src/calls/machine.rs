@@ -9,6 +9,7 @@ use crate::{
 };
 use nix::libc::*;
 use rand::RngExt;
+use std::fs;
 
 /// The unit of times(2) and of `/proc`, in ns.
 pub const JIFFY: i64 = 10 * MILLISECOND;
@@ -23,6 +24,8 @@ pub const DOMAIN_NAME: &str = "(none)";
 /// The most that one call of getrandom(2) returns.
 const RANDOM_BYTES_MAX: usize = 32 << 20;
 const PAGE_BYTES: usize = 4096;
+/// The ID that Linux shows for a group that the user namespace lacks.
+const UNMAPPED_GROUP: gid_t = 65534;
 
 fn to_timeval(ns: i64) -> timeval {
     timeval { tv_sec: ns.div_euclid(SECOND), tv_usec: ns.rem_euclid(SECOND) / MICROSECOND }
@@ -43,6 +46,25 @@ impl Kernel {
 
     pub(super) fn sys_getrandom(&mut self, start: Pointer<u8>, length: usize) -> Reply {
         self.fill_randomly(&Buffers::single(start, length))
+    }
+
+    /// Leaves out the process's own group, and those of the real user, which that user cannot give up.
+    pub(super) fn sys_getgroups(&mut self, capacity: i32, list: Pointer<gid_t>) -> Reply {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.current))?;
+        let numbers = |name: &str| {
+            let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
+            Vec::from_iter(line.split_whitespace().filter_map(|word| word.parse::<gid_t>().ok()))
+        };
+        let own = numbers("Gid:");
+        let mut groups = numbers("Groups:");
+        groups.retain(|group| *group != UNMAPPED_GROUP && !own.contains(group));
+        if capacity != 0 {
+            if capacity < groups.len() as i32 {
+                return error(EINVAL);
+            }
+            self.memory.write_array(list, &groups)?;
+        }
+        Ok(groups.len() as i64)
     }
 
     /// The real kernel gives the name of the host, which each node has for itself.
