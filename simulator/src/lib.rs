@@ -20,6 +20,7 @@ mod change;
 mod clock;
 mod fingerprint;
 pub mod guest;
+mod input;
 #[cfg(target_arch = "x86_64")]
 mod kernel;
 #[cfg(target_arch = "x86_64")]
@@ -32,5 +33,6 @@ mod simulation;
 pub use change::{Change, Moment, Name, Notice, Report, Subject};
 pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, IO_URING, digest};
+pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
-pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation, UsedFiles};
+pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};

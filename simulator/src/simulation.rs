@@ -1,12 +1,7 @@
 //! The settings and the outcome of a simulation.
 
-use crate::Fingerprint;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    ffi::OsString,
-    io,
-    path::PathBuf,
-};
+use crate::{Fingerprint, UsedFiles};
+use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
 
 /// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
 pub const PRIVATE_FOLDERS: [&str; 4] = ["/tmp", "/var/tmp", "/dev/shm", "/run"];
@@ -59,16 +54,6 @@ pub struct Cue {
 pub struct Outcome {
     pub end: End,
     pub fingerprint: Fingerprint,
-}
-
-/// The files that the programs of a simulation have used.
-#[derive(Debug, Default)]
-#[non_exhaustive]
-pub struct UsedFiles {
-    /// The absolute paths that programs have asked for, each with whether one tried to open or to execute it.
-    pub paths: BTreeMap<PathBuf, bool>,
-    /// The device and the inode of each file of the machine that was opened.
-    pub read: BTreeSet<(u64, u64)>,
 }
 
 #[derive(Debug, PartialEq, Eq)]

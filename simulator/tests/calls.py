@@ -485,6 +485,22 @@ def copies():
     print(subprocess.check_output(["stat", "-c", "%s %f %u %g %h %X %Y", "b"]))
 
 
+def listings():
+    names = {f"file-{number}" * (1 + number % 9) for number in range(3000)}
+    for name in names:
+        os.mknod(name)
+    os.mkdir("folder")
+    os.symlink("folder", "link")
+    kinds = sorted((it.name, it.is_dir(follow_symlinks=False), it.is_symlink()) for it in os.scandir() if not it.is_file())
+    print(kinds, all(it.inode() == os.lstat(it).st_ino for it in os.scandir()))
+    print(sorted(names) == sorted(set(os.listdir()) - {"folder", "link"}), len(os.listdir()))
+    buffer = ctypes.create_string_buffer(4096)
+    for path, size in [("folder", 8), ("folder", 4096), ("file-0", 4096)]:
+        show(call, 217, os.open(path, os.O_RDONLY), buffer, size)
+    # Each entry is listed once, although the earlier ones are gone by then.
+    print(len([os.unlink(it) for it in os.scandir() if it.is_file()]), sorted(os.listdir()))
+
+
 def files():
     file = os.open("a", os.O_RDWR | os.O_CREAT | os.O_DSYNC)
     print(os.write(file, b"abc"), os.pwritev(file, [b"x", b"y"], 5), os.lseek(file, 0, os.SEEK_CUR))

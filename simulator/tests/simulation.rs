@@ -83,7 +83,7 @@ macro_rules! families {
 
 mod calls_have_the_results_of_the_real_kernel {
     families!(listeners streams resets datagrams readiness futexes timers signals processes locks deadlocks);
-    families!(copies files pipes requests attributes);
+    families!(copies files listings pipes requests attributes);
 }
 
 #[test]

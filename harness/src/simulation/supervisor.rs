@@ -71,8 +71,11 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         pause();
         return Ok(());
     }
-    if let Some(used) = used {
-        pack_files(used, paths, &reachable).map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
+    if let Some(mut used) = used {
+        // The first program starts before the simulator notes paths.
+        used.paths.insert(PROGRAM.into(), true);
+        pack::collect(&used, &test.shown_paths(), paths, &reachable)
+            .map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
     }
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
@@ -114,11 +117,6 @@ fn paths_inside(record: &Record) -> BTreeMap<PathBuf, PathBuf> {
         test.change_paths(|path| paths.entry(path.to_owned()).or_insert(project.inside(path)).clone());
     }
     paths
-}
-
-fn pack_files(mut used: UsedFiles, paths: BTreeMap<PathBuf, PathBuf>, run: &RunDir) -> io::Result<()> {
-    used.paths.insert(PROGRAM.into(), true);
-    pack::collect(&used, &[], paths, run)
 }
 
 /// Replaces this process with the packed program, among the packed files. Its simulator is the one that made the run.

@@ -182,6 +182,7 @@ handlers! {
     SYS_prlimit64 => sys_prlimit64,
 
     SYS_getrandom => sys_getrandom,
+    SYS_getgroups => sys_getgroups,
     SYS_uname => sys_uname,
     SYS_sched_getaffinity => sys_sched_getaffinity,
     SYS_getcpu => sys_getcpu,

@@ -89,7 +89,7 @@ impl Kernel {
 
     fn dispatch(&mut self) -> Reply {
         self.observe_suspect();
-        if self.used_paths.is_some() {
+        if self.used.is_some() {
             self.note_path();
         }
         let number = self.call.number;

@@ -29,7 +29,7 @@ const PASSED: Calls = calls!(
     SYS_shmctl SYS_semget SYS_semctl SYS_msgget SYS_msgctl SYS_fork SYS_vfork SYS_execve SYS_execveat
     SYS_sethostname SYS_setdomainname SYS_getppid SYS_getpgrp SYS_setpgid SYS_getsid SYS_setsid SYS_setuid SYS_setgid
     SYS_setreuid SYS_setregid SYS_setresuid SYS_setresgid SYS_getresuid SYS_getresgid SYS_setfsuid SYS_setfsgid
-    SYS_getgroups SYS_setgroups SYS_capget SYS_capset SYS_rt_sigpending
+    SYS_setgroups SYS_capget SYS_capset SYS_rt_sigpending
     SYS_sched_getparam SYS_sched_getscheduler SYS_sched_get_priority_max SYS_sched_get_priority_min SYS_sched_getattr
     SYS_sched_rr_get_interval SYS_ioprio_get
     SYS_get_robust_list SYS_timer_getoverrun SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_personality

@@ -23,8 +23,8 @@ impl Kernel {
             path = start.join(path);
         }
         let is_opened = [SYS_open, SYS_openat, SYS_execve, SYS_execveat].contains(&self.call.number);
-        if let Some(paths) = self.used_paths.as_mut().filter(|_| path.is_absolute()) {
-            *paths.entry(path).or_default() |= is_opened;
+        if let Some(used) = self.used.as_mut().filter(|_| path.is_absolute()) {
+            *used.paths.entry(path).or_default() |= is_opened;
         }
     }
 }

@@ -1,10 +1,10 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, clock::SECOND, digest, fingerprint::mix};
+use crate::{Clock, clock::SECOND, fingerprint::mix, input::hash_of, linux::descriptor};
 use bytes::Bytes;
 use nix::{
-    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
+    libc::{O_PATH, S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
@@ -15,10 +15,7 @@ use std::{
     io,
     os::{
         fd::{AsRawFd, OwnedFd},
-        unix::{
-            fs::{FileExt, MetadataExt},
-            net::UnixDatagram,
-        },
+        unix::{fs::MetadataExt, net::UnixDatagram},
     },
 };
 
@@ -45,9 +42,6 @@ impl From<&fs::Metadata> for Inode {
         Inode { device: status.dev(), number: status.ino() }
     }
 }
-
-/// The hash of a longer input covers only its beginning and its length.
-const HASHED_BYTES_MAX: u64 = 1 << 30;
 
 /// The state of deleted files is freed whenever there are so many more of them.
 const DELETED_STEP: usize = 4096;
@@ -96,7 +90,7 @@ pub struct Inodes {
     attributes: FxHashMap<Inode, BTreeMap<Bytes, Bytes>>,
     /// The files that have lost their last name, but may still be open.
     deleted: Vec<Inode>,
-    pub(super) inputs: FxHashSet<Inode>,
+    inputs: FxHashSet<Inode>,
 }
 
 impl Inodes {
@@ -250,13 +244,18 @@ impl Kernel {
     /// Adds a file to the inputs, if it is one of the machine.
     pub fn note_input(&mut self, file: &File) {
         let Ok(status) = file.metadata() else { return };
-        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec())) {
+        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec()))
+            || descriptor::flags(file) & O_PATH != 0
+        {
             return;
         }
         self.note_code(file, Inode::from(&status));
         if self.inodes.inputs.insert(Inode::from(&status))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
+            if let Some(used) = &mut self.used {
+                used.note_read(file);
+            }
             // The hash of a private file would help to guess the password in it.
             let is_public = status.mode() & S_IROTH != 0;
             let hash = if is_public {
@@ -267,17 +266,4 @@ impl Kernel {
             self.recorder.so_far.inputs.insert(path.to_string_lossy().into_owned(), format!("{hash:016x}"));
         }
     }
-}
-
-fn hash_of(file: &File, length: u64) -> u64 {
-    let mut block = vec![0; length.min(1 << 17) as usize];
-    let mut hash = length;
-    let mut offset = 0;
-    while offset < HASHED_BYTES_MAX
-        && let Ok(count @ 1..) = file.read_at(&mut block, offset)
-    {
-        hash = mix(hash, digest(&block[..count]));
-        offset += count as u64;
-    }
-    hash
 }

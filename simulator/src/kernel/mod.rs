@@ -42,7 +42,6 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, BufWriter},
-    path::PathBuf,
     process::Command,
     time::Duration,
 };
@@ -85,8 +84,8 @@ pub struct Kernel {
     /// Gives programs their random bytes.
     pub entropy: Xoshiro256PlusPlus,
     pub recorder: Recorder,
-    /// See [`UsedFiles::paths`]; `None` if the caller does not ask for them.
-    pub used_paths: Option<BTreeMap<PathBuf, bool>>,
+    /// `None` if the caller does not ask for the used files.
+    pub used: Option<UsedFiles>,
     log: Option<BufWriter<File>>,
     vdso: Vdso,
     /// The answers to `cpuid` so far.
@@ -134,7 +133,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
         rng,
         recorder: Recorder::new(),
-        used_paths: used.is_some().then(BTreeMap::new),
+        used: used.is_some().then(UsedFiles::default),
         log,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
         processor: FxHashMap::default(),
@@ -155,8 +154,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         kernel.kill_all()
     }
     if let Some(used) = used {
-        used.paths = kernel.used_paths.unwrap_or_default();
-        used.read = kernel.inodes.inputs.into_iter().map(|inode| (inode.device, inode.number)).collect();
+        *used = kernel.used.take().unwrap_or_default();
     }
     Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
 }

@@ -5,6 +5,7 @@ use crate::{
     launch,
     simulation::{OF_KERNEL, project},
     store::{RunDir, save_json},
+    world::sandbox::ROOTS,
 };
 use flate2::{Compression, write::GzEncoder};
 use simulator::{PRIVATE_FOLDERS, UsedFiles, digest};
@@ -25,6 +26,8 @@ struct Collector<'a> {
     /// The devices of the folders in memory, whose files the simulation has made itself.
     private: BTreeSet<u64>,
     found: BTreeMap<PathBuf, Metadata>,
+    /// The files that a program has tried to open.
+    opened: BTreeSet<PathBuf>,
     /// The files that the kernel has opened for a program.
     interpreters: BTreeSet<PathBuf>,
 }
@@ -33,21 +36,24 @@ struct Collector<'a> {
 /// each with such a path.
 pub(in crate::simulation) fn collect(
     used: &UsedFiles,
-    shown: &[(PathBuf, PathBuf)],
+    shown: &BTreeSet<(PathBuf, PathBuf)>,
     paths: BTreeMap<PathBuf, PathBuf>,
     run: &RunDir,
 ) -> io::Result<()> {
     let private = PRIVATE_FOLDERS.iter().filter_map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect();
-    let mut collector = Collector { used, private, found: BTreeMap::new(), interpreters: BTreeSet::new() };
-    let roots = shown.iter().filter(|(_, seen)| seen == Path::new("/")).map(|(folder, _)| folder.as_path());
-    for root in roots.chain([Path::new("/")]) {
+    let mut collector =
+        Collector { used, private, found: BTreeMap::new(), opened: BTreeSet::new(), interpreters: BTreeSet::new() };
+    for (real, _) in shown {
+        collector.add(Path::new("/"), real, false);
+    }
+    let roots = shown.iter().filter(|(_, seen)| seen == Path::new("/")).flat_map(|(folder, _)| folder.canonicalize());
+    for root in roots.chain([PathBuf::from("/")]) {
         for (path, is_opened) in &used.paths {
-            collector.add(root, path, *is_opened);
+            collector.add(&root, path, *is_opened);
         }
     }
-    for (real, seen) in shown {
-        collector.add(Path::new("/"), real, false);
-        for (path, is_opened) in used.paths.iter().filter(|_| seen != Path::new("/")) {
+    for (real, seen) in shown.iter().filter(|(_, seen)| seen != Path::new("/")) {
+        for (path, is_opened) in &used.paths {
             if let Ok(rest) = path.strip_prefix(seen) {
                 collector.add(Path::new("/"), &real.join(rest), *is_opened);
             }
@@ -73,7 +79,6 @@ impl Collector<'_> {
         let mut passed = Vec::new();
         let end = resolve(root, path, &mut passed);
         let of_machine = passed.iter().rposition(|(path, status)| self.is_input(path, status));
-        let is_new = end.as_ref().is_some_and(|end| !self.interpreters.contains(end));
         self.found.extend(passed.into_iter().take(of_machine.map_or(0, |last| last + 1)));
         let Some((end, status)) = end.and_then(|end| self.found.get(&end).cloned().map(|status| (end, status))) else {
             return;
@@ -81,8 +86,8 @@ impl Collector<'_> {
         if status.is_dir() && is_opened && self.is_input(&end, &status) {
             let entries = fs::read_dir(&end).into_iter().flatten().flatten();
             let entries = entries.filter_map(|entry| Some((entry.path(), fs::symlink_metadata(entry.path()).ok()?)));
-            self.found.extend(entries.filter(|(path, _)| !is_of_kernel(path)));
-        } else if status.is_file() && is_opened && is_new && status.mode() & 0o111 != 0 {
+            self.found.extend(entries.filter(|(path, _)| !is_made_anew(path)));
+        } else if status.is_file() && is_opened && self.opened.insert(end.clone()) {
             self.add_interpreter(root, &end);
         }
     }
@@ -111,15 +116,16 @@ impl Collector<'_> {
         if status.is_symlink() {
             return Ok(Entry::Link { target: fs::read_link(path)?.to_string_lossy().into_owned().into() });
         }
-        let is_read = self.used.read.contains(&(status.dev(), status.ino())) || self.interpreters.contains(path);
+        let is_read = self.interpreters.contains(path) || self.opened.contains(path) && self.used.has_read(path);
         let content = (is_read && status.is_file()).then(|| store_content(path, store)).transpose()?;
         let modified_ns = (status.mtime().max(0) as u64).saturating_mul(1_000_000_000) + status.mtime_nsec() as u64;
         Ok(Entry::File { mode, length: status.len(), modified_ns, content })
     }
 }
 
-fn is_of_kernel(path: &Path) -> bool {
-    OF_KERNEL.iter().any(|folder| path.starts_with(folder))
+/// Returns whether each simulation makes this path anew.
+fn is_made_anew(path: &Path) -> bool {
+    OF_KERNEL.iter().chain([&ROOTS]).any(|folder| path.starts_with(folder))
 }
 
 /// Follows a path as Linux does, and notes each entry on the way. Returns the path of the file, if it exists.
@@ -139,7 +145,7 @@ fn resolve(root: &Path, path: &Path, passed: &mut Vec<(PathBuf, Metadata)>) -> O
             continue;
         }
         let next = here.join(name);
-        let status = fs::symlink_metadata(&next).ok().filter(|_| !is_of_kernel(&next) && links < LINKS_MAX)?;
+        let status = fs::symlink_metadata(&next).ok().filter(|_| !is_made_anew(&next) && links < LINKS_MAX)?;
         let target = if status.is_symlink() { Some(fs::read_link(&next).ok()?) } else { None };
         passed.push((next.clone(), status));
         match target {

@@ -20,7 +20,7 @@ mod users;
 
 pub use crate::test::PEER_PORT;
 pub use obstacle::Obstacle;
-pub(crate) use roots::build_for_simulation as build_roots;
+pub(crate) use roots::{ROOTS, build_for_simulation as build_roots};
 pub use round_trip::measure_round_trips;
 pub(crate) use users::enter_as as enter_user_namespace;
 

@@ -25,7 +25,7 @@ use std::{
 };
 
 /// The folder in memory that has a folder for each owner of a root folder: a node, or the commands.
-const ROOTS: &str = "/run/whitewater-roots";
+pub(crate) const ROOTS: &str = "/run/whitewater-roots";
 pub(super) const COMMANDS: &str = "commands";
 
 /// The folders and files that each root folder takes from the view that enters it.
