@@ -109,7 +109,7 @@ fn a_finding_in_mykv_replays_elsewhere() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_finding_in_sqlite_replays_elsewhere_and_without_its_project() {
-    let laptop = replays_elsewhere("sqlite", "", "--variant off --nemesis power --fail-fast --pack");
+    let laptop = replays_elsewhere("sqlite", "", "--variant off --nemesis power --time-limit 4s --pack");
     let list = fs::read_to_string(laptop.0.path().join("downloads/run/packed.txt")).expect("a list");
     assert!(list.contains("/python3.") && list.contains("this-project/commands/"), "{list}");
     shell(&laptop.checkout(), "rm -r ./*");

@@ -34,6 +34,9 @@ pub(super) struct Environment {
     /// The names of the other variables.
     #[serde(default)]
     unsaved: BTreeSet<String>,
+    /// The folders of the first run's machine that the saved values name.
+    #[serde(default)]
+    pub folders: BTreeSet<PathBuf>,
     /// Earlier versions had these names here, each with a hash of its value. It is empty in new runs.
     hashed: BTreeMap<String, u16>,
 }
@@ -56,8 +59,8 @@ fn with_paths_inside(value: &str, project: Option<&Project>) -> String {
 impl Environment {
     /// Returns the variables of this process, or those that an earlier run had.
     pub fn new(earlier: Option<&Environment>, project: Option<&Project>) -> Environment {
-        let mut new =
-            Environment { saved: earlier.map(|it| it.saved.clone()).unwrap_or_default(), ..Environment::default() };
+        let Environment { saved, folders, .. } = earlier.cloned().unwrap_or_default();
+        let mut new = Environment { saved, folders, ..Environment::default() };
         for (name, value) in env::vars_os() {
             let (name, value) = (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned());
             match earlier {
@@ -69,6 +72,10 @@ impl Environment {
                 }
                 _ => _ = new.unsaved.insert(name),
             }
+        }
+        if earlier.is_none() {
+            let paths = new.saved.values().flat_map(env::split_paths);
+            new.folders = paths.filter(|path| path.is_absolute() && path.is_dir()).collect();
         }
         new
     }

@@ -1,5 +1,6 @@
 //! The user and the files of `/etc` that the programs of a simulation see. They are the same on each machine.
 
+use super::environment::Environment;
 use crate::{mounts, test::User};
 use simulator::PRIVATE_FOLDERS;
 use std::{
@@ -74,13 +75,26 @@ pub(super) fn show_files(user: User) -> io::Result<()> {
     Ok(())
 }
 
-/// Shows the home folder of this user at the path of an earlier user's, if that one is missing or closed. The `PATH` of
-/// the earlier run names folders in it.
-pub(super) fn show_home_at(earlier: &Path) -> io::Result<()> {
-    let is_private = PRIVATE_FOLDERS.iter().any(|folder| earlier.starts_with(folder));
-    if !earlier.is_absolute() || is_private || earlier.join(".").exists() {
-        return Ok(());
+/// Gives this machine the folders that the variables of an earlier run name. A loader makes other calls for a folder in
+/// `LD_LIBRARY_PATH` that is missing than for one that lacks its library, and Cargo sets that variable.
+pub(super) fn show_folders(earlier: &Environment) {
+    let is_missing = |folder: &Path| !folder.join(".").exists() && !is_private(folder);
+    // If the folder above one of these is closed, the run differs, and its replay says so.
+    if let Some(home) = earlier.first_home().filter(|home| home.is_absolute() && is_missing(home)) {
+        let _closed = show_home_at(&home);
     }
+    for folder in earlier.folders.iter().filter(|folder| is_missing(folder)) {
+        let _closed = mounts::mount_point(folder, true);
+    }
+}
+
+/// Returns whether a path lies in a folder that each simulation gets anew.
+fn is_private(path: &Path) -> bool {
+    PRIVATE_FOLDERS.iter().any(|folder| path.starts_with(folder))
+}
+
+/// Shows the home folder of this user at the path of an earlier user's. The `PATH` of that run names folders in it.
+fn show_home_at(earlier: &Path) -> io::Result<()> {
     match real_home() {
         Some(home) => mounts::show(&mounts::open(&home)?, earlier),
         None => mounts::mount_point(earlier, true).and_then(|()| mounts::mount_memory(earlier, "mode=700")),

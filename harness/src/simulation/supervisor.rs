@@ -101,9 +101,8 @@ fn enter_namespaces(record: &Record) -> Result<(), String> {
 }
 
 fn show_host(record: &Record) -> io::Result<()> {
-    if let Some(home) = record.environment.first_home().filter(|_| record.pack_step != Some(PackStep::Unpacked)) {
-        // The folder above it may be closed, too. The run then differs, and its replay says so.
-        let _closed = host::show_home_at(&home);
+    if record.pack_step != Some(PackStep::Unpacked) {
+        host::show_folders(&record.environment);
     }
     host::show_files(record.user())
 }
