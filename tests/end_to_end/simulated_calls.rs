@@ -10,7 +10,7 @@ const FULL: &str =
     r#"nemesis = "disk", kind = "full", refuses = "growth", target = "all", start = "1s", duration = "1s""#;
 const OPTIONS: &str = "--schedule faults.toml --time-limit 4s --workload set --rate 30";
 const LIBC: &str = r#"
-import ctypes, errno, os, struct, sys, time
+import ctypes, errno, os, struct, sys, threading, time
 def call(*words):
     return ctypes.CDLL(None).syscall(*(ctypes.c_long(it) if isinstance(it, int) else it for it in words))
 "#;
@@ -103,6 +103,7 @@ fn a_command_is_accused_only_if_it_has_done_without_io_uring() {
         ("exec PROGRAM", "sys.exit('the sum is wrong')", 255, NO_RING),
         ("PROGRAM || { echo failed; exit 3; }", "os.abort()", 255, NO_RING),
         ("echo 7 >sum; exec PROGRAM", "sys.exit('the sum is ' + open('sum').read())", 1, "the sum is 7"),
+        ("exec PROGRAM", "for _ in 'abcd': threading.Thread().start()\nsys.exit('wrong sum')", 1, "wrong sum"),
         ("PROGRAM; exit 3", "pass", 1, "INVALID"),
     ] {
         let script = format!("ring() {{ cat <<'END'\n{LIBC}{RING}\n{then}\nEND\n}}\n{script}");

@@ -1,7 +1,9 @@
 //! Tells the failure of a program from one that the simulator has caused, because it lacks a file or a call of Linux.
 
-use crate::exit::{Exit, Failure};
-use crate::verdict::{Evidence, Gap, GapKind, Harm, PROCESSES, Trouble, TroubleKind, Weight};
+use crate::{
+    exit::{Exit, Failure},
+    verdict::{Evidence, Gap, GapKind, Harm, PROCESSES, Trouble, TroubleKind, Weight},
+};
 use simulator::{Fingerprint, IO_URING};
 use std::path::PathBuf;
 

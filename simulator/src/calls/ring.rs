@@ -2,14 +2,14 @@
 //!
 //! io_uring_setup(2) fails as on a kernel without it. A program that needs it then reports that in any words, cleans up, and
 //! fails, but it takes no new work. So a process *does without* io_uring once it reads data, uses the network, starts a
-//! process, makes many calls, or lives on. If it fails before that, the simulator is to blame.
+//! process or a pool of threads, makes many calls, or lives on. If it fails before that, the simulator is to blame.
 //!
 //! The parent of such a process is under suspicion in turn, because a script passes the failure on.
 
 use crate::{
     IO_URING,
     clock::{MILLISECOND, SECOND},
-    kernel::{Descriptor, Inode, Kernel, Kind},
+    kernel::{Call, Descriptor, Inode, Kernel, Kind},
     linux::Tid,
 };
 use nix::{libc::*, sys::stat::stat};
@@ -18,6 +18,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// No program takes so long, in ns, or so many calls besides writes, to report an error and end.
 const ENDING_TIME_MAX: i64 = SECOND;
 const ENDING_CALLS_MAX: u32 = 400;
+/// So many new threads are a pool, which is the usual replacement for io_uring.
+const POOL_THREADS_MIN: u32 = 3;
+/// A write of an eventfd or of a pipe that wakes another thread is no longer.
+const WAKE_UP_BYTES_MAX: usize = 8;
 /// For so long, other threads may go on with their work because they have not learned of the error.
 const SPREADING_TIME: i64 = 100 * MILLISECOND;
 
@@ -29,12 +33,28 @@ pub struct Rings {
     cleared: BTreeSet<Tid>,
 }
 
+#[derive(Default)]
 struct Suspect {
-    /// The thread that has made the call, or `None` if a child has failed for lack of io_uring.
-    thread: Option<Tid>,
-    /// The true time of that.
+    /// The threads that have made the call. There is none if a child has failed for lack of io_uring.
+    threads: BTreeSet<Tid>,
+    /// The true time of the last call or of that failure.
     since: i64,
+    /// The calls of these threads since then, besides writes.
     calls: u32,
+    /// The threads that they have started before they wrote a text. Later ones may be those of a shutdown.
+    started: u32,
+    has_written: bool,
+}
+
+impl Suspect {
+    fn count(&mut self, call: &Call) {
+        match call.number {
+            SYS_write if call.argument::<usize>(2) <= WAKE_UP_BYTES_MAX => {}
+            SYS_write | SYS_writev => self.has_written = true,
+            SYS_clone if !self.has_written => self.started += 1,
+            _ => self.calls += 1,
+        }
+    }
 }
 
 impl Kernel {
@@ -42,26 +62,28 @@ impl Kernel {
     pub(super) fn note_missing_ring(&mut self) {
         let pid = self.thread().pid;
         if !self.rings.cleared.contains(&pid) {
-            self.rings.suspects.insert(pid, Suspect { thread: Some(self.current), since: self.now, calls: 0 });
+            let suspect = self.rings.suspects.entry(pid).or_default();
+            suspect.threads.insert(self.current);
+            suspect.since = self.now;
+            suspect.calls = 0;
         }
     }
 
     /// Clears the current process if its new call shows that it does without io_uring.
     pub(super) fn observe_suspect(&mut self) {
-        if self.rings.suspects.is_empty() || self.call.is_resumed {
+        if self.rings.suspects.is_empty() || self.call.is_resumed || self.call.number == SYS_io_uring_setup {
             return;
         }
         let pid = self.thread().pid;
         let Some(suspect) = self.rings.suspects.get_mut(&pid) else { return };
-        let age = self.now - suspect.since;
-        let is_own = suspect.thread == Some(self.current);
-        let has_asked = suspect.thread.is_some();
-        if is_own && ![SYS_write, SYS_writev, SYS_io_uring_setup].contains(&self.call.number) {
-            suspect.calls += 1;
+        let is_own = suspect.threads.contains(&self.current);
+        if is_own {
+            suspect.count(&self.call);
         }
-        // Another attempt after a pause begins the time anew.
-        let has_lived_on = age > ENDING_TIME_MAX && self.call.number != SYS_io_uring_setup && !self.is_ending();
-        let is_busy = self.rings.suspects[&pid].calls > ENDING_CALLS_MAX;
+        let age = self.now - suspect.since;
+        let has_asked = !suspect.threads.is_empty();
+        let is_busy = suspect.calls > ENDING_CALLS_MAX || suspect.started >= POOL_THREADS_MIN;
+        let has_lived_on = age > ENDING_TIME_MAX && !self.is_ending();
         if has_lived_on || is_busy || (is_own || age > SPREADING_TIME) && self.takes_new_work() {
             self.rings.suspects.remove(&pid);
             if has_asked {
@@ -105,7 +127,7 @@ impl Kernel {
             [] => {}
             [_first] => _ = self.recorder.so_far.failed_after.insert(*pid as u32, IO_URING.to_owned()),
             [.., parent] if self.processes.contains_key(&parent) => {
-                self.rings.suspects.insert(parent, Suspect { thread: None, since: self.now, calls: 0 });
+                self.rings.suspects.insert(parent, Suspect { since: self.now, ..Suspect::default() });
             }
             _ => {}
         }
