@@ -128,10 +128,10 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_call_that_the_simulator_lacks_accuses_no_node() {
-    let system = SmallSystem::new("import ctypes\nctypes.CDLL(None).tee(0, 1, 1, 0)\nserve(on_disk())");
-    assert!(system.test("--deterministic --nemesis kill", 255).contains("made the call tee"));
+    let system = SmallSystem::new("import ctypes\nctypes.CDLL(None).mq_unlink(b'/a')\nserve(on_disk())");
+    assert!(system.test("--deterministic --nemesis kill", 255).contains("made the call mq_unlink"));
     let said = system.run("doctor --system system.toml --nodes 1 --deterministic", 254);
-    assert!(said.contains("not deterministic:") && said.contains("call tee"), "{said}");
+    assert!(said.contains("not deterministic:") && said.contains("call mq_unlink"), "{said}");
 }
 
 #[test]
