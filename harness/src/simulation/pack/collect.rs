@@ -99,7 +99,8 @@ impl Collector<'_> {
 
     fn add_interpreter(&mut self, root: &Path, program: &Path) {
         let Some(interpreter) = launch::interpreter(program) else { return };
-        if let Some(file) = resolve(root, &interpreter, &mut Vec::new()) {
+        let is_program = |file: &PathBuf| file.metadata().is_ok_and(|status| status.mode() & 0o111 != 0);
+        if let Some(file) = resolve(root, &interpreter, &mut Vec::new()).filter(is_program) {
             let is_new = self.interpreters.insert(file.clone());
             self.add(root, &interpreter, false);
             if is_new {
