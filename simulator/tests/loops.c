@@ -62,6 +62,13 @@ static long count_in_32_bits(void) {
     return rounds;
 }
 
+// The upper bytes of a register keep a part of the count, as in code without optimization.
+static long count_with_remains(void) {
+    long rounds = 0;
+    for (finish_after(20); !done; rounds++) __asm__ volatile("mov %0, %%r11; mov $0, %%r11b" : : "r"(rounds) : "r11");
+    return rounds;
+}
+
 static long count_in_memory(void) {
     for (int wait = 0; wait < 2; wait++, done = 0)
         for (finish_after(100); !done;) __sync_fetch_and_add(&shared_rounds, 3);
@@ -285,6 +292,7 @@ static long shuffle(void) {
 int main(int count, char **arguments) {
     LOOP(count_in_register);
     LOOP(count_in_32_bits);
+    LOOP(count_with_remains);
     LOOP(count_in_memory);
     LOOP(count_down_from_far);
     LOOP(count_around_lock);

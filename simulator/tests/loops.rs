@@ -52,6 +52,7 @@ fn a_loop_that_waits_for_a_thread_counts_the_same_rounds_in_each_run() {
         for name in [
             "count_in_register",
             "count_in_32_bits",
+            "count_with_remains",
             "count_in_memory",
             "count_down_from_far",
             "count_around_lock",

@@ -1,7 +1,7 @@
 //! Loops that only wait or count, and the way to move a thread to another lap of one.
 //!
-//! In such a loop, each lap runs the same instructions on the same addresses, and each value changes by the same amount
-//! from lap to lap. The values that do change are the counters. So the state of any later lap can be computed. The loop
+//! In such a loop, each lap runs the same instructions on the same addresses, and each input changes by the same amount
+//! from lap to lap. The inputs that do change are the counters. So the state of any later lap can be computed. The loop
 //! may end before that lap, though. To find out, the thread gets that state and runs on. All instructions that read
 //! counters are monotonic: if that lap has the expected values and flags, then so have all before it.
 
@@ -36,9 +36,8 @@ impl Counter {
         Counter { value: first, change: second.wrapping_sub(first).cast_signed() }
     }
 
-    /// Returns `None` if the value might have gone through its whole range by then.
-    fn in_lap(self, lap: i64) -> Option<u64> {
-        Some(self.value.wrapping_add_signed(self.change.checked_mul(lap)?))
+    fn in_lap(self, lap: i64) -> u64 {
+        self.value.wrapping_add_signed(self.change.wrapping_mul(lap))
     }
 }
 
@@ -55,13 +54,10 @@ fn period(steps: &[Step]) -> usize {
     steps.len() - borders.last().unwrap_or(&0)
 }
 
-/// Returns whether all values change by constant amounts in laps of this length.
+/// Returns whether all inputs change by constant amounts in laps of this length.
 fn is_linear(steps: &[Step], length: usize) -> bool {
-    fn all(step: &Step) -> impl Iterator<Item = u64> {
-        step.values().chain(step.outputs.iter().map(|cell| cell.value))
-    }
     (0..steps.len() - 2 * length).all(|index| {
-        let [first, second, third] = [0, 1, 2].map(|lap| all(&steps[index + lap * length]));
+        let [first, second, third] = [0, 1, 2].map(|lap| steps[index + lap * length].input_values());
         first
             .zip(second)
             .zip(third)
@@ -160,7 +156,7 @@ impl Loop {
         let locks_held = self.locks_held();
         let rank = |index: usize| {
             let step = &self.steps[index];
-            let values = step.values().zip(self.steps[index + self.length].values());
+            let values = step.input_values().zip(self.steps[index + self.length].input_values());
             let constants = values.filter(|(first, second)| first == second).map(|(value, _)| value);
             (locks_held[index], Reverse(step.registers.rsp), step.registers.rip, constants.fold(step.place, mix))
         };
@@ -180,48 +176,47 @@ impl Loop {
 
     /// Moves the thread to a lap, runs two laps, and returns true. If the loop does not get that far, moves it to lap 0.
     pub fn try_lap(&mut self, tracee: &mut Tracee, lap: i64) -> Result<bool, Event> {
-        if self.move_to(tracee, lap).is_none() {
-            return Ok(self.give_up(tracee));
-        }
+        self.move_to(tracee, lap);
         // The flags and some values at the start are only assumed. The second lap has computed them.
         for index in self.position..self.position + 2 * self.length {
             let lap = lap + (index / self.length) as i64;
             if !Step::observe(tracee).is_some_and(|step| self.expects(&step, lap)) {
-                return Ok(self.give_up(tracee));
+                self.move_to(tracee, 0);
+                return Ok(false);
             }
             self.step(tracee)?;
         }
         Ok(true)
     }
 
-    fn give_up(&self, tracee: &Tracee) -> bool {
-        self.move_to(tracee, 0).expect("no value of lap 0 overflows");
-        false
-    }
-
     fn expects(&self, step: &Step, lap: i64) -> bool {
-        let index = self.position;
-        let values = self.steps[index].values().zip(self.steps[index + self.length].values());
-        let expected = values.map(|(first, second)| Counter::between(first, second).in_lap(lap));
-        step.place == self.steps[index].place && expected.eq(step.values().map(Some))
+        let first = &self.steps[self.position];
+        let inputs = first.input_values().zip(self.steps[self.position + self.length].input_values());
+        // A counter that has gone through its whole range may have passed a limit.
+        let expected = inputs
+            .map(|(first, second)| Counter::between(first, second))
+            .map(|counter| counter.change.checked_mul(lap).map(|_| counter.in_lap(lap)));
+        step.place == first.place && expected.eq(step.input_values().map(Some))
     }
 
     /// Gives the thread the state that it has at its position in another lap. The vector registers need no change.
-    fn move_to(&self, tracee: &Tracee, lap: i64) -> Option<()> {
+    ///
+    /// Apart from lap 0, a value that is no input may be wrong, until the thread has run a lap and written it anew.
+    fn move_to(&self, tracee: &Tracee, lap: i64) {
         let memory = Memory(tracee.tid);
         // If a lap writes a byte twice, the old value at the first write counts.
         for index in (self.position..self.position + self.length).rev() {
             for (cell, next) in self.steps[index].outputs.iter().zip(&self.steps[index + self.length].outputs) {
-                let value = Counter::between(cell.value, next.value).in_lap(lap)?;
+                let value = Counter::between(cell.value, next.value).in_lap(lap);
                 // A conditional write may name memory that is not writable.
                 let _unchanged = memory.write_array(cell.address, &value.to_le_bytes()[..cell.bytes]);
             }
         }
         let mut registers = self.steps[self.position].registers;
-        for (value, next) in general(&mut registers).into_iter().zip(self.steps[self.position + self.length].values()) {
-            *value = Counter::between(*value, next).in_lap(lap)?;
+        let mut next_registers = self.steps[self.position + self.length].registers;
+        for (value, next) in general(&mut registers).into_iter().zip(general(&mut next_registers)) {
+            *value = Counter::between(*value, *next).in_lap(lap);
         }
         tracee.store(registers);
-        Some(())
     }
 }

@@ -133,10 +133,8 @@ impl Step {
         Some(())
     }
 
-    /// Returns the general registers and the inputs.
-    pub fn values(&self) -> impl Iterator<Item = u64> {
-        let mut registers = self.registers;
-        general(&mut registers).map(|value| *value).into_iter().chain(self.inputs.iter().map(|input| input.value))
+    pub fn input_values(&self) -> impl Iterator<Item = u64> {
+        self.inputs.iter().map(|input| input.value)
     }
 
     /// Returns whether the results of the instruction only rise or only fall if an input does, until they overflow. A test
