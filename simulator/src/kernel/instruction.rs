@@ -1,6 +1,9 @@
 //! The instructions that would tell a program about the real machine. They fault, and the simulator answers for them.
 
-use super::{Kernel, turn::CALL_TIME};
+use super::{
+    Kernel,
+    turn::{CALL_TIME, Entry},
+};
 use crate::{Clock, linux::processor};
 use nix::libc::{SI_KERNEL, SIGSEGV};
 
@@ -24,7 +27,7 @@ impl Kernel {
             // rdtsc, and rdtscp, which also tells the number of the processor.
             [0x0f, second @ 0x31, _] | [0x0f, second @ 0x01, 0xf9] => {
                 self.spend(CALL_TIME);
-                self.record([-4, 0], format_args!("rdtsc"));
+                self.record(Entry::Rdtsc, format_args!("rdtsc"));
                 let cycles = CYCLES_PER_NS * self.time(Clock::Monotonic) as u64;
                 (r.rax, r.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
                 (r.rcx, r.rip) = if second == 0x01 { (0, r.rip + 3) } else { (r.rcx, r.rip + 2) };

@@ -4,7 +4,12 @@
 //! `hlt` in the memory of the process, which does fault. It misses those in generated code, and in files that were made
 //! during the simulation or have no tables for unwinding.
 
-use super::{Inode, Kernel, place::mappings, step, turn::CALL_TIME};
+use super::{
+    Inode, Kernel,
+    place::mappings,
+    step,
+    turn::{CALL_TIME, Entry},
+};
 use crate::linux::{Tid, elf};
 use iced_x86::{Decoder, DecoderOptions};
 use rand::RngExt;
@@ -82,7 +87,7 @@ impl Kernel {
         registers.rip = instruction.next_ip();
         self.thread().tracee.store(registers);
         self.spend(CALL_TIME);
-        self.record([-6, 0], format_args!("rdrand"));
+        self.record(Entry::Rdrand, format_args!("rdrand"));
         self.thread().pace.note_work();
         Some(self.pause_before_call())
     }

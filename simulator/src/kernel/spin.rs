@@ -14,6 +14,7 @@ use super::{
     Kernel, TICK,
     lap::{Counter, LAPS, Loop},
     step::Step,
+    turn::Entry,
 };
 use crate::{
     clock::MILLISECOND,
@@ -155,7 +156,7 @@ impl Kernel {
 
     /// Returns for how long a thread pauses that spins, or that was stopped anywhere.
     pub(super) fn spin_pause(&mut self) -> i64 {
-        self.record([-5, 0], format_args!("spins"));
+        self.record(Entry::Spin, format_args!("spins"));
         self.thread().pace.has_spun = true;
         if self.thread().lap.is_some() { MILLISECOND + 10 * self.next_backoff() } else { 5 * TICK.as_nanos() as i64 }
     }

@@ -21,6 +21,38 @@ const CALLS_PER_TURN: u32 = 16;
 /// The `si_code` of a SIGSYS from a filter.
 const SYS_SECCOMP: i32 = 1;
 
+/// A step of a thread, as the fingerprint has it.
+pub(super) enum Entry {
+    /// `error` is 0, or the negated number of an error.
+    Call {
+        number: i64,
+        error: i64,
+    },
+    Signal(i32),
+    Bytes {
+        digest: u64,
+    },
+    Path,
+    Rdtsc,
+    Spin,
+    Rdrand,
+}
+
+impl Entry {
+    /// Returns a kind and a value. The kind of a call is its number, and the others are negative.
+    fn encode(self) -> [i64; 2] {
+        match self {
+            Entry::Call { number, error } => [number, error],
+            Entry::Signal(number) => [-1, number.into()],
+            Entry::Bytes { digest } => [-2, digest.cast_signed()],
+            Entry::Path => [-3, 0],
+            Entry::Rdtsc => [-4, 0],
+            Entry::Spin => [-5, 0],
+            Entry::Rdrand => [-6, 0],
+        }
+    }
+}
+
 impl Kernel {
     pub(super) fn take_turn(&mut self, tid: Tid) {
         self.current = tid;
@@ -130,13 +162,13 @@ impl Kernel {
                 return false;
             }
         }
-        let result = match reply {
+        let error = match reply {
             Err(Stop::Error(error)) => -(error as i64),
             // A number of bytes may be the length of a secret.
             _ => 0,
         };
         let name = self.log.as_ref().map(|_| calls::name(number)).unwrap_or_default();
-        self.record([number, result], format_args!("{name} {reply:?} {arguments:x?}"));
+        self.record(Entry::Call { number, error }, format_args!("{name} {reply:?} {arguments:x?}"));
         if reply != Err(Stop::Gone) {
             self.note_reply(&reply);
         }
@@ -165,7 +197,7 @@ impl Kernel {
 
     /// Prepares the delivery of a signal, and returns its number.
     fn deliver(&mut self, number: i32) -> i32 {
-        self.record([-1, number.into()], format_args!("signal {number}"));
+        self.record(Entry::Signal(number), format_args!("signal {number}"));
         let mut signal = self.thread().tracee.signal();
         if number == SIGCHLD {
             // These are the real processor times of the child.
@@ -179,7 +211,8 @@ impl Kernel {
     }
 
     /// Adds a step of the current thread to the fingerprint and to the log.
-    pub(super) fn record(&mut self, [kind, value]: [i64; 2], text: Arguments<'_>) {
+    pub(super) fn record(&mut self, entry: Entry, text: Arguments<'_>) {
+        let [kind, value] = entry.encode();
         self.recorder.add(self.now, &[self.current as u64, kind as u64, value as u64]);
         if let Some(log) = &mut self.log {
             let _optional = writeln!(log, "{:.9} {} {text}", (self.now - START_NS) as f64 / 1e9, self.current);
@@ -200,11 +233,11 @@ impl Kernel {
     fn record_bytes(&mut self, bytes: &[u8], value: u64) {
         let logged = if self.log.is_some() { digest(bytes) } else { 0 };
         let start = bytes[..bytes.len().min(200)].escape_ascii();
-        self.record([-2, value as i64], format_args!("bytes {logged:x} {start}"));
+        self.record(Entry::Bytes { digest: value }, format_args!("bytes {logged:x} {start}"));
     }
 
     /// Writes a path of the current call to the log.
     pub fn log_path(&mut self, path: &[u8]) {
-        self.record([-3, 0], format_args!("path {}", path.escape_ascii()));
+        self.record(Entry::Path, format_args!("path {}", path.escape_ascii()));
     }
 }
