@@ -246,6 +246,12 @@ static long print_errors(void) {
     return 1;
 }
 
+static long repeat_error(void) {
+    dup2(creat("/tmp/errors", 0600), 2);
+    for (finish_after(2000); !done;) fputs("the index is out of range, as it was before\n", stderr);
+    return 1;
+}
+
 static long watch_clock(void) {
     for (long end = now() + 2000000000; now() < end;) {}
     return 1;
@@ -312,6 +318,7 @@ int main(int count, char **arguments) {
     LOOP(check_deadline);
     LOOP(reread_file);
     LOOP(print_errors);
+    LOOP(repeat_error);
     LOOP(watch_clock);
     LOOP(watch_cycles);
     LOOP(draw_from_cpu);

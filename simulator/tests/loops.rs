@@ -102,9 +102,13 @@ fn calls_that_make_progress_get_no_pauses() {
 #[ignore = "needs a sandbox"]
 fn time_passes_for_a_loop_that_polls_or_prints() {
     let program = compile("poll", "-O2");
-    for (name, calls_max) in
-        [("reread_file", 60_000), ("print_errors", 110_000), ("watch_clock", 10_000), ("watch_cycles", 100)]
-    {
+    for (name, calls_max) in [
+        ("reread_file", 60_000),
+        ("print_errors", 110_000),
+        ("repeat_error", 15_000),
+        ("watch_clock", 10_000),
+        ("watch_cycles", 100),
+    ] {
         let run = simulate_twice(&program, name);
         assert!(run.calls < calls_max && run.seconds >= 2.0, "{name}: {run:?}");
     }

@@ -30,13 +30,17 @@ const POLLING: Ramp = Ramp { free: 10_000, calls_per_microsecond: 500 };
 const PRINTING: Ramp = Ramp { free: 10_000, calls_per_microsecond: 2000 };
 /// The pauses add up to 1 s after 650,000 calls, and to 10 s after 1,600,000.
 const WORKING: Ramp = Ramp { free: 200_000, calls_per_microsecond: 100_000 };
+/// This one counts only error messages that the thread has printed before. The pauses add up to 1 s after 8,000 of them.
+const REPEATING: Ramp = Ramp { free: 1000, calls_per_microsecond: 25 };
+/// A shorter text may be a part of different messages.
+const MESSAGE_BYTES_MIN: usize = 32;
 const PAUSE_MAX: i64 = 500 * MICROSECOND;
 /// The simulator needs about as long to copy so many bytes as to serve a call.
 const BYTES_PER_CALL: i64 = 16 << 10;
 /// A shorter wait is one for a thread that works, too. Each sleep, sync and packet to another node and back takes longer.
 const REST_MIN: i64 = 50 * MICROSECOND;
-/// A thread that goes through more paths and offsets than these is not polling.
-const PLACES_MAX: usize = 1024;
+/// A thread that goes through more paths, offsets or messages than these does not repeat itself.
+const RECENT_MAX: usize = 1024;
 /// After pauses of this total length, a run that is not valid names the thread.
 const NOTABLE_PAUSES: i64 = SECOND;
 
@@ -55,18 +59,35 @@ pub struct Pace {
     /// The last of these that have done no work, and the last of those that have not printed either.
     workless: i64,
     silent: i64,
+    /// The error messages that it has repeated since it last did work.
+    repeats: i64,
     /// The bytes of the last call, as a number of further calls.
     weight: i64,
     /// The sum of the pauses, in ns.
     paused: i64,
     /// The true time at which the current call began to wait.
     waits_since: Option<i64>,
-    /// The hashes of the paths and file offsets that the thread has looked at lately.
-    places: FxHashSet<u64>,
+    /// The paths and file offsets that the thread has looked at, and the error messages that it has printed.
+    places: Recent,
+    messages: Recent,
     /// The readings of the clock since the last other call.
     readings: usize,
     /// Whether the thread has paused in a loop since its last call.
     pub(super) has_spun: bool,
+}
+
+/// The hashes of the last things of one kind.
+#[derive(Default)]
+struct Recent(FxHashSet<u64>);
+
+impl Recent {
+    /// Returns whether the thing is a new one.
+    fn insert(&mut self, hash: u64) -> bool {
+        if self.0.len() > RECENT_MAX {
+            self.0.clear();
+        }
+        self.0.insert(hash)
+    }
 }
 
 /// The achievement of a call.
@@ -89,7 +110,9 @@ impl Pace {
         self.calls += count;
         self.workless += count;
         self.silent += 1;
-        count * WORKING.pause(self.calls).max(PRINTING.pause(self.workless)).max(POLLING.pause(self.silent))
+        let without_work =
+            PRINTING.pause(self.workless).max(POLLING.pause(self.silent)).max(REPEATING.pause(self.repeats));
+        count * WORKING.pause(self.calls).max(without_work)
     }
 
     fn note(&mut self, effect: Effect) {
@@ -103,6 +126,7 @@ impl Pace {
     pub(super) fn note_work(&mut self) {
         self.silent = 0;
         self.workless = 0;
+        self.repeats = 0;
     }
 
     pub(super) fn begin_wait(&mut self, now: i64) {
@@ -122,12 +146,11 @@ impl Pace {
         self.readings += count;
     }
 
-    /// Returns whether the place is a new one.
-    fn visit(&mut self, place: u64) -> bool {
-        if self.places.len() > PLACES_MAX {
-            self.places.clear();
+    /// Notes the bytes of a write to the standard error.
+    pub(super) fn note_error_message(&mut self, bytes: &[u8]) {
+        if bytes.len() >= MESSAGE_BYTES_MIN && !self.messages.insert(digest(bytes)) {
+            self.repeats += 1;
         }
-        self.places.insert(place)
     }
 }
 
@@ -212,7 +235,7 @@ impl Kernel {
 
     fn visit(&mut self, place: u64) -> Effect {
         let thread = self.thread();
-        if !thread.pace.visit(place) {
+        if !thread.pace.places.insert(place) {
             return Effect::None;
         }
         thread.futile = 0;

@@ -21,6 +21,7 @@
 //! | a thread that keeps | pauses | see |
 //! | --- | --- | --- |
 //! | yielding, or polling with a short timeout in vain | after 8 calls, up to 2 ms | [`Kernel::back_off`] |
+//! | repeating an error message | after 1,000 times, for 1 s in the first 8,000 | `pace.rs` |
 //! | making other calls that find nothing new | after 10,000 calls, for 1 s in the first 42,000 | `pace.rs` |
 //! | printing | after 10,000 calls, for 1 s in the first 73,000 | `pace.rs` |
 //! | moving data, or looking at new paths and offsets | after 200,000 calls, for 1 s in the first 650,000 | `pace.rs` |

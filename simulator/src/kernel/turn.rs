@@ -10,7 +10,7 @@ use crate::{
         vdso::{self, READING_TIME, Reading},
     },
 };
-use nix::libc::{SIGCHLD, SIGSYS, SYS_close, SYS_execve, SYS_execveat, SYS_mprotect};
+use nix::libc::{SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mprotect};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
@@ -231,6 +231,9 @@ impl Kernel {
     }
 
     fn record_bytes(&mut self, bytes: &[u8], value: u64) {
+        if self.call.arguments[0] == STDERR_FILENO as u64 {
+            self.thread().pace.note_error_message(bytes);
+        }
         let logged = if self.log.is_some() { digest(bytes) } else { 0 };
         let start = bytes[..bytes.len().min(200)].escape_ascii();
         self.record(Entry::Bytes { digest: value }, format_args!("bytes {logged:x} {start}"));
