@@ -367,6 +367,15 @@ impl Test {
         self.maelstrom.iter_mut().for_each(|nodes| nodes.printed = printed);
     }
 
+    /// Returns this test with the paths of its user's files that another one has.
+    pub(crate) fn with_paths_of(self, other: &Test) -> Test {
+        let Test { system_file, maelstrom, commands, binaries, upgrade_to, .. } = other.clone();
+        let printed = self.printed();
+        let mut test = Test { system_file, maelstrom, commands, binaries, upgrade_to, ..self };
+        test.set_printed(printed);
+        test
+    }
+
     /// See [`Conventions::demands_service`].
     pub fn demands_service(&self) -> bool {
         self.conventions().demands_service

@@ -60,15 +60,6 @@ impl Test {
         Test { start_time, user: Some(self.user.unwrap_or_else(User::usual)), ..self }
     }
 
-    /// Returns this test with the paths of its user's files that another one has.
-    pub(super) fn with_paths_of(self, other: &Test) -> Test {
-        let Test { system_file, maelstrom, commands, binaries, upgrade_to, .. } = other.clone();
-        let printed = self.printed();
-        let mut test = Test { system_file, maelstrom, commands, binaries, upgrade_to, ..self };
-        test.set_printed(printed);
-        test
-    }
-
     /// Returns this test with the fields of another one that say where and why it runs.
     pub(super) fn placed_as(self, other: &Test) -> Test {
         let Test { out, program, program_version, reproduce, replay_of, host, packing, .. } = other.clone();

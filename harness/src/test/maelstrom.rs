@@ -1,11 +1,12 @@
 //! The settings of nodes that speak Maelstrom's protocol on their standard input and output: the table `maelstrom` of a
 //! system file.
 
-use super::Conventions;
+use super::{Conventions, Test};
 use crate::{nearest, span::Span};
 use serde::{Deserialize, Serialize};
 use std::{
     num::{NonZeroU16, NonZeroU32},
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -219,6 +220,22 @@ impl Maelstrom {
 /// Returns the number in the name of a client, such as `c7`.
 pub fn client_number(name: &str) -> Option<u64> {
     name.strip_prefix('c').filter(|digits| digits.bytes().all(|digit| digit.is_ascii_digit()))?.parse().ok()
+}
+
+impl Test {
+    /// Replaces the absolute path of the program, which `maelstrom test` has written into the system file.
+    pub(super) fn change_paths_in_text(&mut self, mut change: impl FnMut(&Path) -> PathBuf) {
+        let words = self.maelstrom.iter_mut().filter(|nodes| nodes.as_maelstrom).flat_map(|nodes| &mut nodes.command);
+        for word in words.filter(|word| word.starts_with('/')) {
+            let changed = change(Path::new(word)).to_string_lossy().into_owned();
+            // TOML writes a path as JSON does, unless it has a quote or a backslash.
+            let [old, new] = [&*word, &changed].map(|text| serde_json::Value::from(text.as_str()).to_string());
+            if let Some(file) = self.system_file.as_mut().filter(|file| file.text.contains(&old)) {
+                file.text = file.text.replace(&old, &new);
+                *word = changed;
+            }
+        }
+    }
 }
 
 impl Topology {

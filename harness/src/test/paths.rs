@@ -17,16 +17,6 @@ impl Test {
         for path in system.chain(commands).chain(self.binaries.values_mut()).chain(self.upgrade_to.values_mut()) {
             *path = change(path);
         }
-        // `maelstrom test` writes the absolute path of its program into the system file.
-        let words = self.maelstrom.iter_mut().filter(|nodes| nodes.as_maelstrom).flat_map(|nodes| &mut nodes.command);
-        for word in words.filter(|word| word.starts_with('/')) {
-            let changed = change(Path::new(word)).to_string_lossy().into_owned();
-            // TOML writes a path as JSON does, unless it has a quote or a backslash.
-            let [old, new] = [&*word, &changed].map(|text| serde_json::Value::from(text.as_str()).to_string());
-            if let Some(file) = self.system_file.as_mut().filter(|file| file.text.contains(&old)) {
-                file.text = file.text.replace(&old, &new);
-                *word = changed;
-            }
-        }
+        self.change_paths_in_text(change);
     }
 }
