@@ -6,6 +6,7 @@
 use nix::{
     libc,
     mount::{MntFlags, MsFlags, mount, umount2},
+    sys::statvfs::{FsFlags, statvfs},
     unistd::pivot_root,
 };
 use std::{
@@ -142,6 +143,15 @@ fn pivot(root: &Path) -> io::Result<()> {
     // The old root folder stays mounted, hidden below `/proc`, because the kernel binds no source that is detached.
     pivot_root(root, &root.join("proc"))?;
     bind(&Path::new(PROCESSES).join("proc"), Path::new(PROCESSES))
+}
+
+/// Makes the mount at a path read-only. Later mounts on top of it are not.
+pub(crate) fn forbid_writes(target: &Path) -> io::Result<()> {
+    let mut flags =
+        MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_RDONLY | MsFlags::MS_NOSUID | MsFlags::MS_NODEV;
+    // A user namespace cannot lift a restriction of the machine.
+    flags.set(MsFlags::MS_NOEXEC, statvfs(target)?.flags().contains(FsFlags::ST_NOEXEC));
+    Ok(mount(None::<&str>, target, None::<&str>, flags, None::<&str>)?)
 }
 
 /// Decides how all mounts of this thread exchange changes with their copies, as mount_namespaces(7) describes.

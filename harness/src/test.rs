@@ -225,6 +225,9 @@ pub struct Test {
     /// The part that the simulation of this test has in packing files.
     #[serde(skip)]
     pub packing: Packing,
+    /// The mount points of the system file that have a second path in a simulation, each with that path.
+    #[serde(skip)]
+    pub second_mounts: BTreeMap<PathBuf, PathBuf>,
 }
 
 /// The length of a run whose faults wait for the system: for a fail-over, and until it serves again.

@@ -74,8 +74,12 @@ pub(crate) fn move_project(test: &mut Test, system: &Path) {
 /// Returns the files in these places whose paths end like the earlier one.
 fn find<'a>(earlier: &'a Path, places: &'a [PathBuf]) -> impl Iterator<Item = PathBuf> + 'a {
     let names = earlier.components().count();
-    let ends = (1..names).map(|skipped| PathBuf::from_iter(earlier.components().skip(skipped)));
-    let files = places.iter().flat_map(move |place| ends.clone().map(move |end| place.join(end)));
+    // The shortest end comes first, because the folders of the project may have other names by now.
+    let ends = (1..names).rev().map(|skipped| PathBuf::from_iter(earlier.components().skip(skipped)));
+    let files = places.iter().flat_map(move |place| {
+        let unmoved = earlier.starts_with(place).then(|| earlier.to_owned());
+        unmoved.into_iter().chain(ends.clone().map(move |end| place.join(end)))
+    });
     files.filter(|file| file.exists())
 }
 
@@ -103,6 +107,9 @@ fn named_file(named: &Path, earlier: &SystemFile, test: &Test) -> Result<SystemF
     }
     let text = read_text(&path).map_err(|error| refuse(error.to_string()))?;
     let file = SystemFile { path, text };
+    if file.text == earlier.text {
+        return Ok(file);
+    }
     let variants = Vec::from_iter(SystemDefaults::of(Some(&file)).map_err(refuse)?.variants());
     let has_variant = test.variant.as_ref().map_or(variants.is_empty(), |name| variants.contains(name));
     let nodes = |file: &SystemFile| {
@@ -153,6 +160,11 @@ mod tests {
         assert_eq!(chosen(), Ok(earlier.path.clone()));
         create(&laptop.join("tests/system.toml"), "old");
         assert_eq!(chosen(), Ok(laptop.join("tests/system.toml")));
+        create(&laptop.join("system.toml"), "old");
+        assert_eq!(chosen(), Ok(laptop.join("system.toml")));
+        create(&earlier.path, "old");
+        create(&ci.join("system.toml"), "old");
+        assert_eq!(at_hand(&earlier, &[ci]), Ok(earlier.path.clone()));
     }
 
     #[test]

@@ -14,6 +14,8 @@ const CHECKPOINTS_MAX: usize = 4096;
 /// The name in [`Fingerprint::failed_after`] for a process that cannot work without io_uring.
 #[doc(hidden)]
 pub const IO_URING: &str = "io_uring";
+/// The beginning of the hash of an input whose content is not covered.
+pub const TIME_ONLY: &str = "time:";
 
 /// A summary of all that happened in a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +30,7 @@ pub struct Fingerprint {
     pub checkpoints: Vec<u32>,
     pub step_ns: i64,
     /// The programs and other files of the machine that were opened, each with a hash of its content. For a file that
-    /// not all users may read, the hash is that of its time.
+    /// not all users may read, the hash is that of its time, after [`TIME_ONLY`].
     pub inputs: BTreeMap<String, String>,
     /// The calls that have failed as on a kernel without them.
     pub missing_calls: BTreeSet<String>,

@@ -32,7 +32,7 @@ mod simulation;
 
 pub use change::{Change, Moment, Name, Notice, Report, Subject};
 pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
-pub use fingerprint::{Fingerprint, IO_URING, digest};
+pub use fingerprint::{Fingerprint, IO_URING, TIME_ONLY, digest};
 pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};

@@ -116,7 +116,7 @@ fn a_finding_in_sqlite_replays_elsewhere_and_without_its_project() {
     assert!(said(&mut laptop.command("replay", ""), 254).contains("--packed"));
     assert!(said(&mut laptop.command("replay", "--packed"), 1).contains(EXACT));
     shell(laptop.0.path(), "rm -r downloads/run/packed");
-    assert!(said(&mut laptop.command("replay", "--packed"), 255).contains("its content is missing"));
+    assert!(said(&mut laptop.command("replay", "--packed"), 254).contains("its content is missing"));
 }
 
 #[test]

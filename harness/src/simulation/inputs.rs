@@ -6,9 +6,17 @@ use super::{
     project::{self, Project},
     record::PackStep,
 };
-use crate::{nemesis::Cue, program, seed, test::StartTime};
+use crate::{
+    nemesis::Cue,
+    program, seed,
+    test::{StartTime, Test},
+};
 use simulator::{PRIVATE_FOLDERS, Simulation};
-use std::{collections::BTreeSet, fs, io, path::Path};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let (mut test, faults) = record.job.open().map_err(io::Error::other)?;
@@ -27,7 +35,9 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let mut mounts = Vec::from_iter(BTreeSet::from_iter(named).into_iter().map(|path| (path.clone(), path)));
     mounts.push((program::path()?, PROGRAM.into()));
     mounts.extend(host::real_home().map(|home| (home, host::HOME.into())));
-    if let Some(project) = Project::of(&test) {
+    let project = record.project();
+    test.second_mounts = second_mounts(&test, record, project.as_ref());
+    if let Some(project) = project {
         mounts.extend(project.mounts(is_named));
         test.change_paths(|path| project.inside(path));
     }
@@ -51,6 +61,17 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         appended: Some(crate::assertions::SUFFIX),
         ..Simulation::default()
     })
+}
+
+/// Returns the mount points of the system file that lie in the project or in the home folder, each with its other path.
+fn second_mounts(test: &Test, record: &Record, project: Option<&Project>) -> BTreeMap<PathBuf, PathBuf> {
+    let home = record.environment.first_home().filter(|home| home.parent().is_some());
+    let other_path = |target: &PathBuf| {
+        let in_project = project.map(|project| project.inside(target)).filter(|inside| inside != target);
+        let in_home = || Some(Path::new(host::HOME).join(target.strip_prefix(home.as_ref()?).ok()?));
+        Some((target.clone(), in_project.or_else(in_home)?))
+    };
+    test.conventions().layouts.all().flat_map(|layout| layout.mounts.keys()).filter_map(other_path).collect()
 }
 
 /// Returns whether a simulation needs this entry of a temporary folder for itself.

@@ -6,6 +6,7 @@ use crate::{
     test::{Printed, StartTime, Test, User},
 };
 use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, path::PathBuf};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Job {
@@ -13,12 +14,14 @@ pub(super) struct Job {
     /// The faults as they were planned. `schedule.json` has the times that they had in the end.
     faults: Vec<ScheduledFault>,
     // These parts of a test are not in its JSON.
-    system_text: String,
+    pub system_text: String,
     awaits_files: bool,
     notes_events: bool,
     printed: Printed,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     later_seed: Option<(u64, u64)>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    second_mounts: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl Job {
@@ -32,6 +35,7 @@ impl Job {
             notes_events: test.notes_events,
             printed: test.printed(),
             later_seed: test.later_seed,
+            second_mounts: test.second_mounts.clone(),
         }
     }
 
@@ -48,6 +52,7 @@ impl Job {
         let mut test = Test { awaits_files, notes_events, later_seed, ..self.test.clone() };
         test.system_file.iter_mut().for_each(|file| file.text.clone_from(&self.system_text));
         test.set_printed(self.printed);
+        test.second_mounts.clone_from(&self.second_mounts);
         let faults = (1..).zip(&self.faults).map(|(number, fault)| fault.unchecked(&test, number));
         faults.collect::<Result<_, _>>().map(|faults| (test, faults))
     }

@@ -64,6 +64,8 @@ pub async fn run_with_rules(
         let observed = observed.placed_as(&simulated.test).with_paths_of(&simulated.test);
         save_json(&run.test(), &observed).map_err(|error| unsaved(&run, &error))?;
     }
+    // The copy of the simulation may have other paths.
+    save_system_file(&simulated.test, &run).map_err(|error| unsaved(&run, &error))?;
     if let Err(failure) = followed {
         simulated.salvage(failure, rules)?;
     }
@@ -71,6 +73,10 @@ pub async fn run_with_rules(
     let finished = RunEvent::Finished { results: Box::new(results.clone()), directory: run.path().to_owned() };
     observers.iter().for_each(|observer| observer.observe(&finished));
     Ok((results, run))
+}
+
+fn save_system_file(test: &Test, run: &RunDir) -> io::Result<()> {
+    test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text))
 }
 
 fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
@@ -81,6 +87,7 @@ fn unsaved(run: &RunDir, error: &io::Error) -> Failure {
 pub struct Simulated {
     test: Test,
     pub run: RunDir,
+    project: Option<Project>,
     /// The run's folder in the simulation, once the runner has accepted the test.
     inside: Option<PathBuf>,
     /// Whether the runner has ended with an error. It has looked for violations before.
@@ -99,7 +106,7 @@ impl Simulated {
         let record = Record::new(&test, faults).map_err(Failure::bad_input)?;
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
         let saved = save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &record));
-        let system = test.system_file.iter().try_for_each(|file| fs::write(run.system_file(), &file.text));
+        let system = save_system_file(&test, &run);
         saved.and(system).map_err(|error| unsaved(&run, &error))?;
         let mut command = Command::from(program::command(&test.program));
         command.arg(COMMAND).arg(run.path()).args(stop_at_ns.map(|time| time.to_string()));
@@ -108,6 +115,7 @@ impl Simulated {
         let supervisor = command.spawn().map_err(Failure::machine)?;
         Ok(Simulated {
             test,
+            project: record.project(),
             _in_progress: run.mark_in_progress().ok(),
             run,
             inside: None,
@@ -182,7 +190,7 @@ impl Simulated {
     }
 
     fn with_real_paths(&self, text: &str, escape: fn(&str) -> String) -> String {
-        let text = Project::of(&self.test).map_or(text.to_owned(), |project| project.with_real_paths(text, escape));
+        let text = self.project.as_ref().map_or(text.to_owned(), |project| project.with_real_paths(text, escape));
         let Some(inside) = &self.inside else { return text };
         text.replace(&escape(&inside.to_string_lossy()), &escape(&self.run.path().to_string_lossy()))
     }

@@ -1,7 +1,8 @@
 //! Shows the user's project at the same path in each simulation, so that a run does not depend on where it is checked out.
 //!
-//! The project is the folder of the system file. Programs reach other files with `..`, so the folders above it are shown,
-//! too. Each of those is a folder in memory with the entries of the real one, and with the next lower level.
+//! The project is the Git repository of the system file, or else its folder. Programs reach other files with `..`, so the
+//! folders above it are shown, too. Each of those is a folder in memory with the entries of the real one, and with the
+//! next lower level.
 
 use super::OF_KERNEL;
 use crate::test::Test;
@@ -21,8 +22,21 @@ const ENTRIES_MAX: usize = 1000;
 pub(super) struct Project(PathBuf);
 
 impl Project {
-    pub fn of(test: &Test) -> Option<Project> {
-        test.project()?.canonicalize().ok().map(Project)
+    /// `below` is the path from the project to the folder of the system file.
+    pub fn of(test: &Test, below: &Path) -> Option<Project> {
+        let folder = test.project()?.canonicalize().ok()?;
+        folder.ancestors().nth(below.components().count()).map(|top| Project(top.to_owned()))
+    }
+
+    /// Returns the path from the project to the folder of the system file. That of an earlier run stays if it fits, because
+    /// a copy of the project may be no repository.
+    pub fn path_below(test: &Test, earlier: Option<&Path>) -> PathBuf {
+        let folder = test.project().and_then(|folder| folder.canonicalize().ok()).unwrap_or_default();
+        if let Some(earlier) = earlier.filter(|earlier| folder.ends_with(earlier)) {
+            return earlier.to_owned();
+        }
+        let top = folder.ancestors().take_while(|top| moves_with_project(top)).find(|top| top.join(".git").exists());
+        top.and_then(|top| folder.strip_prefix(top).ok()).map(Path::to_owned).unwrap_or_default()
     }
 
     /// Returns the project and the folders above it, each with its path in a simulation.
@@ -30,10 +44,9 @@ impl Project {
         self.0.ancestors().zip(Path::new(PROJECT).ancestors()).take(1 + LEVELS)
     }
 
-    /// Returns the levels that move with the project. The others, such as `/usr` and the home, have installed programs.
     fn own_levels(&self) -> impl Iterator<Item = (&Path, &'static Path)> {
-        let home = env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-        let is_own = move |real: &Path| real.components().count() > 2 && !home.starts_with(real) && !is_private(real);
+        // A folder such as `/usr` has installed programs, unless it is the project.
+        let is_own = |real: &Path| real.components().count() > 2 && moves_with_project(real);
         self.levels().take_while(move |(real, _)| *real == self.0 || is_own(real))
     }
 
@@ -83,6 +96,12 @@ pub(super) fn is_inside(path: &Path) -> bool {
     Path::new(PROJECT).ancestors().take(1 + LEVELS).any(|level| path.starts_with(level))
 }
 
+/// Returns whether a folder may be a part of a checkout. The home folder and a temporary one are not.
+fn moves_with_project(folder: &Path) -> bool {
+    let home = env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
+    folder.parent().is_some() && !home.starts_with(folder) && !is_private(folder)
+}
+
 fn is_of_kernel(folder: &Path) -> bool {
     OF_KERNEL.iter().any(|of_kernel| folder == Path::new(of_kernel))
 }
@@ -103,6 +122,7 @@ pub(super) fn is_cache(path: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::test::Commands;
 
     #[test]
     fn files_beside_the_project_keep_their_relative_paths() {
@@ -118,6 +138,20 @@ mod tests {
         assert_eq!(project.inside(Path::new("/usr/bin/env")), Path::new("/usr/bin/env"));
         assert_eq!(project.inside(Path::new("bin")), Path::new("bin"));
         assert!(project.mounts(|_| false).contains(&(top.join("repository/bin"), beside)));
+    }
+
+    #[test]
+    fn the_project_is_the_repository_unless_an_earlier_run_had_another_one() {
+        let top = tempfile::tempdir().expect("a folder");
+        let folder = top.path().join("repository/tests/faults");
+        fs::create_dir_all(&folder).expect("a folder");
+        let test = Test { commands: Some(Commands { folder, names: Vec::new() }), ..Test::example() };
+        let below = |earlier: Option<&str>| Project::path_below(&test, earlier.map(Path::new));
+        assert_eq!([below(None), below(Some("tests/faults"))], ["", "tests/faults"].map(Path::new));
+        fs::create_dir(top.path().join("repository/.git")).expect("a folder");
+        assert_eq!([below(None), below(Some("other"))], [Path::new("tests/faults"); 2]);
+        assert_eq!(below(Some("")), Path::new(""));
+        assert!(Project::of(&test, &below(None)).is_some_and(|project| project.0.ends_with("repository")));
     }
 
     #[test]

@@ -1,13 +1,13 @@
 //! The inputs and the fingerprint of a deterministic run, and the comparison of two such runs.
 
-use super::{PROGRAM, environment::Environment, job::Job, pack::Manifest, project::Project};
+use super::{JOB, PROGRAM, environment::Environment, job::Job, pack::Manifest, project::Project};
 use crate::{
     nemesis::PlannedFault,
     store::{RunDir, read_json},
     test::{Packing, Test, User},
 };
 use serde::{Deserialize, Serialize};
-use simulator::Fingerprint;
+use simulator::{Fingerprint, TIME_ONLY};
 use std::{
     fs,
     io::{BufRead, BufReader},
@@ -29,6 +29,9 @@ pub struct Record {
     machine: String,
     pub(super) environment: Environment,
     pub(super) job: Job,
+    /// The path from [the project](Project) to the folder of the system file.
+    #[serde(default)]
+    below_project: PathBuf,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pack_step: Option<PackStep>,
 }
@@ -48,7 +51,13 @@ impl Record {
     /// If the test needs packed files, and their list cannot be read.
     pub(super) fn new(test: &Test, faults: &[PlannedFault]) -> Result<Record, String> {
         let earlier = test.replay_of.as_ref().and_then(|folder| Record::read(&RunDir::new(folder)).ok());
-        let mut environment = Environment::new(earlier.as_ref().map(|it| &it.environment), Project::of(test).as_ref());
+        let earlier_below = earlier.as_ref().map(|it| it.below_project.as_path());
+        let below_project = match earlier_below {
+            Some(below) if test.packing == Packing::Uses => below.to_owned(),
+            _ => Project::path_below(test, earlier_below),
+        };
+        let project = Project::of(test, &below_project);
+        let mut environment = Environment::new(earlier.as_ref().map(|it| &it.environment), project.as_ref());
         let mut test = test.clone();
         let pack_step = match (test.packing, test.replay_of.clone()) {
             (Packing::Uses, Some(folder)) => {
@@ -62,13 +71,26 @@ impl Record {
             }
         };
         let job = Job::new(&test, faults);
-        Ok(Record { version: 1, fingerprint: None, is_stopped: false, machine: machine(), environment, job, pack_step })
+        Ok(Record {
+            version: 1,
+            fingerprint: None,
+            is_stopped: false,
+            machine: machine(),
+            environment,
+            job,
+            below_project,
+            pack_step,
+        })
     }
 
     /// # Errors
     /// If the run was not deterministic, or its file is damaged.
     pub fn read(run: &RunDir) -> Result<Record, String> {
         read_json(&run.simulation())
+    }
+
+    pub(super) fn project(&self) -> Option<Project> {
+        Project::of(&self.job.test, &self.below_project)
     }
 
     pub(super) fn user(&self) -> User {
@@ -111,9 +133,16 @@ impl Record {
 
     fn cause(&self, earlier: &Record, [new, old]: [&Fingerprint; 2]) -> String {
         let is_changed = |(path, hash): &(&String, &String)| new.inputs.get(*path).is_some_and(|now| now != *hash);
-        let name =
-            |(path, _): (&String, _)| if path == PROGRAM { "the program whitewater".to_owned() } else { path.clone() };
-        let mut changes = Vec::from_iter(old.inputs.iter().filter(is_changed).map(name));
+        let name = |(path, _): (&String, _)| match path.as_str() {
+            PROGRAM => "the program whitewater".to_owned(),
+            _ => path.clone(),
+        };
+        // The job has the settings of the simulation, whose paths and format may change without an effect.
+        let changed = old.inputs.iter().filter(is_changed).filter(|(path, _)| *path != JOB);
+        let (private, public): (Vec<_>, Vec<_>) =
+            changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
+        let mut changes = Vec::from_iter(public.into_iter().map(name));
+        changes.extend((self.job.system_text != earlier.job.system_text).then(|| "the system file".to_owned()));
         changes.extend((self.machine != earlier.machine).then(|| format!("the machine (before: {})", earlier.machine)));
         let unset = self.environment.missing_since(&earlier.environment).map(|name| format!("${name}"));
         let only = |one: &Fingerprint, other: &Fingerprint| {
@@ -121,6 +150,7 @@ impl Record {
         };
         let lists = [
             ("Changed since then", changes),
+            ("Private files with another time, which may have changed", private.into_iter().map(name).collect()),
             ("No longer set", unset.collect()),
             ("Only this run has opened", only(new, old)),
             ("Only the earlier run has opened", only(old, new)),
@@ -135,15 +165,14 @@ impl Record {
             sentences.push(format!("{title}: {}{more}", list[..list.len().min(NAMED_MAX)].join(", ")));
         }
         if sentences.is_empty() {
-            let rdrand =
-                if new.hides_rdrand { "without asking `cpuid` for it" } else { "(this processor cannot hide it)" };
-            sentences.push(format!(
+            sentences.push(String::from(
                 "No file that the programs have opened has changed. A program may depend on the value of an environment \
-                 variable, on whether a file outside of its data folder exists, or on its time. Or it uses the instruction `rdrand` {rdrand}"
+                 variable, on whether a file outside of its data folder exists, or on its time. Or it uses the instruction \
+                 `rdrand` where the simulator misses it",
             ));
         }
         let text = sentences.join(". ");
-        Project::of(&self.job.test).map_or(text.clone(), |project| project.with_real_paths(&text, str::to_owned))
+        self.project().map_or(text.clone(), |project| project.with_real_paths(&text, str::to_owned))
     }
 }
 

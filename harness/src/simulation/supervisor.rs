@@ -1,10 +1,9 @@
 //! The process that runs the simulator.
 
-use super::{
-    COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, project::Project, record::PackStep,
-};
+use super::{COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, record::PackStep};
 use crate::{
     copy::{copy_file, copy_folder},
+    exit::Exit,
     machine::Mend,
     mounts,
     store::{RunDir, save_json},
@@ -50,7 +49,8 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         record.pack_step = Some(PackStep::Unpacked);
         save_json(&run.simulation(), &record).map_err(unsaved)?;
         let Err(error) = continue_unpacked(&RunDir::new(packed), &folder, stop_at_ns);
-        return Err(format!("the packed files cannot be used: {error}"));
+        Message::Failed(Exit::BadInput.into(), format!("the packed files cannot be used: {error}")).send();
+        return Ok(());
     }
 
     let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
@@ -110,7 +110,7 @@ fn show_host(record: &Record) -> io::Result<()> {
 /// Returns the paths of a test, each with the one that it has in the simulation.
 fn paths_inside(record: &Record) -> BTreeMap<PathBuf, PathBuf> {
     let mut paths = BTreeMap::new();
-    if let Some(project) = Project::of(&record.job.test)
+    if let Some(project) = record.project()
         && let Ok((mut test, _)) = record.job.open()
     {
         test.change_paths(|path| paths.entry(path.to_owned()).or_insert(project.inside(path)).clone());

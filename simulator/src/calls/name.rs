@@ -5,7 +5,7 @@
 use super::argument::{flags, registers};
 use crate::{
     Change, Name,
-    kernel::{Descriptor, Inode, Kernel, Reply},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
     linux::{Pointer, vdso::SCRATCH},
 };
 use bytes::Bytes;
@@ -150,7 +150,8 @@ impl Kernel {
         if self.appended.has_suffix(&name.1) {
             return Ok(0);
         }
-        self.change(device, Change::Remove(name), |kernel, _| kernel.perform_removal(Some(removed)))
+        let reply = self.change(device, Change::Remove(name), |kernel, _| kernel.perform_removal(Some(removed)));
+        self.refuse_for_mount(reply, [Some(removed), None])
     }
 
     pub(super) fn sys_rename(&mut self, old_path: Pointer<u8>, path: Pointer<u8>) -> Reply {
@@ -186,9 +187,19 @@ impl Kernel {
         let (_, from) = self.split(old)?;
         let (device, to) = self.split(new)?;
         let is_exchange = flags.contains(RenameFlags::RENAME_EXCHANGE);
-        self.change(device, Change::Rename { from, to, is_exchange }, |kernel, _| {
+        let reply = self.change(device, Change::Rename { from, to, is_exchange }, |kernel, _| {
             kernel.perform_removal(replaced.filter(|_| !is_exchange))
-        })
+        });
+        self.refuse_for_mount(reply, [Some(moved), replaced])
+    }
+
+    /// Outside of the simulation, the files of its mounts are no mount points, and the call would succeed.
+    fn refuse_for_mount(&self, reply: Reply, files: [Option<Found>; 2]) -> Reply {
+        let is_mounted = files.iter().flatten().any(|file| self.mounted.contains(&file.inode));
+        if is_mounted && reply == super::error(EBUSY) {
+            return Err(Stop::Unsupported("for a file or a folder beside the project"));
+        }
+        reply
     }
 
     /// Makes a call that may take the last name of a file.

@@ -1,7 +1,7 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, clock::SECOND, fingerprint::mix, input::hash_of, linux::descriptor};
+use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, input::hash_of, linux::descriptor};
 use bytes::Bytes;
 use nix::{
     libc::{O_PATH, S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
@@ -259,11 +259,11 @@ impl Kernel {
             // The hash of a private file would help to guess the password in it.
             let is_public = status.mode() & S_IROTH != 0;
             let hash = if is_public {
-                hash_of(file, status.len())
+                format!("{:016x}", hash_of(file, status.len()))
             } else {
-                mix(status.mtime() as u64, status.mtime_nsec() as u64)
+                format!("{TIME_ONLY}{:016x}", mix(status.mtime() as u64, status.mtime_nsec() as u64))
             };
-            self.recorder.so_far.inputs.insert(path.to_string_lossy().into_owned(), format!("{hash:016x}"));
+            self.recorder.so_far.inputs.insert(path.to_string_lossy().into_owned(), hash);
         }
     }
 }

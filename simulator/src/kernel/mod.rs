@@ -70,6 +70,8 @@ pub struct Kernel {
     holds: BTreeMap<u64, hold::Hold>,
     pub files: file::Files,
     pub inodes: inode::Inodes,
+    /// The files and folders of [`Simulation::mounts`].
+    pub mounted: Vec<Inode>,
     /// The threads that wait at futexes, in the order of their arrival.
     pub waiters: Vec<Waiter>,
     pub timers: Timers,
@@ -123,6 +125,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         holds: BTreeMap::new(),
         files: file::Files::default(),
         inodes: inode::Inodes::new()?,
+        mounted: simulation.mounts.iter().flat_map(|(_, path)| path.metadata()).map(|it| Inode::from(&it)).collect(),
         waiters: Vec::new(),
         timers: Timers::default(),
         disks: Disks::default(),

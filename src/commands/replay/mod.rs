@@ -79,8 +79,19 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     if has_diverged && !options.packed && Manifest::exists(&RunDir::new(&recorded.folder)) {
         print("with --packed, the replay uses the programs and files of the first run");
     }
+    let mut is_back_with_other_seed = false;
     if let Some(before) = before.as_ref().ok().filter(|before| has_diverged && times == 0 && !before.bugs.is_empty()) {
-        exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
+        let worst;
+        (worst, is_back_with_other_seed) =
+            try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?;
+        exit = exit.max(worst);
+    }
+    if before.is_ok_and(|before| !before.bugs.is_empty())
+        && times == 0
+        && matches!(exit, Exit::Violation | Exit::Gate)
+        && !is_back_with_other_seed
+    {
+        print("but the replay has failed in another way, which may be the same bug with another message");
     }
     Ok(exit_of(exit))
 }
@@ -99,8 +110,9 @@ fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<boo
     Ok(compared.is_ok())
 }
 
-/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
-fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
+/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code, and whether
+/// it has come back.
+fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<(Exit, bool), Failure> {
     let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
@@ -114,7 +126,7 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
         true => format!("with the same faults and the seed {}, it came back", proposal.test.seed),
         false => format!("with the same faults and {tried} other seeds, it did not come back either"),
     });
-    Ok(worst)
+    Ok((worst, is_back))
 }
 
 /// Returns the test and the faults to replay, and the recorded run.

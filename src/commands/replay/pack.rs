@@ -2,7 +2,7 @@
 
 use crate::{Failure, commands::carry_out::interruptible, interrupt::is_interrupted};
 use harness::{
-    nemesis::Targets,
+    nemesis::{PlannedFault, Targets},
     shell::{from_here, quote},
     simulation::{Record, Simulated, pack},
     store::RunDir,
@@ -36,22 +36,14 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
     let earlier = Record::read(&run).map_err(Failure::bad_input)?;
     let (test, faults) = recorded.again(Targets::Recorded).map_err(Failure::bad_input)?;
     let out = tempfile::Builder::new().prefix(".packing").tempdir_in(holder).map_err(Failure::machine)?;
-    let test = Test { out: out.path().to_owned(), packing: Packing::Collects, ..test };
-    let replay = interruptible(async |interrupt| {
-        let mut simulated = Simulated::start(test, &faults, None)?;
-        let followed = simulated.follow(&[], interrupt).await;
-        // The failure of a run can be replayed, too.
-        if pack::Manifest::exists(&simulated.run) {
-            Ok(simulated.run.clone())
-        } else {
-            followed.map(|_| simulated.run.clone())
-        }
-    })?;
-    if is_interrupted() {
-        return Err(Failure::trouble("the replay was interrupted"));
-    }
+    let repeat = |packing: Packing| {
+        let test = Test { out: out.path().to_owned(), packing, ..test.clone() };
+        simulate(test, &faults)
+    };
+    let replay = repeat(Packing::Collects)?;
     let epoch = recorded.results().ok().map(|results| results.epoch);
-    if let Err(why) = Record::read(&replay).map_err(Failure::trouble)?.repeats(&earlier, epoch) {
+    let collected = Record::read(&replay).map_err(Failure::trouble)?;
+    if let Err(why) = collected.repeats(&earlier, epoch) {
         if earlier.fingerprint.as_ref().is_some_and(|run| run.inexact.is_none()) {
             return Err(Failure::trouble(format!("the files of this machine do not repeat the run: {why}")));
         }
@@ -59,6 +51,11 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
     }
     let manifest = pack::Manifest::read(&replay).map_err(Failure::trouble)?;
     pack::hand_over(&replay, &run, holder).map_err(Failure::machine)?;
+    // A program may depend on something that cannot be packed, such as a hard link or a name that is not UTF-8.
+    let tried = repeat(Packing::Uses).and_then(|replay| Record::read(&replay).map_err(Failure::trouble));
+    if let Err(why) = tried.map_err(|failure| failure.text).and_then(|it| it.repeats(&collected, epoch).map(drop)) {
+        eprint!("{}", beside("warning: ", &format!("something that the run needs is not packed: {why}")));
+    }
     let files = count(manifest.contents().count() as u64);
     let megabytes = manifest.contents().map(|(_, length)| length).sum::<u64>().div_ceil(1_000_000);
     eprintln!(
@@ -69,4 +66,23 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
         quote(from_here(run.path()))
     );
     Ok(())
+}
+
+/// Returns the folder of a simulation that has come to its end.
+fn simulate(test: Test, faults: &[PlannedFault]) -> Result<RunDir, Failure> {
+    interruptible(async |interrupt| {
+        let is_collecting = test.packing == Packing::Collects;
+        let mut simulated = Simulated::start(test, faults, None)?;
+        let followed = simulated.follow(&[], interrupt).await;
+        // A run that has ended with an error can be replayed, too.
+        let has_ended = match is_collecting {
+            true => pack::Manifest::exists(&simulated.run),
+            false => Record::read(&simulated.run).is_ok_and(|record| record.fingerprint.is_some()),
+        };
+        match followed {
+            _ if is_interrupted() => Err(Failure::trouble("the replay was interrupted")),
+            Err(failure) if !has_ended => Err(failure),
+            _ => Ok(simulated.run.clone()),
+        }
+    })
 }

@@ -85,7 +85,7 @@ pub fn open(has_bridge: bool, served: Served, test: &Test, run: &RunDir) -> Resu
     if has_bridge {
         network.add_bridge()?;
     }
-    network.add_views(test, run)?;
+    network.add_views(served, test, run)?;
     let mut devices = Devices::default();
     if served.disks {
         if !guest::is_inside() {
@@ -173,14 +173,14 @@ impl SwitchedNetwork {
         Ok(())
     }
 
-    fn add_views(&mut self, test: &Test, run: &RunDir) -> Result<(), WorldError> {
+    fn add_views(&mut self, served: Served, test: &Test, run: &RunDir) -> Result<(), WorldError> {
         self.has_own_locks = test.conventions().has_own_locks;
         let host = |(name, _): &(String, Namespace)| Host {
             name: name.clone(),
             address: self.client_address(name).ip(),
             control: self.control_address(name).ip(),
         };
-        let views = mounts::create(&self.nodes.iter().map(host).collect::<Vec<_>>(), test, run);
+        let views = mounts::create(&self.nodes.iter().map(host).collect::<Vec<_>>(), served.disks, test, run);
         self.views = views.map_err(|error| match error.get_ref().is_some_and(|it| it.is::<CannotStart>()) {
             true => WorldError::Unprepared(error),
             false => Obstacle::new("mount the files of a node", error).into(),

@@ -31,7 +31,7 @@ pub(super) struct Host {
 }
 
 /// Creates the views for each address of each node. In those of a control address, names stand for control addresses.
-pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Vec<Registration>> {
+pub(super) fn create(nodes: &[Host], has_disks: bool, test: &Test, run: &RunDir) -> io::Result<Vec<Registration>> {
     let Some(first) = nodes.first() else { return Ok(Vec::new()) };
     let folder = run.node(&first.name).with_file_name("");
     fs::create_dir_all(&folder)?;
@@ -69,7 +69,7 @@ pub(super) fn create(nodes: &[Host], test: &Test, run: &RunDir) -> io::Result<Ve
                 let mut views = vec![view::register(address(node), Viewer::Client, data.clone(), None)?];
                 for (viewer, owner, layout) in with_layouts.iter().flatten() {
                     views.push(in_copy(|| {
-                        roots::enter(test, owner, layout, |name| data_of(name.unwrap_or(&node.name)))?;
+                        roots::enter(test, owner, layout, has_disks, |name| data_of(name.unwrap_or(&node.name)))?;
                         view::register(address(node), *viewer, data.clone(), Some(changes_of(layout)))
                     })?);
                 }

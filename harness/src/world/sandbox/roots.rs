@@ -208,18 +208,24 @@ pub(super) fn make_temporary_mount_points(test: &Test, layout: &Layout) -> io::R
 }
 
 /// Moves this thread's mount namespace into the root folder of an owner. `data` returns the data folder of the named node,
-/// or of the view's own one.
+/// or of the view's own one. If `has_disks`, the harness mounts a disk on each such folder while its node has power.
 pub(super) fn enter(
     test: &Test,
     owner: &str,
     layout: &Layout,
+    has_disks: bool,
     data: impl Fn(Option<&str>) -> Option<PathBuf>,
 ) -> io::Result<()> {
     let mut sources = Vec::new();
     for path in FOLDERS_OF_VIEW.iter().chain(&FILES_OF_VIEW).map(Path::new) {
         sources.extend(mounts::open(path).map(|source| (source, path)));
     }
-    for (target, source) in &layout.mounts {
+    let mut of_other_nodes = Vec::new();
+    let second = layout.mounts.iter().filter_map(|(target, source)| Some((test.second_mounts.get(target)?, source)));
+    for (target, source) in layout.mounts.iter().chain(second) {
+        if has_disks && matches!(source, Source::Data(Some(_))) {
+            of_other_nodes.push(target);
+        }
         let path = match source {
             Source::Path(_) if !is_in_view(target) => continue,
             Source::Path(path) => test.resolve(path),
@@ -237,7 +243,11 @@ pub(super) fn enter(
     // The root folders of the others do not come along with `/run`.
     set_kind_of_roots(MsFlags::MS_UNBINDABLE)?;
     mounts::enter_root(&root_of(owner))?;
-    sources.iter().try_for_each(|(source, target)| show(source, target).map_err(|it| unmounted(owner, target, &it)))
+    for (source, target) in &sources {
+        show(source, target).map_err(|error| unmounted(owner, target, &error))?;
+    }
+    // A write to the folder below a disk would seem to succeed, and be gone when the disk is back.
+    of_other_nodes.into_iter().try_for_each(|target| mounts::forbid_writes(target))
 }
 
 fn unmounted(owner: &str, target: &Path, error: &io::Error) -> io::Error {
