@@ -200,7 +200,8 @@ mod tests {
              --beyond-contract --leave-broken --fail-fast --recovery 9s --election-timeout 200ms..1s --heartbeat 20ms \
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
              --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
-             --consistency eventual --deterministic --may-lose-commits --end-after-faults 1s --keep-data failed --process main",
+             --consistency eventual --deterministic --may-lose-commits --end-after-faults 1s --keep-data failed --process main \
+             --start-time 2031-02-03T04:05:06Z --user ordinary",
         );
         let folder = tempfile::tempdir().expect("a folder");
         let described = options(&format!(

@@ -212,3 +212,34 @@ fn the_findings_of_a_search_share_their_packed_files_also_after_a_merge() {
     assert!(list.contains("/secret\n") && !list.contains("unread") && !run.join("packed").exists(), "{list}");
     assert!(said(whitewater_in(project.path(), "replay --packed").arg(run), 1).contains(EXACT));
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_system_file_in_a_repository_has_its_real_parent_and_one_outside_is_refused_a_rename_there() {
+    let top = folder();
+    let project = top.path().join("repository/ci");
+    failing_script(&project, "sed -i s/old/new/ ../settings; echo made > ../result");
+    shell(&project, "echo old > ../settings");
+    let refusal = said(&mut whitewater_in(&project, "test --system system.toml --deterministic"), 255);
+    assert!(refusal.contains("beside the project"), "{refusal}");
+    shell(&project, "mkdir ../.git");
+    output_of(&project, "");
+    shell(&project, "grep new ../settings; grep made ../result");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_run_of_maelstrom_replays_in_another_checkout_and_from_packed_files() {
+    let top = folder();
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/maelstrom/broadcast.py");
+    shell(top.path(), &format!("mkdir -p first/bin; cp '{source}' first/bin"));
+    let test = "maelstrom test -w broadcast --bin bin/broadcast.py --node-count 2 --time-limit 1 --deterministic";
+    said(&mut whitewater_in(&top.path().join("first"), test), 0);
+    shell(top.path(), "cp -r first second");
+    let second = top.path().join("second");
+    let replay = said(&mut whitewater_in(&second, "replay store/latest"), 0);
+    assert!(replay.contains(EXACT) && !replay.contains("/first/"), "{replay}");
+    assert!(!said(&mut whitewater_in(&second, "replay store/latest --pack"), 0).contains("warning"));
+    shell(top.path(), "rm -r first second/bin");
+    assert!(said(&mut whitewater_in(&second, "replay store/latest --packed"), 0).contains(EXACT));
+}

@@ -222,3 +222,29 @@ fn a_script_that_is_not_executable_fails_like_any_other() {
     let system = machine("", &[]).file("c/anytime_a", "#!/bin/sh -e\n(exit 2)\ntrue");
     assert_says(&system, "--nemesis none", 1, &["anytime_a failed by itself: exit status: 2"]);
 }
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_mount_in_the_project_is_found_by_the_path_of_the_project() {
+    let system =
+        machine("commands.mounts.'TARGET' = 'c'", &[("anytime_a", "test -f $WHITEWATER_SYSTEM/shown/anytime_a")]);
+    let target = system.folder().join("shown");
+    let system = system.replace("system.toml", "TARGET", target.to_str().expect("UTF-8"));
+    for world in WORLDS {
+        system.test(&format!("{world} {CALM}"), 0);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_write_to_the_data_of_a_node_without_power_fails() {
+    let writer = "name=$WHITEWATER_SEED
+        if true >/peer/$name && sync /peer/$name /peer; then echo $name >>$WHITEWATER_NOTES/stored; fi";
+    let check = "cd /peer && ls $(cat $WHITEWATER_NOTES/stored)";
+    let commands = [("parallel_driver_write", writer), ("eventually_check", check)];
+    let system = machine(&format!("{IDLE}commands.mounts.'/peer' = '{{data:n1}}'"), &commands)
+        .faults(&["nemesis = 'power', kind = 'whole', target = 'all', start = '500ms', duration = '1s'"]);
+    for world in WORLDS {
+        system.test(&format!("{world} --schedule faults.toml {ALL_FAULTS} --rate 20"), 0);
+    }
+}

@@ -142,7 +142,9 @@ impl Record {
         let (private, public): (Vec<_>, Vec<_>) =
             changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
         let mut changes = Vec::from_iter(public.into_iter().map(name));
-        changes.extend((self.job.system_text != earlier.job.system_text).then(|| "the system file".to_owned()));
+        let is_other_file =
+            self.job.system_text != earlier.job.system_text && self.pack_step != Some(PackStep::Unpacked);
+        changes.extend(is_other_file.then(|| "the system file".to_owned()));
         changes.extend((self.machine != earlier.machine).then(|| format!("the machine (before: {})", earlier.machine)));
         let unset = self.environment.missing_since(&earlier.environment).map(|name| format!("${name}"));
         let only = |one: &Fingerprint, other: &Fingerprint| {

@@ -74,6 +74,10 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     if let Some(mut used) = used {
         // The first program starts before the simulator notes paths.
         used.paths.insert(PROGRAM.into(), true);
+        // The supervisor of a replay needs this folder, even if no program does.
+        if let Some(folder) = test.project() {
+            used.paths.entry(folder.to_owned()).or_default();
+        }
         pack::collect(&used, &test.shown_paths(), paths, &reachable)
             .map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
     }

@@ -30,6 +30,7 @@ use std::collections::BTreeSet;
 
 /// A changed program makes another run, which may miss the violation by chance. So many other seeds are tried then.
 const OTHER_SEEDS: u64 = 10;
+const OTHER_FAILURE: &str = "has failed in another way, which may be the same bug with another message";
 
 /// Replays a run `--times` times, each into a folder of its own, and prints how often the recorded verdict occurred
 /// again.
@@ -79,21 +80,19 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
     if has_diverged && !options.packed && Manifest::exists(&RunDir::new(&recorded.folder)) {
         print("with --packed, the replay uses the programs and files of the first run");
     }
-    let mut is_back_with_other_seed = false;
-    if let Some(before) = before.as_ref().ok().filter(|before| has_diverged && times == 0 && !before.bugs.is_empty()) {
-        let worst;
-        (worst, is_back_with_other_seed) =
-            try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?;
-        exit = exit.max(worst);
-    }
-    if before.is_ok_and(|before| !before.bugs.is_empty())
-        && times == 0
-        && matches!(exit, Exit::Violation | Exit::Gate)
-        && !is_back_with_other_seed
-    {
-        print("but the replay has failed in another way, which may be the same bug with another message");
+    if let Some(before) = before.as_ref().ok().filter(|before| times == 0 && !before.bugs.is_empty()) {
+        if is_failure(exit) {
+            print(&format!("but the replay {OTHER_FAILURE}"));
+        }
+        if has_diverged {
+            exit = exit.max(try_other_seeds(&mut super::carry_out::series(Keep::Failures, 1)?, proposal, before)?);
+        }
     }
     Ok(exit_of(exit))
+}
+
+fn is_failure(exit: Exit) -> bool {
+    matches!(exit, Exit::Violation | Exit::Gate)
 }
 
 /// Prints how well a replay repeats the run. Returns whether it is exact.
@@ -110,9 +109,8 @@ fn compare(replay: &RunDir, earlier: &Record, recorded: &Recorded) -> Result<boo
     Ok(compared.is_ok())
 }
 
-/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code, and whether
-/// it has come back.
-fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<(Exit, bool), Failure> {
+/// Runs the same faults with other seeds, until the recorded verdict comes back. Returns the worst exit code.
+fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expected) -> Result<Exit, Failure> {
     let (mut worst, mut is_back, mut tried) = (Exit::Valid, false, 0);
     while !is_back && tried < OTHER_SEEDS && !series.is_interrupted() {
         (proposal.test.seed, tried) = (proposal.test.seed.wrapping_add(1), tried + 1);
@@ -124,9 +122,10 @@ fn try_other_seeds(series: &mut Series, mut proposal: Proposal, before: &Expecte
     }
     print(&match is_back {
         true => format!("with the same faults and the seed {}, it came back", proposal.test.seed),
+        false if is_failure(worst) => format!("with the same faults and {tried} other seeds, a run {OTHER_FAILURE}"),
         false => format!("with the same faults and {tried} other seeds, it did not come back either"),
     });
-    Ok((worst, is_back))
+    Ok(worst)
 }
 
 /// Returns the test and the faults to replay, and the recorded run.
