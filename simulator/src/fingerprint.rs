@@ -38,6 +38,9 @@ pub struct Fingerprint {
     /// right after that.
     #[serde(default)]
     pub missing_files: BTreeMap<String, bool>,
+    /// Those of the missing files without which each process has ended successfully.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unneeded_files: BTreeSet<String>,
     /// The children of the first process that failed right after they had missed a file or a call, each with its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_after: BTreeMap<u32, String>,

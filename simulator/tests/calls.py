@@ -439,6 +439,10 @@ def pipes():
     print(call(tee, source, target, 4, 0), os.read(drain, 9), os.read(source, 9))
     soon(os.write, feed, b"xyz")
     print(call(vmsplice, source, parts, 2, 0), text.value)
+    os.write(feed, b"kept")
+    code = (ctypes.c_long * 2)(ctypes.cast(libc.syscall, ctypes.c_void_p).value, 4)
+    show(call, vmsplice, source, code, 1, 0)
+    print(os.read(source, 9))
     os.write(feed, b"a")
     size = fcntl.fcntl(target, fcntl.F_GETPIPE_SZ)
     for arguments in [(tee, source, target, 1), (vmsplice, target, parts, 2)]:

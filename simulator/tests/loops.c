@@ -186,6 +186,13 @@ static long scan_by_pread_and_poll(void) {
     return count;
 }
 
+static long look_up_records(void) {
+    long record, count = 0;
+    for (int file = records(100); count < 60000; count++)
+        if (pread(file, &record, 8, count * 37 % 100 * 8) != 8) abort();
+    return count;
+}
+
 static long scan_directory(void) {
     char name[32];
     struct stat status;
@@ -313,6 +320,7 @@ int main(int count, char **arguments) {
     LOOP(double_by_cycles);
     LOOP(scan_by_read);
     LOOP(scan_by_pread_and_poll);
+    LOOP(look_up_records);
     LOOP(scan_directory);
     LOOP(take_turns);
     LOOP(check_deadline);

@@ -30,6 +30,8 @@ fn compile(test: &str, optimization: &str) -> PathBuf {
 fn simulate(program: &Path, name: &str) -> Run {
     let mut command = Command::new("unshare");
     command.current_dir(DIRECTORY).args(["--map-current-user", "--keep-caps", env!("CARGO_BIN_EXE_simulator"), "1"]);
+    // Each folder that Cargo puts there costs calls.
+    command.env_remove("LD_LIBRARY_PATH");
     let output = command.arg(program).arg(name).output().expect("unshare is installed");
     let summary = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(output.status.success(), "{name}: {summary}");
@@ -91,7 +93,7 @@ fn a_loop_that_measures_its_speed_ends_after_little_work() {
 #[ignore = "needs a sandbox"]
 fn calls_that_make_progress_get_no_pauses() {
     let program = compile("progress", "-O2");
-    for name in ["scan_by_read", "scan_by_pread_and_poll", "scan_directory", "take_turns"] {
+    for name in ["scan_by_read", "scan_by_pread_and_poll", "look_up_records", "scan_directory", "take_turns"] {
         let run = simulate(&program, name);
         assert!(run.calls > 50_000 && run.seconds < 0.1, "{name}: {run:?}");
     }

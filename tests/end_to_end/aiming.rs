@@ -52,10 +52,11 @@ fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_search_has_real_trials_if_the_simulator_lacks_a_call() {
-    let system = single("import ctypes\nctypes.CDLL(None).chroot(b'/nowhere')\nserve(lambda request: {'value': -1})");
+    let system =
+        single("import ctypes\nctypes.CDLL(None).mq_unlink(b'/nowhere')\nserve(lambda request: {'value': -1})");
     let said = system.run("search --system system.toml --fail-fast", 1);
-    assert!(said.contains("the trials are real, because") && said.contains("made the call chroot"), "{said}");
-    assert!(said.rsplit("INVALID").next().is_some_and(|verdict| verdict.contains("chroot")), "{said}");
+    assert!(said.contains("the trials are real, because") && said.contains("made the call mq_unlink"), "{said}");
+    assert!(said.rsplit("INVALID").next().is_some_and(|verdict| verdict.contains("mq_unlink")), "{said}");
 }
 
 #[test]

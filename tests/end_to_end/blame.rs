@@ -7,7 +7,7 @@ use std::{fs, path::Path, process::Stdio, thread::sleep, time::Duration};
 const IDLE: (&str, &str) = ("parallel_driver_idle", "sleep 0.1");
 const FALSE_ASSERTION: &str = r#"echo '{"antithesis_assert": {"message": "sums agree", "condition": false}}' >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#;
 /// A file that each Linux has, and no simulation.
-const LACKED: &str = "/proc/net/sockstat";
+const LACKED: &str = "/proc/interrupts";
 
 /// Returns a system whose node is this shell script.
 fn server(script: &str, more: &str) -> SmallSystem {
@@ -40,6 +40,11 @@ fn a_missing_file_excuses_only_the_process_that_failed_for_it() {
         said.contains("the sum is wrong") && said.contains("does not count: commands: n1: anytime_needy"),
         "{said}"
     );
+
+    let failing = format!("cat {LACKED}; echo a row is lost; exit 3");
+    machine("", &[IDLE, ("anytime_check", &failing)]).test(options, 255);
+    let tolerant = format!("sh -c 'read line <{LACKED}; true'; echo a row is lost; exit 3");
+    machine("", &[IDLE, ("anytime_check", &tolerant)]).test(options, 1);
 
     let careless = server(&format!("echo up; cat {LACKED}; sleep 1; kill -SEGV $$"), "");
     careless.test(options, 1);
@@ -174,7 +179,9 @@ fn what_a_node_reports_when_it_is_stopped_is_not_lost() {
 #[ignore = "needs a sandbox"]
 fn violations_survive_a_failure_of_the_simulator() {
     let options = "--deterministic --nemesis none --time-limit 5s --rate 10";
-    let (unserved, rules) = ("sleep 2; /usr/sbin/chroot / true", "logs.violations = ['FATAL']");
+    // The simulator does not serve mq_unlink(2), which has this number.
+    let unserved = "sleep 2; perl -esyscall+241";
+    let rules = "logs.violations = ['FATAL']";
     let with = |node: &str, driver: &str| {
         let system = server(&format!("{node}; exec sleep 999"), rules);
         system.file("c/parallel_driver_idle", &format!("#!/bin/sh\n{driver}"))
@@ -182,7 +189,7 @@ fn violations_survive_a_failure_of_the_simulator() {
     with("echo up", unserved).test(options, 255);
     assert!(with(&format!("echo FATAL; {unserved}"), "").test(options, 1).contains("printed `FATAL`"));
     assert!(with(&format!("echo up; {unserved}"), "exit 3").test(options, 1).contains("failed by itself"));
-    let crashing = with("echo up; sleep 1; kill -SEGV $$", "setsid sh -c 'sleep 2; /usr/sbin/chroot / true' &");
+    let crashing = with("echo up; sleep 1; kill -SEGV $$", &format!("setsid sh -c '{unserved}' &"));
     assert!(crashing.test(options, 1).contains("SIGSEGV"));
 
     let paused = with("echo up; sleep 1; echo FATAL", unserved);

@@ -80,7 +80,7 @@ serve(on_disk(sync))"#;
     }
 }
 
-const NO_RING: &str = "cannot work without io_uring";
+const NO_RING: &str = "right after it had asked for io_uring";
 const RING: &str = "call(425, 8, ctypes.create_string_buffer(120))";
 
 #[test]
@@ -104,6 +104,7 @@ fn a_command_is_accused_only_if_it_has_done_without_io_uring() {
         ("PROGRAM || { echo failed; exit 3; }", "os.abort()", 255, NO_RING),
         ("echo 7 >sum; exec PROGRAM", "sys.exit('the sum is ' + open('sum').read())", 1, "the sum is 7"),
         ("exec PROGRAM", "for _ in 'abcd': threading.Thread().start()\nsys.exit('wrong sum')", 1, "wrong sum"),
+        ("exec PROGRAM", "for _ in 'abc': os.fsync(os.open('.', 0))\nsys.exit('wrong sum')", 1, "wrong sum"),
         ("PROGRAM; exit 3", "pass", 1, "INVALID"),
     ] {
         let script = format!("ring() {{ cat <<'END'\n{LIBC}{RING}\n{then}\nEND\n}}\n{script}");

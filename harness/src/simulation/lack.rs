@@ -7,8 +7,8 @@ use crate::{
 use simulator::{Fingerprint, IO_URING};
 use std::path::PathBuf;
 
-const NO_RING: &str =
-    "a program cannot work without io_uring, which the simulator lacks; test it without --deterministic";
+const NO_RING: &str = "a program failed right after it had asked for io_uring, which the simulator lacks. It may need that, or have a \
+     bug: test it without --deterministic";
 const NAMED_MAX: usize = 5;
 /// Common libraries look into these folders at each start, and expect machines without them.
 const OPTIONAL: [&str; 3] = ["/sys/kernel/mm/", "/sys/fs/", "/sys/devices/system/"];
@@ -78,7 +78,9 @@ pub(super) fn add(run: &Fingerprint, evidence: &mut Evidence) {
     };
     let fatal = Vec::from_iter(run.failed_after.iter().filter(is_cause)).into_iter();
     let fatal = fatal.map(|(id, name)| (name, Harm::Process { id: *id }));
-    let named = files.iter().map(|path| (*path, Harm::Naming { path: (*path).clone() }));
+    // A tool that has succeeded may have complained, too.
+    let needed = files.iter().filter(|path| !run.unneeded_files.contains(**path));
+    let named = needed.map(|path| (*path, Harm::Naming { path: (*path).clone() }));
     for (name, harm) in fatal.chain(named) {
         if evidence.standing().iter().any(|it| harm.may_cause(it)) {
             let sentence = format!("a program failed after it had asked for {name}, which the simulator lacks");

@@ -179,6 +179,9 @@ impl Kernel {
         }
         let is_read = descriptor::flags(&self.file(file).duplicate) & O_ACCMODE == O_RDONLY;
         let reply = if is_read {
+            // fio first tries memory that cannot be written, and needs the bytes for its second attempt.
+            let present = self.memory.gather(&buffers, 1)?;
+            self.memory.scatter(&buffers, &present)?;
             self.read_bytes(file, &buffers)
         } else {
             let bytes = self.memory.gather(&buffers, length)?;

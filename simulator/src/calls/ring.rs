@@ -1,8 +1,8 @@
 //! Tells a program that cannot work without io_uring from one that does without it.
 //!
 //! io_uring_setup(2) fails as on a kernel without it. A program that needs it then reports that in any words, cleans up, and
-//! fails, but it takes no new work. So a process *does without* io_uring once it reads data, uses the network, starts a
-//! process or a pool of threads, makes many calls, or lives on. If it fails before that, the simulator is to blame.
+//! fails, but it takes no new work. So a process *does without* io_uring once it reads or maps data, syncs repeatedly,
+//! uses the network, starts a process or a pool of threads, makes many calls, or lives on. If it fails before that, the simulator is to blame.
 //!
 //! The parent of such a process is under suspicion in turn, because a script passes the failure on.
 
@@ -20,6 +20,8 @@ const ENDING_TIME_MAX: i64 = SECOND;
 const ENDING_CALLS_MAX: u32 = 400;
 /// So many new threads are a pool, which is the usual replacement for io_uring.
 const POOL_THREADS_MIN: u32 = 3;
+/// A program may sync its log, and the directory of that, before it ends.
+const ENDING_SYNCS_MAX: u32 = 2;
 /// A write of an eventfd or of a pipe that wakes another thread is no longer.
 const WAKE_UP_BYTES_MAX: usize = 8;
 /// For so long, other threads may go on with their work because they have not learned of the error.
@@ -44,6 +46,7 @@ struct Suspect {
     /// The threads that they have started before they wrote a text. Later ones may be those of a shutdown.
     started: u32,
     has_written: bool,
+    syncs: u32,
 }
 
 impl Suspect {
@@ -51,6 +54,7 @@ impl Suspect {
         match call.number {
             SYS_write if call.argument::<usize>(2) <= WAKE_UP_BYTES_MAX => {}
             SYS_write | SYS_writev => self.has_written = true,
+            SYS_fsync | SYS_fdatasync => self.syncs += 1,
             SYS_clone if !self.has_written => self.started += 1,
             _ => self.calls += 1,
         }
@@ -82,7 +86,8 @@ impl Kernel {
         }
         let age = self.now - suspect.since;
         let has_asked = !suspect.threads.is_empty();
-        let is_busy = suspect.calls > ENDING_CALLS_MAX || suspect.started >= POOL_THREADS_MIN;
+        let is_busy =
+            suspect.calls > ENDING_CALLS_MAX || suspect.syncs > ENDING_SYNCS_MAX || suspect.started >= POOL_THREADS_MIN;
         let has_lived_on = age > ENDING_TIME_MAX && !self.is_ending();
         if has_lived_on || is_busy || (is_own || age > SPREADING_TIME) && self.takes_new_work() {
             self.rings.suspects.remove(&pid);
@@ -98,11 +103,11 @@ impl Kernel {
     }
 
     fn takes_new_work(&mut self) -> bool {
-        let descriptor: Descriptor = self.call.argument(0);
+        let descriptor: Descriptor = self.call.argument(if self.call.number == SYS_mmap { 4 } else { 0 });
         match self.call.number {
             SYS_accept | SYS_accept4 | SYS_io_setup | SYS_fork | SYS_vfork | SYS_pwrite64 | SYS_pwritev => true,
             SYS_clone => self.call.argument::<i32>(0) & CLONE_THREAD == 0,
-            SYS_connect | SYS_read | SYS_readv | SYS_pread64 | SYS_preadv | SYS_recvfrom | SYS_recvmsg => {
+            SYS_connect | SYS_read | SYS_readv | SYS_pread64 | SYS_preadv | SYS_recvfrom | SYS_recvmsg | SYS_mmap => {
                 match self.find(descriptor) {
                     Ok((_, Kind::Socket(_))) => true,
                     // A report with a stack trace needs files of the machine, and the made-up ones in `/sys`.

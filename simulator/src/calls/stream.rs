@@ -57,8 +57,13 @@ impl Kernel {
 
     pub(super) fn read_bytes(&mut self, file: FileId, buffers: &Buffers) -> Reply {
         let bytes = self.take_bytes(file, buffers.length())?;
-        self.memory.scatter(buffers, &bytes)?;
+        self.deliver_taken(buffers, &bytes)?;
         Ok(bytes.len() as i64)
+    }
+
+    /// If the memory cannot be written, Linux leaves the bytes in their stream. The simulator has taken them already.
+    fn deliver_taken(&self, buffers: &Buffers, bytes: &[u8]) -> Reply<()> {
+        self.memory.scatter(buffers, bytes).map_err(|_| Stop::Unsupported("with a buffer that cannot be written"))
     }
 
     pub(super) fn take_bytes(&mut self, id: FileId, most: usize) -> Reply<Vec<u8>> {
@@ -97,7 +102,7 @@ impl Kernel {
         // A stream discards its bytes with this flag, and a datagram tells its whole length.
         let truncates = transfer.has(MessageFlags::MSG_TRUNC);
         if peer.is_some() || !truncates {
-            self.memory.scatter(&transfer.buffers, &bytes[..count])?;
+            self.deliver_taken(&transfer.buffers, &bytes[..count])?;
         }
         if let Some(source) = transfer.source {
             self.write_peer(source, peer, family)?;

@@ -39,7 +39,7 @@ use crate::{
 use rand::{RngExt, SeedableRng, rngs::Xoshiro256PlusPlus};
 use rustc_hash::FxHashMap;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::File,
     io::{self, BufWriter},
     process::Command,
@@ -86,6 +86,8 @@ pub struct Kernel {
     /// Gives programs their random bytes.
     pub entropy: Xoshiro256PlusPlus,
     pub recorder: Recorder,
+    /// The processes that have missed each file, except those that have ended successfully.
+    pub missing_for: BTreeMap<String, BTreeSet<Tid>>,
     /// `None` if the caller does not ask for the used files.
     pub used: Option<UsedFiles>,
     log: Option<BufWriter<File>>,
@@ -136,6 +138,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         entropy: Xoshiro256PlusPlus::seed_from_u64(rng.random()),
         rng,
         recorder: Recorder::new(),
+        missing_for: BTreeMap::new(),
         used: used.is_some().then(UsedFiles::default),
         log,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
@@ -159,6 +162,8 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
     if let Some(used) = used {
         *used = kernel.used.take().unwrap_or_default();
     }
+    kernel.missing_for.retain(|_, processes| processes.is_empty());
+    kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
     Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
 }
 

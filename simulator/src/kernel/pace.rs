@@ -39,8 +39,10 @@ const PAUSE_MAX: i64 = 500 * MICROSECOND;
 const BYTES_PER_CALL: i64 = 16 << 10;
 /// A shorter wait is one for a thread that works, too. Each sleep, sync and packet to another node and back takes longer.
 const REST_MIN: i64 = 50 * MICROSECOND;
-/// A thread that goes through more paths, offsets or messages than these does not repeat itself.
-const RECENT_MAX: usize = 1024;
+/// A thread that goes through more paths and offsets than these is not polling. A database comes back to its pages.
+const PLACES_MAX: usize = 16;
+/// A thread that goes through more messages than these does not repeat itself.
+const MESSAGES_MAX: usize = 1024;
 /// After pauses of this total length, a run that is not valid names the thread.
 const NOTABLE_PAUSES: i64 = SECOND;
 
@@ -68,8 +70,8 @@ pub struct Pace {
     /// The true time at which the current call began to wait.
     waits_since: Option<i64>,
     /// The paths and file offsets that the thread has looked at, and the error messages that it has printed.
-    places: Recent,
-    messages: Recent,
+    places: Recent<PLACES_MAX>,
+    messages: Recent<MESSAGES_MAX>,
     /// The readings of the clock since the last other call.
     readings: usize,
     /// Whether the thread has paused in a loop since its last call.
@@ -78,12 +80,12 @@ pub struct Pace {
 
 /// The hashes of the last things of one kind.
 #[derive(Default)]
-struct Recent(FxHashSet<u64>);
+struct Recent<const MAX: usize>(FxHashSet<u64>);
 
-impl Recent {
+impl<const MAX: usize> Recent<MAX> {
     /// Returns whether the thing is a new one.
     fn insert(&mut self, hash: u64) -> bool {
-        if self.0.len() > RECENT_MAX {
+        if self.0.len() > MAX {
             self.0.clear();
         }
         self.0.insert(hash)

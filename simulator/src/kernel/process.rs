@@ -238,6 +238,9 @@ impl Kernel {
             self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
             self.recorder.so_far.failed_after.insert(pid as u32, name);
         }
+        if code == 0 {
+            self.missing_for.values_mut().for_each(|processes| _ = processes.remove(&pid));
+        }
         self.judge_suspect(&process.lineage, has_failed);
         self.end_openings(false);
         process.descriptors.into_values().for_each(|file| self.release(file));

@@ -95,6 +95,8 @@ impl Kernel {
         let missing = &mut self.recorder.so_far.missing_files;
         if is_withheld && missing.len() < MISSING_MAX {
             missing.entry(path.to_string()).or_default();
+            let pid = self.thread().pid;
+            self.missing_for.entry(path.to_string()).or_default().insert(pid);
             self.note_missed(path.into_owned());
         }
     }
