@@ -1,6 +1,6 @@
 """Asks about the machine, and prints the answers. Each function runs in a network namespace of its own.
 
-The real kernel and the simulator have to print the same for `interfaces`, `sockets` and `limits`.
+The real kernel and the simulator have to print the same for `interfaces`, `sockets`, `statistics` and `limits`.
 """
 
 import errno
@@ -70,6 +70,42 @@ def sockets():
     for options in ["-lt", "-lu", "-lx", "-t state established"]:
         lines = run(f"ss -Hnp {options}").splitlines()
         print(sorted(re.findall(r"\S+:\d+ |@name|\(\"\w+|fd=\d+", line) for line in lines), len(lines))
+
+
+def statistics():
+    listener = socket.create_server(("", 7000), family=socket.AF_INET6, backlog=7, dualstack_ipv6=True)
+    clients = [socket.create_connection(("127.0.0.1", 7000), source_address=("127.0.0.1", 8000 + n)) for n in range(3)]
+    accepted = listener.accept()[0]
+    clients[0].send(b"unread")
+    accepted.recv(1, socket.MSG_PEEK)
+    print(run("ss -Htln; ss -Htn sport = :7000 | sort; ss -s | grep -o 'estab [0-9]*'"))
+    member = socket.socket(type=socket.SOCK_DGRAM)
+    member.bind(("127.0.0.1", 7002))
+    member.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, bytes([239, 1, 2, 3, 127, 0, 0, 1]))
+    member.sendto(b"one", ("127.0.0.1", 7002))
+    member.recv(3)
+    print(run("ip maddr show lo; nstat -asz UdpInDatagrams UdpOutDatagrams"))
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW) as netlink:
+        netlink.bind((77777, 0))
+        print(run("ss -Han -f netlink | grep -o ' 0:\\(0\\|77777\\) ' | sort"))
+
+
+def space():
+    def free():
+        system = os.statvfs("/dev/shm")
+        return system.f_bavail * system.f_frsize
+
+    before = free()
+    with open("/dev/shm/big", "wb") as file:
+        file.write(bytes(20 << 20))
+    print(before - free())
+    os.remove("/dev/shm/big")
+    print(before - free())
+
+
+def destruction():
+    with socket.create_server(("", 7000)), socket.create_connection(("127.0.0.1", 7000)):
+        print(run("ss -K -tn dport = :7000"))
 
 
 def limits():

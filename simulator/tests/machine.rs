@@ -1,7 +1,7 @@
 //! Tests what programs learn about the machine, and that sanitizers work.
 
-use simulator::guest;
-use std::{env, net::Ipv4Addr, path::Path, process::Command};
+use simulator::{Moment, guest};
+use std::{env, fs::File, io::Write, net::Ipv4Addr, path::Path, process::Command, thread};
 
 const TESTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests");
 const SIMULATOR: &str = env!("CARGO_BIN_EXE_simulator");
@@ -19,10 +19,24 @@ fn simulate(prelude: &str, function: &str) -> [String; 2] {
     shell(&format!("{prelude} {SIMULATOR} 1 python3 -uB machine.py {function}"))
 }
 
+/// Runs a test of this program in a simulation.
+fn simulate_test(test: &str) {
+    let program = env::current_exe().expect("a path");
+    let program = program.display();
+    let [output, end] = shell(&format!("cd \"$(dirname '{program}')\" && {SIMULATOR} 1 '{program}' --ignored {test}"));
+    assert!(output.contains(" 1 passed"), "{output} {end}");
+}
+
+/// Returns the words that a line of the shell prints.
+fn words_of(line: &str) -> String {
+    let output = Command::new("sh").args(["-c", line]).output().expect("a shell");
+    Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" ")
+}
+
 #[test]
 #[ignore = "needs a sandbox, Python and iproute2"]
 fn interfaces_sockets_and_limits_are_those_of_the_real_kernel() {
-    for function in ["interfaces", "sockets", "limits"] {
+    for function in ["interfaces", "sockets", "statistics", "limits"] {
         let [real, errors] = shell(&format!("python3 -uB machine.py {function}"));
         assert!(errors.is_empty() && !real.is_empty(), "{function}: {errors}");
         let simulated = simulate("", function);
@@ -37,12 +51,7 @@ fn interfaces_sockets_and_limits_are_those_of_the_real_kernel() {
 fn a_node_has_an_interface_with_its_address_and_a_route() {
     // This test runs itself in a simulation, where it can give its host a device.
     if !guest::is_inside() {
-        let program = env::current_exe().expect("a path");
-        let test = "a_node_has_an_interface_with_its_address_and_a_route";
-        let program = program.display();
-        let [output, end] =
-            shell(&format!("cd \"$(dirname '{program}')\" && {SIMULATOR} 1 '{program}' --ignored {test}"));
-        return assert!(output.contains(" 1 passed"), "{output} {end}");
+        return simulate_test("a_node_has_an_interface_with_its_address_and_a_route");
     }
     let _device = guest::open_device(Ipv4Addr::new(10, 1, 0, 1)).expect("a device");
     for (command, answer) in [
@@ -52,9 +61,45 @@ fn a_node_has_an_interface_with_its_address_and_a_route() {
         ("ip route get 10.1.0.2", "10.1.0.2 dev eth0 src 10.1.0.1 cache"),
         ("ls /sys/class/net", "eth0 lo"),
     ] {
-        let output = Command::new("sh").args(["-c", command]).output().expect("a shell");
-        assert_eq!(Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" "), answer);
+        assert_eq!(words_of(command), answer);
     }
+}
+
+#[test]
+#[ignore = "needs a sandbox, Python and iproute2"]
+fn a_request_to_destroy_a_socket_is_refused_by_name() {
+    let [output, end] = simulate("", "destruction");
+    assert!(output.is_empty() && end.contains("SOCK_DESTROY"), "{output} {end}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_file_takes_space_until_it_is_removed() {
+    assert_eq!(simulate("", "space")[0], format!("{}\n0\n", 20 << 20));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_watched_disk_shows_its_space_and_its_writes() {
+    if !guest::is_inside() {
+        return simulate_test("a_watched_disk_shows_its_space_and_its_writes");
+    }
+    assert_eq!(words_of("mkdir /tmp/disk && mount -t tmpfs -o size=4g tmpfs /tmp/disk && echo mounted"), "mounted");
+    let watch = guest::Watch::begin(Path::new("/tmp/disk")).expect("a watch");
+    thread::spawn(move || {
+        watch.read_reports(&mut |report| {
+            if matches!(report.moment, Moment::Before | Moment::After) {
+                watch.answer(report.ticket, Ok(()));
+            }
+        })
+    });
+    let mut file = File::create("/tmp/disk/file").expect("a file");
+    file.write_all(&[1; 8192]).expect("a write");
+    file.sync_all().expect("a sync");
+    assert_eq!(words_of("df -k --output=used /tmp/disk"), "Used 8");
+    let counters = "0 0 0 0 1 0 16 0 0 0 0 0 0 0 0 1 0";
+    assert_eq!(words_of("cat /sys/block/vda/stat"), counters);
+    assert_eq!(words_of("cat /proc/diskstats"), format!("254 0 vda {counters}"));
 }
 
 #[test]

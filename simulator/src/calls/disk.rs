@@ -92,6 +92,9 @@ impl Kernel {
         if let Subject::Change(Change::Write { file, .. }) = subject {
             disk.written.insert(file);
         }
+        if let Subject::Change(change) = &subject {
+            self.storage.count(moment, change);
+        }
         let report = Report { ticket: asker.ticket, thread: asker.thread as u32, moment, subject };
         let report = postcard::to_stdvec(&report).expect("a report has only plain data");
         disk.reports.extend_from_slice(&(report.len() as u64).to_le_bytes());

@@ -4,7 +4,7 @@ use super::{address::encode_v4, error};
 use crate::{
     kernel::{Kernel, Reply, Stop},
     linux::{Plain, Pointer, field},
-    net::{Address, Family, Host, Interface, LOOPBACK, Netlink, Refused, SocketId},
+    net::{Address, Family, Host, Interface, LOOPBACK, Netlink, Refused, Request, SocketId, SocketQuery},
 };
 use nix::{errno::Errno, libc::*};
 use std::{
@@ -16,6 +16,15 @@ use std::{
 /// The requests of ioctl(2) for interfaces and routes.
 pub const REQUESTS: RangeInclusive<u64> = SIOCADDRT..=0x89ff;
 const CHANGE: Stop = Stop::Unsupported("to change an interface, an address or a route");
+
+impl From<Refused> for Stop {
+    fn from(refused: Refused) -> Stop {
+        match refused {
+            Refused::Change => CHANGE,
+            Refused::Destruction => Stop::Unsupported("to destroy a socket (SOCK_DESTROY)"),
+        }
+    }
+}
 
 /// Returns the place of the union in an `ifreq`. Each request gives it another type.
 fn value_of<T>(request: Pointer<ifreq>) -> Pointer<T> {
@@ -125,7 +134,18 @@ impl Kernel {
 
     pub(super) fn send_netlink(&mut self, id: SocketId, netlink: Netlink, requests: &[u8]) -> Reply {
         let netlink = self.bind_netlink(id, netlink, 0);
-        self.network().ask_kernel(id, netlink, requests).map_err(|Refused| CHANGE)?;
+        let host = self.network().socket(id).host;
+        for request in Request::split(requests) {
+            let answer = if netlink.protocol == NETLINK_ROUTE {
+                request.answer(&self.network().hosts[host])?
+            } else {
+                SocketQuery::of(&request)?.and_then(|query| {
+                    let sockets = self.network().list(host, query.family, query.is_stream);
+                    query.answer(sockets, |owner| self.identify(owner))
+                })
+            };
+            self.network().send_from_kernel(id, request.datagrams(answer, netlink.port));
+        }
         Ok(requests.len() as i64)
     }
 }

@@ -104,7 +104,8 @@ impl Kernel {
         self.space(device, result)
     }
 
-    /// Each file system is empty, unless its watcher says that it is full.
+    /// Only the private folders and the watched disks show their use, because other file systems have files of the real
+    /// machine. A watcher may say that its disk is full.
     fn space(&mut self, device: u64, result: Pointer<statfs64>) -> Reply {
         let is_full = match self.ask_before(device, Change::Space) {
             Ok(()) => false,
@@ -113,8 +114,10 @@ impl Kernel {
         };
         self.perform()?;
         let mut system = self.memory.read(result)?;
+        let initial = self.storage.initial_blocks.get(&device).copied().or(self.disks.has(device).then_some(0));
+        let used = initial.map_or(0, |initial| (system.f_blocks - system.f_bfree).saturating_sub(initial));
         system.f_blocks = FILE_BYTES_MAX / system.f_bsize.max(1) as u64;
-        system.f_bfree = if is_full { 0 } else { system.f_blocks };
+        system.f_bfree = if is_full { 0 } else { system.f_blocks.saturating_sub(used) };
         system.f_bavail = system.f_bfree;
         system.f_files = FILES_MAX;
         system.f_ffree = FILES_MAX;

@@ -17,6 +17,7 @@ mod rdrand;
 mod schedule;
 mod spin;
 mod step;
+pub mod storage;
 pub mod sysfs;
 mod thread;
 mod turn;
@@ -76,6 +77,7 @@ pub struct Kernel {
     pub waiters: Vec<Waiter>,
     pub timers: Timers,
     pub disks: Disks,
+    pub storage: storage::Storage,
     pub aio: calls::Aio,
     pub rings: calls::Rings,
     /// The hosts, with the same numbers as in the network.
@@ -131,6 +133,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         waiters: Vec::new(),
         timers: Timers::default(),
         disks: Disks::default(),
+        storage: storage::Storage::new(),
         aio: calls::Aio::default(),
         rings: calls::Rings::default(),
         hosts: Vec::new(),

@@ -1,8 +1,9 @@
-//! The files of `/sys`, which describe the CPUs and the network interfaces. They never change, so they are plain files.
+//! The files of `/sys`, which describe the CPUs, the block device and the network interfaces. They are plain files.
 
 use super::{
     machine::PROCESSORS,
     processor::{CACHE_LEVELS, LINE_BYTES},
+    storage::BLOCK_DEVICE,
 };
 use crate::net::{Interface, LOOPBACK};
 use nix::libc::{IFF_LOWER_UP, IFF_RUNNING};
@@ -15,7 +16,7 @@ fn write(directory: impl AsRef<Path>, files: &[(&str, String)]) -> io::Result<()
     files.iter().try_for_each(|(name, text)| fs::write(directory.as_ref().join(name), format!("{text}\n")))
 }
 
-/// Describes one socket with a core for each CPU, and the loopback interface.
+/// Describes one socket with a core for each CPU, the block device, and the loopback interface.
 pub(super) fn create() -> io::Result<()> {
     let all = || format!("0-{}", PROCESSORS - 1);
     let mask_of_all = || format!("{:x}", (1 << PROCESSORS) - 1);
@@ -54,6 +55,8 @@ pub(super) fn create() -> io::Result<()> {
             write(format!("{CPUS}/cpu{cpu}/cache/index{index}"), &files)?;
         }
     }
+    // Opening this file gives the present counters.
+    write(format!("/sys/block/{BLOCK_DEVICE}"), &[("stat", String::new())])?;
     add_interface(LOOPBACK)
 }
 

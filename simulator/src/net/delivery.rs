@@ -47,6 +47,7 @@ impl Network {
         let host = &mut self.hosts[from];
         let ip = packet.to.ip();
         host.traffic_with(ip).sent.add(packet.length());
+        host.traffic_like(&packet).sent.add(packet.length());
         if host.owns(ip) {
             return self.schedule(self.now, Event::Arrival(from, packet));
         }
@@ -79,6 +80,7 @@ impl Network {
 
     pub(super) fn arrive(&mut self, host: HostId, packet: Packet) {
         self.hosts[host].traffic_with(packet.from.ip()).received.add(packet.length());
+        self.hosts[host].traffic_like(&packet).received.add(packet.length());
         let Some(header) = packet.header else { return self.deliver_datagram(host, &packet) };
         let Packet { from, to, data, .. } = packet;
         let now = self.now;

@@ -1,6 +1,6 @@
 //! The network interfaces and the routes of a host. They are those of a node in a real sandbox, where `eth0` is a TUN device.
 
-use super::Host;
+use super::{Host, packet::Packet};
 use nix::libc::*;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -157,5 +157,10 @@ impl Host {
     /// Returns the counters of the interface that has the packets from and to this address.
     pub(super) fn traffic_with(&mut self, ip: IpAddr) -> &mut Traffic {
         if self.owns(ip) { &mut self.loopback_traffic } else { &mut self.device_traffic }
+    }
+
+    /// Returns the counters of the protocol of a packet.
+    pub(super) fn traffic_like(&mut self, packet: &Packet) -> &mut Traffic {
+        if packet.header.is_some() { &mut self.tcp_traffic } else { &mut self.udp_traffic }
     }
 }

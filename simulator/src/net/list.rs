@@ -28,7 +28,15 @@ pub struct Listed {
     pub unacknowledged: usize,
     /// The bytes that can be read, or the connections that can be accepted.
     pub unread: usize,
+    /// Only a listener has one.
+    pub backlog: Option<usize>,
     pub owner: Option<u64>,
+}
+
+/// The numbers that stat(2) shows for the file of a socket.
+pub struct Identity {
+    pub user: u32,
+    pub inode: u64,
 }
 
 impl Socket {
@@ -57,6 +65,7 @@ impl Socket {
             state: self.tcp_state(),
             unacknowledged: self.unacknowledged(),
             unread: if let State::Listening { queue, .. } = &self.state { queue.len() } else { self.unread() },
+            backlog: if let State::Listening { backlog, .. } = self.state { Some(backlog) } else { None },
             owner: self.owner,
         }
     }
@@ -67,10 +76,14 @@ impl Network {
     pub fn list(&self, host: HostId, family: Family, is_stream: bool) -> Vec<Listed> {
         let is_in_use =
             |socket: &Socket| if is_stream { socket.tcp_state() != TcpState::Closed } else { socket.local.port() != 0 };
-        let mut sockets = Vec::from_iter(self.sockets.iter().filter(|(_, socket)| {
-            socket.host == host && socket.family == family && socket.is_stream() == is_stream && is_in_use(socket)
-        }));
+        let sockets = self.sockets_of(host).filter(|socket| socket.family == family && socket.is_stream() == is_stream);
+        sockets.filter(|socket| is_in_use(socket)).map(Socket::listed).collect()
+    }
+
+    /// Returns all sockets of a host. The oldest comes first.
+    pub fn sockets_of(&self, host: HostId) -> impl Iterator<Item = &Socket> {
+        let mut sockets = Vec::from_iter(self.sockets.iter().filter(|(_, socket)| socket.host == host));
         sockets.sort_by_key(|(id, _)| **id);
-        sockets.into_iter().map(|(_, socket)| socket.listed()).collect()
+        sockets.into_iter().map(|(_, socket)| socket)
     }
 }

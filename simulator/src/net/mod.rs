@@ -4,6 +4,7 @@
 //! host directly or appears on the sender's device. IPv6 has only the address `::1`.
 
 mod delivery;
+mod diagnosis;
 mod interface;
 mod list;
 mod netlink;
@@ -11,9 +12,10 @@ mod packet;
 mod socket;
 mod tcp;
 
+pub use diagnosis::SocketQuery;
 pub use interface::{Address, DEVICE, Interface, LOOPBACK, Traffic};
-pub use list::Listed;
-pub use netlink::{Netlink, Refused};
+pub use list::{Identity, Listed, TcpState};
+pub use netlink::{Netlink, Refused, Request};
 pub use socket::{BACKLOG_MAX, EPHEMERAL_PORTS, Family, KeepAlive, Options};
 
 use crate::clock::NEVER;
@@ -63,6 +65,8 @@ pub struct Host {
     pub checksum_errors: u64,
     loopback_traffic: Traffic,
     device_traffic: Traffic,
+    pub tcp_traffic: Traffic,
+    pub udp_traffic: Traffic,
     /// The sockets that are bound to each port.
     ports: BTreeMap<u16, Vec<SocketId>>,
     ports_drawn: u32,

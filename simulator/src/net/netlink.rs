@@ -1,6 +1,4 @@
 //! Answers the questions of rtnetlink(7) about the interfaces, addresses and routes of a host.
-//!
-//! Questions of sock_diag(7) get the answer of a kernel without that module. Tools then read `/proc/net`.
 
 use super::{
     Host,
@@ -13,6 +11,8 @@ use std::net::IpAddr;
 
 /// Messages and attributes begin at multiples of this.
 const ALIGNMENT: usize = 4;
+/// So many messages of a list fit into the buffer of 4 KiB that programs often have.
+const MESSAGES_PER_DATAGRAM: usize = 16;
 
 /// The state of a socket of the family `AF_NETLINK`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,13 +25,24 @@ pub struct Netlink {
 }
 
 /// A request would change the network of its host.
-pub struct Refused;
+pub enum Refused {
+    Change,
+    /// The end of a socket.
+    Destruction,
+}
+
+pub struct Request<'a> {
+    pub(super) header: nlmsghdr,
+    pub(super) body: &'a [u8],
+}
 
 /// A message without its header.
-struct Message {
-    kind: u16,
-    body: Vec<u8>,
+pub struct Message {
+    pub(super) kind: u16,
+    pub(super) body: Vec<u8>,
 }
+
+pub type Answer = Result<Vec<Message>, Errno>;
 
 impl Message {
     fn new(kind: u16, fixed_part: &impl Unpadded) -> Message {
@@ -57,63 +68,75 @@ impl Message {
     }
 }
 
-impl Netlink {
-    /// Returns the datagrams that answer the requests in one datagram.
-    pub fn answer(&self, host: &Host, mut requests: &[u8]) -> Result<Vec<Vec<u8>>, Refused> {
-        let mut datagrams = Vec::new();
-        while let Some(header) = nlmsghdr::from_prefix(requests)
-            && let Some(body) = requests.get(size_of::<nlmsghdr>()..header.nlmsg_len as usize)
+impl Request<'_> {
+    /// Returns the requests in one datagram.
+    pub fn split(mut bytes: &[u8]) -> Vec<Request<'_>> {
+        let mut requests = Vec::new();
+        while let Some(header) = nlmsghdr::from_prefix(bytes)
+            && let Some(body) = bytes.get(size_of::<nlmsghdr>()..header.nlmsg_len as usize)
         {
-            datagrams.extend(self.answer_one(host, &header, body)?);
-            requests = requests.get((header.nlmsg_len as usize).next_multiple_of(ALIGNMENT)..).unwrap_or_default();
+            requests.push(Request { header, body });
+            bytes = bytes.get((header.nlmsg_len as usize).next_multiple_of(ALIGNMENT)..).unwrap_or_default();
         }
-        Ok(datagrams)
+        requests
     }
 
-    fn answer_one(&self, host: &Host, request: &nlmsghdr, body: &[u8]) -> Result<Vec<Vec<u8>>, Refused> {
-        let flags = i32::from(request.nlmsg_flags);
-        let is_dump = flags & NLM_F_DUMP != 0;
-        let answer = match request.nlmsg_type {
-            _ if self.protocol != NETLINK_ROUTE => Err(Errno::ENOENT),
+    fn has(&self, flags: i32) -> bool {
+        i32::from(self.header.nlmsg_flags) & flags != 0
+    }
+
+    pub(super) fn is_dump(&self) -> bool {
+        self.has(NLM_F_DUMP)
+    }
+
+    /// Answers a request of `NETLINK_ROUTE`.
+    pub fn answer(&self, host: &Host) -> Result<Answer, Refused> {
+        let body = self.body;
+        Ok(match self.header.nlmsg_type {
             // `ip link` probes the kernel with a change of no interface.
-            RTM_NEWLINK if flags & NLM_F_CREATE == 0 && find_link(host, body).is_err() => Err(Errno::ENODEV),
+            RTM_NEWLINK if !self.has(NLM_F_CREATE) && find_link(host, body).is_err() => Err(Errno::ENODEV),
             // Each kind of object has four types in a row: new, delete, get and set.
-            kind if kind >= RTM_NEWLINK && kind % 4 != RTM_GETLINK % 4 => return Err(Refused),
-            kind if is_dump => dump(host, kind, body.first().copied().unwrap_or_default().into()),
+            kind if kind >= RTM_NEWLINK && kind % 4 != RTM_GETLINK % 4 => return Err(Refused::Change),
+            kind if self.is_dump() => dump(host, kind, body.first().copied().unwrap_or_default().into()),
             RTM_GETLINK => find_link(host, body).map(|link| vec![link]),
             RTM_GETROUTE => find_route(host, body).map(|route| vec![route]),
             _ => Err(Errno::EOPNOTSUPP),
-        };
+        })
+    }
+
+    /// Returns the datagrams that carry an answer to the socket with this port.
+    pub fn datagrams(&self, answer: Answer, port: u32) -> Vec<Vec<u8>> {
         let encode = |Message { kind, body }: &Message, flags: i32| {
             let header = nlmsghdr {
                 nlmsg_len: (size_of::<nlmsghdr>() + body.len()) as u32,
                 nlmsg_type: *kind,
                 nlmsg_flags: flags as u16,
-                nlmsg_seq: request.nlmsg_seq,
-                nlmsg_pid: self.port,
+                nlmsg_seq: self.header.nlmsg_seq,
+                nlmsg_pid: port,
             };
             [header.as_bytes(), body].concat()
         };
         let status =
-            |error| encode(&Message::new(NLMSG_ERROR as u16, &nlmsgerr { error, msg: *request }), NLM_F_CAPPED);
+            |error| encode(&Message::new(NLMSG_ERROR as u16, &nlmsgerr { error, msg: self.header }), NLM_F_CAPPED);
         let mut datagrams = Vec::new();
         match answer {
             Err(error) => datagrams.push(status(-(error as i32))),
-            Ok(messages) if is_dump => {
-                datagrams.push(messages.iter().flat_map(|message| encode(message, NLM_F_MULTI)).collect());
-                datagrams.retain(|datagram| !datagram.is_empty());
+            Ok(messages) if self.is_dump() => {
+                for part in messages.chunks(MESSAGES_PER_DATAGRAM) {
+                    datagrams.push(part.iter().flat_map(|message| encode(message, NLM_F_MULTI)).collect());
+                }
                 datagrams.push(encode(&Message::new(NLMSG_DONE as u16, &0_i32), NLM_F_MULTI));
             }
             Ok(messages) => {
                 datagrams.extend(messages.iter().map(|message| encode(message, 0)));
-                datagrams.extend((flags & NLM_F_ACK != 0).then(|| status(0)));
+                datagrams.extend(self.has(NLM_F_ACK).then(|| status(0)));
             }
         }
-        Ok(datagrams)
+        datagrams
     }
 }
 
-fn dump(host: &Host, kind: u16, family: i32) -> Result<Vec<Message>, Errno> {
+fn dump(host: &Host, kind: u16, family: i32) -> Answer {
     let is_wanted = |ip| ![AF_INET, AF_INET6].contains(&family) || family == family_of(ip).into();
     Ok(match kind {
         RTM_GETLINK => {

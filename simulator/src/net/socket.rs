@@ -1,7 +1,7 @@
 //! The operations of a program on its sockets, with the errors of Linux. None of them waits.
 
 use super::{
-    Event, HostId, Interface, Netlink, Network, Refused, SocketId,
+    Event, HostId, Interface, Netlink, Network, SocketId,
     packet::Packet,
     tcp::{Connection, Phase},
 };
@@ -46,7 +46,7 @@ pub struct Socket {
     bound: IpAddr,
     pub options: Options,
     pub(super) peer: Option<SocketAddr>,
-    pub(super) host: HostId,
+    pub host: HostId,
     pub(super) state: State,
     /// The error of a datagram socket, and whether it is shut down for reading.
     pub(super) error: Option<Errno>,
@@ -347,14 +347,12 @@ impl Network {
         Ok(())
     }
 
-    /// Gives a netlink socket the answers to its requests.
-    pub fn ask_kernel(&mut self, id: SocketId, netlink: Netlink, requests: &[u8]) -> Result<(), Refused> {
-        let Socket { host, local, .. } = self.sockets[&id];
-        let answers = netlink.answer(&self.hosts[host], requests)?;
+    /// Gives a netlink socket the answers to a request.
+    pub fn send_from_kernel(&mut self, id: SocketId, answers: Vec<Vec<u8>>) {
+        let local = self.socket(id).local;
         let State::Datagrams(queue) = &mut self.socket(id).state else { unreachable!("netlink has no streams") };
         queue.extend(answers.into_iter().map(|answer| (local, answer)));
         self.announce(id, POLLIN);
-        Ok(())
     }
 
     /// Returns at most so many bytes of a stream, or a whole datagram with its sender.

@@ -5,7 +5,7 @@ use crate::{
     Clock, MEMORY_BYTES_MAX,
     calls::machine::{FREE_BYTES, JIFFY, RELEASE, VERSION},
     clock::SECOND,
-    kernel::{Kernel, machine::PROCESSORS, processor},
+    kernel::{Kernel, machine::PROCESSORS, processor, storage::BLOCK_DEVICE},
     linux,
 };
 
@@ -63,8 +63,7 @@ impl Kernel {
             ["version"] => format!("Linux version {RELEASE} (whitewater@localhost) (simulated) {VERSION}\n"),
             ["filesystems"] => FILE_SYSTEMS.to_owned(),
             ["swaps"] => "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n".to_owned(),
-            // The machine has no block device.
-            ["diskstats"] => String::new(),
+            ["diskstats"] => format!(" 254       0 {BLOCK_DEVICE} {}", self.storage.counters()),
             ["loadavg"] => format!("0.00 0.00 0.00 1/{} {}\n", self.threads.len(), self.threads.keys().max()?),
             ["uptime"] => format!("{0:.2} {0:.2}\n", uptime as f64 / 1e9),
             ["sys", "kernel", "random", "boot_id"] => format!("00000000-0000-4000-8000-{:012x}\n", self.thread().host),

@@ -4,11 +4,12 @@ mod link;
 mod machine;
 mod mounts;
 mod network;
+mod protocols;
 mod settings;
 mod thread;
 
 use crate::{
-    kernel::{Descriptor, Kernel, Missed, Reply},
+    kernel::{Descriptor, Kernel, Missed, Reply, storage::BLOCK_DEVICE},
     linux::Tid,
 };
 use nix::{errno::Errno, libc::AT_FDCWD};
@@ -46,6 +47,9 @@ impl Kernel {
         is_directory: bool,
     ) -> Reply<Option<String>> {
         let path = self.absolute_path(directory, path);
+        if path.strip_prefix("/sys/block/").and_then(|rest| rest.strip_suffix("/stat")) == Some(BLOCK_DEVICE) {
+            return Ok(Some(self.storage.counters()));
+        }
         let Some(path) = path.strip_prefix("/proc/") else { return Ok(None) };
         let parts: Vec<&str> = path.split('/').filter(|part| !["", "."].contains(part)).collect();
         let (tid, rest) = match parts[..] {

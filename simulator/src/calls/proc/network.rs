@@ -1,9 +1,9 @@
 //! The files of `/proc/net`, with the interfaces, routes and sockets of a host. Tools read them by columns.
 
 use crate::{
-    kernel::{Inode, Kernel},
+    kernel::{FileId, Inode, Kernel},
     linux::Tid,
-    net::{Family, Host, HostId, Listed, Traffic},
+    net::{Family, Host, HostId, Identity, Listed, Traffic},
 };
 use nix::libc::{RTF_HOST, RTF_UP, RTN_UNICAST};
 use std::{
@@ -21,11 +21,13 @@ const ROUTES_HEAD: &str = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMet
 const SOCKETS_HEAD: &str = "st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode";
 /// IPv6 has only `::1`, on the loopback interface.
 const V6_ADDRESSES: &str = "00000000000000000000000000000001 01 80 10 80       lo\n";
+const V6_GROUPS: &str = "1    lo              ff020000000000000000000000000001     1 0000000C 0\n\
+    1    lo              ff010000000000000000000000000001     1 00000008 0\n";
 const V6_ROUTES: &str = "00000000000000000000000000000001 80 00000000000000000000000000000000 00 \
     00000000000000000000000000000000 00000000 00000002 00000000 80200001       lo\n";
 
 /// Linux prints each four bytes of an address as a number in the byte order of the CPU.
-fn hexadecimal(ip: IpAddr) -> String {
+pub(super) fn hexadecimal(ip: IpAddr) -> String {
     let bytes = match ip {
         IpAddr::V4(ip) => ip.octets().to_vec(),
         IpAddr::V6(ip) => ip.octets().to_vec(),
@@ -81,7 +83,13 @@ impl Kernel {
             "tcp" | "tcp6" => self.ip_sockets(host, family, true),
             "udp" | "udp6" => self.ip_sockets(host, family, false),
             "unix" => self.unix_sockets(tid)?,
-            "sockstat" | "sockstat6" => self.socket_counts(host, family),
+            "netlink" => self.netlink_sockets(host),
+            "sockstat" | "sockstat6" => self.socket_counts(tid, host, family)?,
+            "snmp" => self.protocol_counters(host),
+            "igmp" => self.groups(host),
+            "igmp6" => V6_GROUPS.to_owned(),
+            // No interface has multicast addresses of Ethernet.
+            "dev_mcast" => String::new(),
             // Programs can open no such sockets, and no interface uses ARP.
             "raw" | "raw6" | "udplite" | "udplite6" => sockets_head(family),
             "arp" => "IP address       HW type     Flags       HW address            Mask     Device\n".to_owned(),
@@ -92,12 +100,9 @@ impl Kernel {
     fn ip_sockets(&mut self, host: HostId, family: Family, is_stream: bool) -> String {
         let mut text = sockets_head(family);
         for (position, socket) in self.network().list(host, family, is_stream).into_iter().enumerate() {
-            let Listed { local, peer, state, unacknowledged, unread, owner } = socket;
+            let Listed { local, peer, state, unacknowledged, unread, owner, .. } = socket;
             let [local, peer] = [Some(local), peer].map(|address| endpoint(address, family));
-            // A connection has no file before it is accepted, and after it is closed.
-            let status = owner.and_then(|file| self.file(file).duplicate.metadata().ok());
-            let user = status.as_ref().map_or(0, MetadataExt::uid);
-            let inode = status.map_or(0, |status| self.inodes.number(Inode::from(&status)));
+            let Identity { user, inode } = self.identify(owner);
             let details = if is_stream { "20 0 0 10 -1" } else { "0" };
             text += &format!(
                 "{position:4}: {local} {peer} {:02X} {unacknowledged:08X}:{unread:08X} 00:00000000 00000000 {user:5}        0 \
@@ -108,19 +113,15 @@ impl Kernel {
         text
     }
 
-    fn socket_counts(&mut self, host: HostId, family: Family) -> String {
-        let [tcp, udp] = [true, false].map(|is_stream| self.network().list(host, family, is_stream).len());
-        match family {
-            Family::V6 => format!("TCP6: inuse {tcp}\nUDP6: inuse {udp}\nRAW6: inuse 0\n"),
-            _ => format!(
-                "sockets: used {}\nTCP: inuse {tcp} orphan 0 tw 0 alloc {tcp} mem 0\nUDP: inuse {udp} mem 0\nRAW: inuse 0\n",
-                tcp + udp
-            ),
-        }
+    /// A connection has no file before it is accepted, and after it is closed. Its user and its inode are then 0.
+    pub(in crate::calls) fn identify(&mut self, owner: Option<FileId>) -> Identity {
+        let status = owner.and_then(|file| self.file(file).duplicate.metadata().ok());
+        let user = status.as_ref().map_or(0, MetadataExt::uid);
+        Identity { user, inode: status.map_or(0, |status| self.inodes.number(Inode::from(&status))) }
     }
 
     /// Returns the list of the real kernel, without its addresses and numbers, and in the order of creation.
-    fn unix_sockets(&mut self, tid: Tid) -> Option<String> {
+    pub(super) fn unix_sockets(&mut self, tid: Tid) -> Option<String> {
         let real = String::from_utf8_lossy(&fs::read(format!("/proc/{tid}/net/unix")).ok()?).into_owned();
         let device = File::from(OwnedFd::from(UnixDatagram::unbound().ok()?)).metadata().ok()?.dev();
         let (head, lines) = real.split_once('\n')?;
