@@ -233,7 +233,7 @@ fn a_run_of_maelstrom_replays_in_another_checkout_and_from_packed_files() {
     let top = folder();
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/maelstrom/broadcast.py");
     shell(top.path(), &format!("mkdir -p first/bin; cp '{source}' first/bin"));
-    let test = "maelstrom test -w broadcast --bin bin/broadcast.py --node-count 2 --time-limit 1 --deterministic";
+    let test = "maelstrom test -w broadcast --bin bin/broadcast.py --time-limit 3 --rate 20 --seed 1 --deterministic";
     said(&mut whitewater_in(&top.path().join("first"), test), 0);
     shell(top.path(), "cp -r first second");
     let second = top.path().join("second");

@@ -86,8 +86,15 @@ impl Lookup<'_> {
             return Ok(self.folder.join(program).components().collect());
         }
         let files = env::split_paths(self.search_path).map(|entry| self.folder.join(entry).join(program));
-        let found = files.filter(|file| file.is_file()).min_by_key(|file| !is_executable(file));
-        found.ok_or_else(|| Defect::NotInPath(program.to_owned()))
+        let mut not_executable = None;
+        // The search ends where that of Linux does, so that a simulation does not depend on the later folders.
+        for file in files.filter(|file| file.is_file()) {
+            if is_executable(&file) {
+                return Ok(file);
+            }
+            not_executable.get_or_insert(file);
+        }
+        not_executable.ok_or_else(|| Defect::NotInPath(program.to_owned()))
     }
 
     fn check(&self, program: &Path, depth: usize) -> Result<(), Defect> {

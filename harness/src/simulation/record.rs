@@ -61,8 +61,8 @@ impl Record {
         let mut test = test.clone();
         let pack_step = match (test.packing, test.replay_of.clone()) {
             (Packing::Uses, Some(folder)) => {
-                let paths = Manifest::read(&RunDir::new(&folder))?.paths;
-                test.change_paths(|path| paths.get(path).map_or(path, PathBuf::as_path).to_owned());
+                let mut paths = Manifest::read(&RunDir::new(&folder))?.paths.into_iter();
+                test.change_paths(|path| paths.next().unwrap_or_else(|| path.to_owned()));
                 Some(PackStep::Unpack(folder))
             }
             (packing, _) => {

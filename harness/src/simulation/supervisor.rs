@@ -7,6 +7,7 @@ use crate::{
     machine::Mend,
     mounts,
     store::{RunDir, save_json},
+    test::Test,
     world::sandbox::{self, Obstacle},
 };
 use nix::{
@@ -17,16 +18,7 @@ use nix::{
     unistd::{getppid, pause},
 };
 use simulator::{End, Simulation, UsedFiles};
-use std::{
-    collections::BTreeMap,
-    convert::Infallible,
-    env,
-    fs::File,
-    io,
-    os::unix::process::CommandExt,
-    path::{Path, PathBuf},
-    process::Command,
-};
+use std::{convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command};
 
 /// The variable that asks for a log of all system calls, and the name of that file in the run's folder.
 const CALLS: [&str; 2] = ["WHITEWATER_CALLS", "calls.txt"];
@@ -55,9 +47,7 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
 
     let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
     let mut simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
-    let paths = paths_inside(&record);
-    let mut test = record.job.test.clone();
-    test.change_paths(|path| paths.get(path).map_or(path, PathBuf::as_path).to_owned());
+    let test = test_inside(&record)?;
     enter_namespaces(&record)?;
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
     sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
@@ -78,7 +68,7 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         if let Some(folder) = test.project() {
             used.paths.entry(folder.to_owned()).or_default();
         }
-        pack::collect(&used, &test.shown_paths(), paths, &reachable)
+        pack::collect(&used, &test, &reachable)
             .map_err(|error| format!("a file cannot be packed: {}", Mend(&error)))?;
     }
     let inside = Path::new(RUNS).join("latest");
@@ -111,15 +101,13 @@ fn show_host(record: &Record) -> io::Result<()> {
     host::show_files(record.user())
 }
 
-/// Returns the paths of a test, each with the one that it has in the simulation.
-fn paths_inside(record: &Record) -> BTreeMap<PathBuf, PathBuf> {
-    let mut paths = BTreeMap::new();
-    if let Some(project) = record.project()
-        && let Ok((mut test, _)) = record.job.open()
-    {
-        test.change_paths(|path| paths.entry(path.to_owned()).or_insert(project.inside(path)).clone());
+/// Returns the test with the paths that it has in the simulation.
+fn test_inside(record: &Record) -> Result<Test, String> {
+    let (mut test, _) = record.job.open()?;
+    if let Some(project) = record.project() {
+        test.change_paths(|path| project.inside(path));
     }
-    paths
+    Ok(test)
 }
 
 /// Replaces this process with the packed program, among the packed files. Its simulator is the one that made the run.

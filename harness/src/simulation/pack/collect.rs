@@ -5,6 +5,7 @@ use crate::{
     launch,
     simulation::{OF_KERNEL, project},
     store::{RunDir, save_json},
+    test::Test,
     world::sandbox::ROOTS,
 };
 use flate2::{Compression, write::GzEncoder};
@@ -32,14 +33,9 @@ struct Collector<'a> {
     interpreters: BTreeSet<PathBuf>,
 }
 
-/// Writes the manifest and the store into the folder of a run. `shown` has the folders that programs see at other paths,
-/// each with such a path.
-pub(in crate::simulation) fn collect(
-    used: &UsedFiles,
-    shown: &BTreeSet<(PathBuf, PathBuf)>,
-    paths: BTreeMap<PathBuf, PathBuf>,
-    run: &RunDir,
-) -> io::Result<()> {
+/// Writes the manifest and the store into the folder of a run. `test` has the paths of the simulation.
+pub(in crate::simulation) fn collect(used: &UsedFiles, test: &Test, run: &RunDir) -> io::Result<()> {
+    let shown = &test.shown_paths();
     let private = PRIVATE_FOLDERS.iter().filter_map(|folder| Some(fs::metadata(folder).ok()?.dev())).collect();
     let mut collector =
         Collector { used, private, found: BTreeMap::new(), opened: BTreeSet::new(), interpreters: BTreeSet::new() };
@@ -68,6 +64,11 @@ pub(in crate::simulation) fn collect(
         let entry = collector.entry(path, status, &store);
         entries.insert(path.clone(), entry.map_err(|error| io::Error::other(format!("{}: {error}", path.display())))?);
     }
+    let mut paths = Vec::new();
+    test.clone().change_paths(|path| {
+        paths.push(path.to_owned());
+        path.to_owned()
+    });
     let manifest = Manifest { version: 1, entries, paths };
     fs::write(run.path().join(LIST), manifest.list())?;
     save_json(&run.path().join(MANIFEST), &manifest)

@@ -30,8 +30,8 @@ pub struct Manifest {
     version: u32,
     /// The entries by their paths in the simulation. No such path leads through a symbolic link.
     entries: BTreeMap<PathBuf, Entry>,
-    /// The paths of the test, each with the one that it has in the simulation.
-    pub(super) paths: BTreeMap<PathBuf, PathBuf>,
+    /// The paths of the test in the simulation, in the order of [`change_paths`](crate::test::Test::change_paths).
+    pub(super) paths: Vec<PathBuf>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -104,7 +104,7 @@ mod tests {
     /// Unpacks into the folder `root` of a new one, which is also the store.
     fn unpacked(entries: impl Fn(&Path) -> BTreeMap<PathBuf, Entry>) -> (tempfile::TempDir, io::Result<()>) {
         let top = tempfile::tempdir().expect("a folder");
-        let manifest = Manifest { version: 1, entries: entries(top.path()), paths: BTreeMap::new() };
+        let manifest = Manifest { version: 1, entries: entries(top.path()), paths: Vec::new() };
         let result = unpack(&manifest, &[top.path().to_owned()], &top.path().join("root"));
         (top, result)
     }
