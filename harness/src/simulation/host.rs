@@ -78,9 +78,11 @@ pub(super) fn show_files(user: User) -> io::Result<()> {
 /// Gives this machine the folders that the variables of an earlier run name. A loader makes other calls for a folder in
 /// `LD_LIBRARY_PATH` that is missing than for one that lacks its library, and Cargo sets that variable.
 pub(super) fn show_folders(earlier: &Environment) {
-    let is_missing = |folder: &Path| !folder.join(".").exists() && !is_private(folder);
+    // With `..`, a path could lead out of the folder in memory in which its mount point is made.
+    let is_plain = |folder: &Path| folder.is_absolute() && folder.iter().all(|name| name != "..");
+    let is_missing = |folder: &Path| is_plain(folder) && !folder.join(".").exists() && !is_private(folder);
     // If the folder above one of these is closed, the run differs, and its replay says so.
-    if let Some(home) = earlier.first_home().filter(|home| home.is_absolute() && is_missing(home)) {
+    if let Some(home) = earlier.first_home().filter(|home| is_missing(home)) {
         let _closed = show_home_at(&home);
     }
     for folder in earlier.folders.iter().filter(|folder| is_missing(folder)) {

@@ -173,6 +173,9 @@ impl Record {
                  `rdrand` where the simulator misses it",
             ));
         }
+        if self.user() == User::Root && User::usual() != User::Root {
+            sentences.push("If a program becomes another user, as with `su`, only root can replay the run".to_owned());
+        }
         let text = sentences.join(". ");
         self.project().map_or(text.clone(), |project| project.with_real_paths(&text, str::to_owned))
     }
