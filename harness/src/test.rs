@@ -225,6 +225,9 @@ pub struct Test {
     /// The part that the simulation of this test has in packing files.
     #[serde(skip)]
     pub packing: Packing,
+    /// The length of the made-up values that a deterministic replay gives to the variables that this process lacks.
+    #[serde(skip)]
+    pub placeholder_bytes: Option<usize>,
     /// The mount points of the system file that have a second path in a simulation, each with that path.
     #[serde(skip)]
     pub second_mounts: BTreeMap<PathBuf, PathBuf>,

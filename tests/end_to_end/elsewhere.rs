@@ -65,7 +65,8 @@ impl Laptop {
     fn command(&self, name: &str, options: &str) -> Command {
         let mut command = Command::new(self.0.path().join("whitewater"));
         command.arg(name).arg(self.0.path().join("downloads/run")).args(options.split_whitespace());
-        command.current_dir(self.checkout()).env_clear().env("NO_COLOR", "1");
+        command.current_dir(self.checkout()).env("NO_COLOR", "1");
+        command.env_remove("LD_LIBRARY_PATH").env_remove("PYTHONUNBUFFERED");
         command.env("PATH", "/bin").env("HOME", self.0.path().join("home"));
         if getuid().is_root() {
             command.uid(STRANGER).gid(STRANGER);
@@ -83,11 +84,19 @@ fn replays_elsewhere(example: &str, build: &str, options: &str) -> Laptop {
     shell(&project, build);
     let finds = |seed: u64| {
         let test = format!("test --system {example}.toml --deterministic --user root --seed {seed} {options}");
-        whitewater_in(&project, &test).output().expect("the program starts").status.code() == Some(1)
+        whitewater_in(&project, &test)
+            .env("TOKEN_OF_CI", "a secret")
+            .env("PYTHONUNBUFFERED", "1")
+            .output()
+            .expect("the program starts")
+            .status
+            .code()
+            == Some(1)
     };
     assert!((1..=SEEDS_MAX).any(finds), "no seed shows the bug");
     let laptop = Laptop::taking(&project);
     let replay = said(&mut laptop.command("replay", ""), 1);
+    assert!(replay.contains("made-up values"), "{replay}");
     assert!(replay.starts_with(&format!("system: {}/{example}.toml ", laptop.checkout().display())), "{replay}");
     assert!(replay.contains(EXACT) && replay.contains("came back in 1 of 1"), "{replay}");
     laptop

@@ -34,6 +34,9 @@ pub(super) struct Environment {
     /// The names of the other variables.
     #[serde(default)]
     unsaved: BTreeSet<String>,
+    /// The made-up values that some of these have in this run.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    placeholders: BTreeMap<String, String>,
     /// The folders of the first run's machine that the saved values name.
     #[serde(default)]
     pub folders: BTreeSet<PathBuf>,
@@ -80,6 +83,19 @@ impl Environment {
         new
     }
 
+    /// Returns the variables of this earlier run that this process lacks.
+    pub fn unset(&self) -> impl Iterator<Item = &String> {
+        self.names().filter(|name| env::var_os(name).is_none())
+    }
+
+    /// Gives those variables made-up values of this length.
+    pub fn add_placeholders(&mut self, earlier: &Environment, length: usize) {
+        for name in earlier.unset() {
+            self.unsaved.insert(name.clone());
+            self.placeholders.insert(name.clone(), "x".repeat(length));
+        }
+    }
+
     /// Adds the folders of the present `PATH` to the saved one, if a program that an earlier run found there is missing.
     /// In any other case, they would only make searches longer, and so change the run.
     pub fn find_missing<'a>(&mut self, earlier_inputs: impl IntoIterator<Item = &'a String>) {
@@ -103,7 +119,7 @@ impl Environment {
 
     /// Returns the variables for the programs, with the present values of those that are not saved.
     pub fn variables(&self, user: User) -> BTreeMap<OsString, OsString> {
-        let saved = self.saved.iter().map(|(name, value)| (name.into(), value.into()));
+        let saved = self.saved.iter().chain(&self.placeholders).map(|(name, value)| (name.into(), value.into()));
         let present = self.names().filter_map(|name| Some((name.into(), env::var_os(name)?)));
         let fixed = [
             ("HOME", host::HOME),
@@ -138,6 +154,17 @@ mod tests {
         let new = Environment::new(Some(&older), None);
         assert!(new.hashed.is_empty() && new.variables(User::Root).contains_key(std::ffi::OsStr::new("PATH")));
         assert_eq!(Vec::from_iter(new.missing_since(&older)), ["GONE_SINCE"]);
+    }
+
+    #[test]
+    fn only_a_missing_variable_gets_a_placeholder() {
+        let earlier = json!({"saved": {}, "hashed": {}, "unsaved": ["GONE_SINCE", "PATH"]});
+        let earlier: Environment = serde_json::from_value(earlier).expect("an environment");
+        let mut new = Environment::new(Some(&earlier), None);
+        new.add_placeholders(&earlier, 3);
+        let variables = new.variables(User::Root);
+        assert_eq!(variables[&OsString::from("GONE_SINCE")], "xxx");
+        assert_eq!(variables.get(&OsString::from("PATH")), env::var_os("PATH").as_ref());
     }
 
     #[test]

@@ -58,6 +58,9 @@ impl Record {
         };
         let project = Project::of(test, &below_project);
         let mut environment = Environment::new(earlier.as_ref().map(|it| &it.environment), project.as_ref());
+        if let Some((earlier, length)) = earlier.as_ref().zip(test.placeholder_bytes) {
+            environment.add_placeholders(&earlier.environment, length);
+        }
         let mut test = test.clone();
         let pack_step = match (test.packing, test.replay_of.clone()) {
             (Packing::Uses, Some(folder)) => {
@@ -87,6 +90,11 @@ impl Record {
     /// If the run was not deterministic, or its file is damaged.
     pub fn read(run: &RunDir) -> Result<Record, String> {
         read_json(&run.simulation())
+    }
+
+    /// Returns whether this run had variables that are not set now.
+    pub fn has_unset_variables(&self) -> bool {
+        self.environment.unset().next().is_some()
     }
 
     pub(super) fn project(&self) -> Option<Project> {

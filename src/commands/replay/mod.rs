@@ -11,7 +11,7 @@ use crate::{
     Failure,
     cli::ReplayOptions,
     exit::Exit,
-    interrupt::{exit_of, remember_violation},
+    interrupt::{exit_of, is_interrupted, remember_violation},
 };
 use harness::{
     checker::Results,
@@ -30,6 +30,8 @@ use std::collections::BTreeSet;
 
 /// A changed program makes another run, which may miss the violation by chance. So many other seeds are tried then.
 const OTHER_SEEDS: u64 = 10;
+/// The lengths to try for the values of missing variables. A run saves none, because they may be those of secrets.
+const PLACEHOLDER_BYTES: [usize; 4] = [8, 16, 32, 64];
 const OTHER_FAILURE: &str = "has failed in another way, which may be the same bug with another message";
 
 /// Replays a run `--times` times, each into a folder of its own, and prints how often the recorded verdict occurred
@@ -40,13 +42,14 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         return pack::pack(&recorded, &recorded.folder).map(|()| Exit::Valid);
     }
     writable(&test)?;
+    let is_same = test.deterministic
+        && Targets::from(options.targets) == Targets::Recorded
+        && test.file_system == recorded.test.file_system;
+    let test = if is_same { with_placeholders_if_exact(test, &plan, &recorded) } else { test };
     if let Some(time) = options.stop_at {
         return stop::run((test, plan), &recorded, time);
     }
     enter_world(&test)?;
-    let is_same = test.deterministic
-        && Targets::from(options.targets) == Targets::Recorded
-        && test.file_system == recorded.test.file_system;
     let earlier =
         is_same.then(|| Record::read(&RunDir::new(&recorded.folder))).transpose().map_err(Failure::bad_input)?;
     let mut series = Program { shows_tests: true }.series(Keep::All)?;
@@ -89,6 +92,23 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
         }
     }
     Ok(exit_of(exit))
+}
+
+/// The size of the environment can decide when a garbage collector runs, so a replay may need the variables of CI even
+/// if no program uses them. A made-up value can make a program fail, so it is used only if a trial with it is exact.
+fn with_placeholders_if_exact(test: Test, faults: &[PlannedFault], recorded: &Recorded) -> Test {
+    let Some(earlier) = Record::read(&RunDir::new(&recorded.folder)).ok().filter(Record::has_unset_variables) else {
+        return test;
+    };
+    eprintln!("some variables of the run are not set here; trying whether it repeats with made-up values");
+    let is_exact = |bytes: &usize| {
+        let Ok(out) = tempfile::tempdir() else { return false };
+        let trial = Test { out: out.path().to_owned(), placeholder_bytes: Some(*bytes), ..test.clone() };
+        let record = pack::simulate(trial, faults).ok().and_then(|run| Record::read(&run).ok());
+        record.is_some_and(|record| record.repeats(&earlier, None).is_ok())
+    };
+    let placeholder_bytes = PLACEHOLDER_BYTES.into_iter().take_while(|_| !is_interrupted()).find(is_exact);
+    Test { placeholder_bytes, ..test }
 }
 
 fn is_failure(exit: Exit) -> bool {

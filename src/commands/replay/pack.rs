@@ -35,6 +35,7 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
     let run = RunDir::new(&recorded.folder);
     let earlier = Record::read(&run).map_err(Failure::bad_input)?;
     let (test, faults) = recorded.again(Targets::Recorded).map_err(Failure::bad_input)?;
+    let test = super::with_placeholders_if_exact(test, &faults, recorded);
     let out = tempfile::Builder::new().prefix(".packing").tempdir_in(holder).map_err(Failure::machine)?;
     let repeat = |packing: Packing| {
         let test = Test { out: out.path().to_owned(), packing, ..test.clone() };
@@ -69,7 +70,7 @@ pub fn pack(recorded: &Recorded, holder: &Path) -> Result<(), Failure> {
 }
 
 /// Returns the folder of a simulation that has come to its end.
-fn simulate(test: Test, faults: &[PlannedFault]) -> Result<RunDir, Failure> {
+pub(super) fn simulate(test: Test, faults: &[PlannedFault]) -> Result<RunDir, Failure> {
     interruptible(async |interrupt| {
         let is_collecting = test.packing == Packing::Collects;
         let mut simulated = Simulated::start(test, faults, None)?;
