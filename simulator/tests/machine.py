@@ -24,7 +24,13 @@ def attempt(function, *arguments):
 
 
 def run(command):
-    return subprocess.run(command, shell=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    ended = subprocess.run(command, check=False, shell=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return ended.stdout
+
+
+def table(path):
+    with open(path) as file:
+        return [line.split() for line in file]
 
 
 def ask_interface(name, request, value=b""):
@@ -63,10 +69,10 @@ def sockets():
     owners = {os.fstat(it.fileno()).st_ino: it.fileno() for it in held}
     print([os.readlink(f"/proc/self/fd/{number}") == f"socket:[{inode}]" for inode, number in owners.items()])
     for name in ["tcp", "tcp6", "udp", "udp6"]:
-        rows = [line.split() for line in open(f"/proc/net/{name}")][1:]
+        rows = table(f"/proc/net/{name}")[1:]
         # Linux may delay an acknowledgement, so the end that has sent its FIN has one of two states.
         print(sorted([*row[1:3], row[3].replace("04", "05"), owners[int(row[9])]] for row in rows))
-    print([[*row[2:6], owners[int(row[6])], row[7]] for row in map(str.split, open("/proc/net/unix")) if "@name" in row])
+    print([[*row[2:6], owners[int(row[6])], row[7]] for row in table("/proc/net/unix") if "@name" in row])
     for options in ["-lt", "-lu", "-lx", "-t state established"]:
         lines = run(f"ss -Hnp {options}").splitlines()
         print(sorted(re.findall(r"\S+:\d+ |@name|\(\"\w+|fd=\d+", line) for line in lines), len(lines))
