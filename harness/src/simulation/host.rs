@@ -16,7 +16,8 @@ use std::{
 pub(super) const HOME: &str = "/run/home";
 const ORDINARY_ID: u32 = 1000;
 const ORDINARY_NAME: &str = "whitewater";
-const NOBODY_ID: u32 = 65534;
+/// The ID of the Unix account `nobody`. Linux shows it as the owner of a file whose real owner a user namespace lacks.
+const UNMAPPED_ID: u32 = 65534;
 
 const FILES: [(&str, &str); 8] = [
     ("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n"),
@@ -58,9 +59,9 @@ pub(super) fn show_files(user: User) -> io::Result<()> {
     let users = format!(
         "root:x:0:0::{HOME}:/bin/sh\n\
          {ORDINARY_NAME}:x:{ORDINARY_ID}:{ORDINARY_ID}::{HOME}:/bin/sh\n\
-         nobody:x:{NOBODY_ID}:{NOBODY_ID}::/nonexistent:/bin/false\n"
+         nobody:x:{UNMAPPED_ID}:{UNMAPPED_ID}::/nonexistent:/bin/false\n"
     );
-    let groups = format!("root:x:0:\n{ORDINARY_NAME}:x:{ORDINARY_ID}:\nnogroup:x:{NOBODY_ID}:\n");
+    let groups = format!("root:x:0:\n{ORDINARY_NAME}:x:{ORDINARY_ID}:\nnogroup:x:{UNMAPPED_ID}:\n");
     let mut files = Vec::from(FILES.map(|(file, text)| (file, text.to_owned())));
     files.push(("/etc/passwd", accounts("/etc/passwd", users)));
     files.push(("/etc/group", accounts("/etc/group", groups)));
@@ -80,7 +81,7 @@ pub(super) fn show_files(user: User) -> io::Result<()> {
 pub(super) fn show_folders(earlier: &Environment) {
     // With `..`, a path could lead out of the folder in memory in which its mount point is made.
     let is_plain = |folder: &Path| folder.is_absolute() && folder.iter().all(|name| name != "..");
-    let is_missing = |folder: &Path| is_plain(folder) && !folder.join(".").exists() && !is_private(folder);
+    let is_missing = |folder: &Path| is_plain(folder) && !folder.join(".").exists() && !is_in_private_folder(folder);
     // If the folder above one of these is closed, the run differs, and its replay says so.
     if let Some(home) = earlier.first_home().filter(|home| is_missing(home)) {
         let _closed = show_home_at(&home);
@@ -91,7 +92,7 @@ pub(super) fn show_folders(earlier: &Environment) {
 }
 
 /// Returns whether a path lies in a folder that each simulation gets anew.
-fn is_private(path: &Path) -> bool {
+fn is_in_private_folder(path: &Path) -> bool {
     PRIVATE_FOLDERS.iter().any(|folder| path.starts_with(folder))
 }
 

@@ -82,8 +82,8 @@ impl From<StartTime> for String {
     }
 }
 
-/// The user that the programs of a simulation see, whoever has started it. There are two, because some programs need
-/// root and others refuse it.
+/// The account that a simulation shows to its programs in place of the real one. There are two, because some programs
+/// need root and others refuse it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]

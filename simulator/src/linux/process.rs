@@ -159,8 +159,8 @@ fn filter(unseen: &[Unseen]) -> Vec<sock_filter> {
     steps
 }
 
-/// Starts a traced program with the same addresses and signal actions in each run. A filter stops all of its calls but
-/// these.
+/// Starts a traced program with the same addresses and signal actions in each run. A seccomp filter stops the program at
+/// each system call that is not in `unseen`.
 pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
     ensure_single_thread()?;
     let mut steps = filter(unseen);

@@ -23,7 +23,7 @@ pub(crate) fn enter() -> Result<(), Obstacle> {
     map_own_ids(user.as_raw(), group.as_raw(), None).map_err(|error| Obstacle::new(step, error))
 }
 
-/// As [`enter`], but the user and the group have this ID in the namespace, whoever has started the process.
+/// As [`enter`], but the new namespace maps the real user and the real group to `id`.
 pub(crate) fn enter_as(id: u32) -> Result<(), Obstacle> {
     let (user, group) = (getuid(), getgid());
     if user.is_root() && id == 0 {
