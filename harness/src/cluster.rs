@@ -165,10 +165,13 @@ impl Cluster {
         tell: &(dyn Fn(&str) + Sync),
     ) -> Result<Cluster, WorldError> {
         let (profile, nodes) = (Profile::of(&*system, test), [world.nodes(), world.spares()].concat());
-        let may_mount = test.network == NetworkKind::Sandbox && !test.deterministic;
+        let open = || match test.deterministic {
+            true => Collector::simulated(run, &nodes),
+            false => Collector::open(run, &nodes, test.network == NetworkKind::Sandbox),
+        };
         let has_views = view::data(world.client_address(&nodes[0]).ip()).is_some();
         let assertions = (profile.may_assert || test.commands.is_some())
-            .then(|| Collector::open(run, &nodes, may_mount).map(|collector| collector.in_views(has_views)));
+            .then(|| open().map(|collector| collector.in_views(has_views)));
         if assertions.is_none() {
             let _only_views_have_it = fs::remove_dir(run.assertions());
         }

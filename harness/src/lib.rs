@@ -61,29 +61,17 @@
 mod as_text;
 pub mod assertions;
 pub mod client;
-pub mod clock;
 pub mod cluster;
-mod copy;
 mod crash;
-pub mod disk;
 pub mod doctor;
 pub mod exit;
-pub mod future;
 pub mod generator;
-pub mod launch;
-mod lock;
-pub mod machine;
 mod mask;
 mod monitor;
-mod mounts;
 mod nearest;
 pub mod nemesis;
 pub mod net;
 pub mod outcome;
-mod output;
-pub mod own_failure;
-mod pattern;
-pub mod program;
 pub mod runner;
 pub mod search;
 pub mod series;
@@ -96,16 +84,15 @@ pub mod store;
 mod symptom;
 pub mod system;
 pub mod test;
-mod threads;
 pub mod verdict;
-mod view;
 pub mod words;
 pub mod workload;
 pub mod world;
 
-use lock::lock;
 pub use nearest::nearest;
 pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
+pub use whitewater_machine::{clock, disk, future, launch, machine, own_failure, program};
+use whitewater_machine::{copy, lock, mounts, output, pattern, threads, view};
 
 /// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.
 #[doc(hidden)]

@@ -4,7 +4,6 @@ mod certainty;
 mod directory;
 mod history;
 mod named;
-mod states;
 mod subject;
 
 pub use certainty::Certainty;
@@ -12,9 +11,9 @@ pub(crate) use directory::empty_folder;
 pub use directory::{new_folder, replace_json, reserve, save_json};
 pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};
-pub use states::StateChange;
 pub use subject::Subject;
 pub use whitewater_checker::reader::*;
+pub use whitewater_machine::world::StateChange;
 
 use std::path::{Path, PathBuf};
 
@@ -108,8 +107,12 @@ impl RunDir {
         self.0.join(format!("{name}.png"))
     }
     /// Returns the path of a node's directory.
+    pub(crate) fn nodes(&self) -> PathBuf {
+        self.0.join("nodes")
+    }
+
     pub fn node(&self, name: &str) -> PathBuf {
-        self.0.join("nodes").join(name)
+        self.nodes().join(name)
     }
     /// Returns the path of a node's data directory.
     pub fn node_data(&self, name: &str) -> PathBuf {

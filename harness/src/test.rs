@@ -19,22 +19,16 @@ pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, clie
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
 pub use simulated::{Packing, StartTime, User};
+pub use whitewater_machine::world::{MAIN_PROCESS, NodeSpec, PeerSpec, sandbox::PEER_PORT};
 
 use crate::disk::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::SocketAddr,
     path::PathBuf,
     str::FromStr,
     time::Duration,
 };
-
-/// The name of a node's main process, for faults that hit only one process.
-pub const MAIN_PROCESS: &str = "main";
-
-/// The port at which every node in a sandbox listens to its peers.
-pub const PEER_PORT: u16 = 7000;
 
 /// The least and the greatest [`Test::value_bytes`]. A compare-and-set has two values, and has to fit into 16 MiB in base64.
 pub const VALUE_BYTES: (u64, u64) = (16, 4 << 20);
@@ -479,43 +473,4 @@ impl Test {
         let is_changed = self.has(Equipment::SpareNode);
         (self.nodes + 1..=self.nodes + usize::from(is_changed)).map(|number| format!("n{number}")).collect()
     }
-}
-
-/// The configuration of a node.
-#[derive(Clone, Debug)]
-pub struct NodeSpec {
-    /// The name, such as `n1`.
-    pub name: String,
-    /// The data directory, which exists.
-    pub data: PathBuf,
-    /// The file for the trace, if the node is to write one.
-    pub trace: Option<PathBuf>,
-    /// The address at which the node listens to its peers.
-    pub listen: SocketAddr,
-    /// The address at which the node listens to clients.
-    pub client: SocketAddr,
-    /// The address at which the harness reaches that listener past all faults.
-    pub control: SocketAddr,
-    /// The other founding members of the cluster.
-    pub peers: Vec<PeerSpec>,
-    /// Whether the node joins the cluster of its peers later, instead of being one of the founding members.
-    pub joins: bool,
-    /// Nodes that may be added later.
-    pub spares: Vec<PeerSpec>,
-    /// The seed for the node's random choices.
-    pub seed: u64,
-    /// Whether the node accepts commands that inject faults.
-    pub allows_faults: bool,
-}
-
-/// The configuration of a node's peer.
-#[derive(Clone, Debug)]
-pub struct PeerSpec {
-    /// The name, such as `n2`.
-    pub name: String,
-    /// The address to which the node sends: that of the proxy of the link to the peer, or of the peer itself if there
-    /// are no proxies.
-    pub address: SocketAddr,
-    /// The address at which the peer listens to clients, for redirections.
-    pub client: SocketAddr,
 }

@@ -45,6 +45,13 @@ const HARNESS: &[(&str, &str)] = &[
     ("search", "checker disk exit history nemesis series shrink simulation store system test verdict"),
 ];
 
+/// The modules of the machine that import nothing but each other, and that all others may use.
+const MACHINE_HELPERS: &str =
+    "copy future history launch lock machine mounts output own_failure pattern program seed threads view";
+
+/// The other modules of the machine, each with those that it may import.
+const MACHINE: &[(&str, &str)] = &[("clock", ""), ("disk", ""), ("net", ""), ("world", "clock disk net")];
+
 /// The modules of the node, each with those that it may import.
 const NODE: &[(&str, &str)] = &[
     ("raft", ""),
@@ -100,8 +107,8 @@ const OWN_TEXTS_ALLOWED_IN: &[&str] =
     &["harness/src/client/resp", "harness/src/system/raft", "harness/src/system/redis_sentinel"];
 
 /// The sources of all crates but the node.
-const CRATES: [&str; 7] =
-    ["bench/src", "checker/src", "harness/src", "plan/src", "reports/src", "src", "workloads/src"];
+const CRATES: [&str; 8] =
+    ["bench/src", "checker/src", "harness/src", "machine/src", "plan/src", "reports/src", "src", "workloads/src"];
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").to_owned()
@@ -183,6 +190,7 @@ fn assert_directions(folder: &str, modules: &[(&str, &str)], helpers: &str) {
 #[test]
 fn modules_import_each_other_in_one_direction() {
     assert_directions("harness/src", HARNESS, HELPERS);
+    assert_directions("machine/src", MACHINE, MACHINE_HELPERS);
     assert_directions("node/src", NODE, "");
     assert_directions("src", COMMAND_LINE, "exit Failure");
 }
@@ -238,12 +246,38 @@ fn a_cycle_is_noticed_also_through_an_exported_item() {
 fn what_is_known_of_one_system_stands_in_its_own_module() {
     let workspace = workspace();
     let mut offences = Vec::new();
-    for (path, code) in ["harness/src", "workloads/src"].iter().flat_map(|folder| sources(&workspace.join(folder))) {
+    for (path, code) in
+        ["harness/src", "machine/src", "workloads/src"].iter().flat_map(|folder| sources(&workspace.join(folder)))
+    {
         let is_allowed = OWN_TEXTS_ALLOWED_IN.iter().any(|folder| path.starts_with(workspace.join(folder)));
         let found = OWN_TEXTS.iter().filter(|text| !is_allowed && code.contains(**text));
         offences.extend(found.map(|text| format!("{}: {text}", path.display())));
     }
     assert!(offences.is_empty(), "these files mention commands or files of one system:\n{}", offences.join("\n"));
+}
+
+/// Returns the files outside of the simulator and the node whose code has this text.
+fn files_with(text: &str) -> BTreeSet<String> {
+    let all = CRATES.iter().flat_map(|folder| sources(&workspace().join(folder)));
+    let relative = |path: PathBuf| path.strip_prefix(workspace()).expect("a path inside").display().to_string();
+    all.filter(|(_, code)| code.contains(text)).map(|(path, _)| relative(path)).collect()
+}
+
+#[test]
+fn one_file_chooses_between_real_and_simulated_parts() {
+    // The first two refuse a caller that is on the wrong side.
+    let allowed = ["harness/src/runner/", "harness/src/simulation/inside.rs", "machine/src/world/kernel/mod.rs"];
+    let files = files_with("guest::is_inside");
+    assert!(files.len() == 3 && files.iter().zip(allowed).all(|(file, start)| file.starts_with(start)), "{files:?}");
+}
+
+#[test]
+fn the_machine_and_the_harness_leave_unsafe_code_to_the_crate_linux() {
+    let mut files = files_with("unsafe_code");
+    files.retain(|file| file.starts_with("machine/") || file.starts_with("harness/"));
+    // These promise that their own code allocates no memory after a fork, and the first one has a test that does so.
+    let allowed = ["halted", "probe", "tracer"].map(|name| format!("machine/src/clock/{name}.rs"));
+    assert_eq!(files, allowed.into());
 }
 
 #[test]
@@ -408,7 +442,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // Stored runs and programs of others may lack the fields that replace these names.
     ("checker/src/history/processes.rs", "disk membership pause restart transfer upgrade"),
     ("harness/src/test/equipment.rs", "NEMESES clients clock membership"),
-    ("harness/src/disk/mod.rs", "NEMESES disk file-crash power"),
+    ("machine/src/disk/mod.rs", "NEMESES disk file-crash power"),
     // The challenges prescribe their faults.
     ("plan/src/maelstrom/challenge.rs", "partition"),
     // An operation of the bank.
@@ -425,11 +459,11 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // The clients, as an end of links, as a column or in a count.
     ("harness/src/runner/test_run.rs", "clients"),
     ("reports/src/run.rs", "clients"),
-    ("harness/src/net/switch/mod.rs", "clients"),
+    ("machine/src/net/switch/mod.rs", "clients"),
     ("reports/src/html/messages.rs", "clients"),
     ("bench/src/experiment", "clients"),
     // The action that has failed, in a message.
-    ("harness/src/world/processes", "kill pause"),
+    ("machine/src/world/processes", "kill pause"),
     ("harness/src/doctor/system.rs", "restart"),
     // A function that only unit tests have.
     ("harness/src/shrink/mod.rs", "kill"),
@@ -437,8 +471,8 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/nemesis/plan/event.rs", "truncate"),
     ("checker/src/history/trace/line.rs", "truncate"),
     // A thread, the extension of a folder, a word of a program's output, a button, and an option.
-    ("harness/src/clock/node_clock.rs", "clock"),
-    ("harness/src/disk/node_disk.rs", "disk"),
+    ("machine/src/clock/node_clock.rs", "clock"),
+    ("machine/src/disk/node_disk.rs", "disk"),
     ("harness/src/system/described/verdict.rs", "corrupt"),
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),

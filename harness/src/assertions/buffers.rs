@@ -8,7 +8,7 @@ use std::{
     fs::{self, File, Metadata},
     io,
     os::unix::fs::{FileExt, MetadataExt},
-    sync::Mutex,
+    sync::{Arc, Mutex},
 };
 
 /// The sizes of buffers are multiples of this.
@@ -35,11 +35,22 @@ impl Openings {
     }
 }
 
-/// Returns what programs have left behind in a file, if the simulator or the file system has seen their writes.
-pub(super) fn observed(file: &File, openings: Option<&Openings>) -> io::Result<Option<Unflushed>> {
-    match openings {
-        Some(openings) => Ok(Some(openings.unflushed(file.metadata()?.ino()))),
-        None => guest::is_inside().then(|| guest::unflushed(file)).transpose(),
+/// The part that lets programs only append to their files, and sees their writes.
+pub(super) enum Keeper {
+    FileSystem(Arc<Openings>),
+    Simulator,
+    /// The files are plain ones.
+    Nobody,
+}
+
+impl Keeper {
+    /// Returns what programs have left behind in a file, if their writes were seen.
+    pub fn unflushed(&self, file: &File) -> io::Result<Option<Unflushed>> {
+        match self {
+            Keeper::FileSystem(openings) => Ok(Some(openings.unflushed(file.metadata()?.ino()))),
+            Keeper::Simulator => guest::unflushed(file).map(Some),
+            Keeper::Nobody => Ok(None),
+        }
     }
 }
 

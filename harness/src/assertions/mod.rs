@@ -18,7 +18,7 @@ use crate::{
     store::RunDir,
     view,
 };
-use buffers::Openings;
+use buffers::{Keeper, Openings};
 use reader::Reader;
 use std::{
     fs,
@@ -98,7 +98,25 @@ impl Collector {
         let error = Arc::default();
         let mount = || appending::mount(&folder, &folder.join(MOUNT), Arc::clone(&openings), Arc::clone(&error)).ok();
         let mount = may_mount.then(mount).flatten();
-        let reader = Reader::start(mount.is_some().then_some(openings))?;
+        let keeper = if mount.is_some() { Keeper::FileSystem(openings) } else { Keeper::Nobody };
+        Collector::with(keeper, mount, error, run, nodes)
+    }
+
+    /// Opens the files in a simulation.
+    pub(crate) fn simulated(run: &RunDir, nodes: &[String]) -> io::Result<Collector> {
+        fs::create_dir_all(run.assertions())?;
+        Collector::with(Keeper::Simulator, None, Arc::default(), run, nodes)
+    }
+
+    fn with(
+        keeper: Keeper,
+        mount: Option<fuser::BackgroundSession>,
+        error: Arc<FirstError>,
+        run: &RunDir,
+        nodes: &[String],
+    ) -> io::Result<Collector> {
+        let folder = run.assertions();
+        let reader = Reader::start(keeper)?;
         let mut written = vec![folder.clone()];
         for node in nodes.iter().map(Some).chain([None]) {
             let place = node.map_or(BESIDE, String::as_str);
@@ -122,7 +140,7 @@ impl Collector {
         }
         // Only a program that root has started can become another user.
         written.retain(|_| nix::unistd::getuid().is_root());
-        let shared = written.iter().map(|path| share(path)).collect::<io::Result<_>>()?;
+        let shared = written.iter().map(|path| share(path, &reader.keeper)).collect::<io::Result<_>>()?;
         Ok(Collector { folder, has_views: false, shared, error, reader, starts: AtomicU64::new(1), mount })
     }
 
@@ -159,7 +177,7 @@ impl Collector {
     /// Returns whether a process can overwrite the lines of another one.
     pub fn may_lose_lines(&self) -> bool {
         let has_sdk = || entries(&self.folder).any(|path| path.is_file());
-        self.mount.is_none() && !simulator::guest::is_inside() && has_sdk()
+        matches!(self.reader.keeper, Keeper::Nobody) && has_sdk()
     }
 
     /// Returns what was read until a moment ago.
@@ -195,13 +213,13 @@ impl Collector {
 }
 
 /// Lets all users write to a file, or create files in a folder. Returns it with its permissions before.
-fn share(path: &Path) -> io::Result<(fs::File, fs::Permissions)> {
+fn share(path: &Path, keeper: &Keeper) -> io::Result<(fs::File, fs::Permissions)> {
     let file = fs::File::open(path)?;
     let status = file.metadata()?;
     let mode = match status.is_dir() {
         false => 0o666,
         // No other user of the machine sees it, and in a sticky folder the programs could not share a file.
-        true if simulator::guest::is_inside() => 0o777,
+        true if matches!(keeper, Keeper::Simulator) => 0o777,
         true => 0o1777,
     };
     file.set_permissions(fs::Permissions::from_mode(mode))?;
@@ -239,7 +257,7 @@ impl Drop for Collector {
             if !has_content(&file) {
                 let _stays = fs::remove_file(&file);
             }
-            if simulator::guest::is_inside() && file.is_file() {
+            if matches!(self.reader.keeper, Keeper::Simulator) && file.is_file() {
                 // The simulator has opened it to all users.
                 let _stays_shared = fs::set_permissions(file, fs::Permissions::from_mode(0o644));
             }

@@ -2,7 +2,7 @@
 
 use super::{
     Assertions, MARK, Source,
-    buffers::{self, Openings},
+    buffers::{self, Keeper},
 };
 use crate::{
     checker::assertions::is_whole_object,
@@ -29,14 +29,12 @@ const LINE_BYTES_MAX: u64 = 16 << 20;
 /// After a plain file was empty for so many ns, the process is looked up that has it open.
 const EMPTY_NS: i64 = 100_000_000;
 
-#[derive(Default)]
 pub(super) struct Reader {
     pub assertions: Mutex<Assertions>,
     files: Mutex<Vec<Arc<Followed>>>,
     /// The files of programs that have ended. They are read once more in the end, for processes that were left behind.
     retired: Mutex<Vec<Arc<Followed>>>,
-    /// `None` if programs do not write through a file system of the harness.
-    openings: Option<Arc<Openings>>,
+    pub keeper: Keeper,
 }
 
 pub struct Followed {
@@ -66,8 +64,13 @@ struct Progress {
 
 impl Reader {
     /// The thread ends when the reader is dropped.
-    pub fn start(openings: Option<Arc<Openings>>) -> io::Result<Arc<Reader>> {
-        let reader = Arc::new(Reader { openings, ..Reader::default() });
+    pub fn start(keeper: Keeper) -> io::Result<Arc<Reader>> {
+        let reader = Arc::new(Reader {
+            assertions: Mutex::default(),
+            files: Mutex::default(),
+            retired: Mutex::default(),
+            keeper,
+        });
         let weak = Arc::downgrade(&reader);
         thread::Builder::new().name("assertions".to_owned()).spawn(move || {
             while let Some(has_lines) = weak.upgrade().map(|reader| reader.read(false)) {
@@ -102,7 +105,7 @@ impl Reader {
         drop(files);
         for (position, file) in due.iter().enumerate() {
             let ended = file.ended.get().copied().filter(|_| position < count);
-            if self.openings.is_none() && !guest::is_inside() {
+            if let Keeper::Nobody = self.keeper {
                 file.find_holder();
             }
             let read = file.read(&self.assertions, ended, is_last);
@@ -120,7 +123,7 @@ impl Reader {
             file => file?,
         };
         let is_for_sdk = followed.kept.is_none();
-        let unflushed = match buffers::observed(&file, self.openings.as_deref())? {
+        let unflushed = match self.keeper.unflushed(&file)? {
             Some(unflushed) => unflushed,
             None if followed.has_exited.get().is_some() => Unflushed::Nothing,
             None => buffers::inferred(&file, followed.holder.get().copied())?,

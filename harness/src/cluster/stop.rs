@@ -134,7 +134,7 @@ impl Cluster {
         let has_looked = Notify::new();
         let look = async {
             // Each call of a simulation takes real time, and its signals are never late.
-            let mut ended = simulator::guest::is_inside().then(|| signal(SignalKind::child()).ok()).flatten();
+            let mut ended = self.test.deterministic.then(|| signal(SignalKind::child()).ok()).flatten();
             loop {
                 let has_stop = self.ends().stops.iter().any(|stop| stop.back.is_none());
                 has_looked.notify_waiters();

@@ -5,12 +5,12 @@ use crate::{
     world::sandbox::{self, Obstacle},
 };
 use nix::{
-    libc,
     sys::wait::waitpid,
-    unistd::{ForkResult, dup2_stdout, fork},
+    unistd::{ForkResult, dup2_stdout},
 };
 use simulator::{End, Outcome, Simulation};
 use std::{fs::File, io};
+use whitewater_linux::process::{exit_at_once, fork};
 
 /// A simulation hides some folders of the machine, so the program gets a path there.
 const PROGRAM: &str = "/tmp/whitewater";
@@ -27,14 +27,11 @@ pub(super) fn check() -> (String, Result<(), String>) {
 }
 
 /// A process cannot leave the namespaces of a simulation, so a child makes the trial.
-#[allow(unsafe_code)]
 fn try_in_child() -> io::Result<Result<bool, String>> {
     let (reader, writer) = io::pipe()?;
-    // SAFETY: this process has a single thread, so no other one can hold a lock.
-    let ForkResult::Parent { child } = (unsafe { fork() })? else {
+    let ForkResult::Parent { child } = fork()? else {
         let _parent_has_ended = serde_json::to_writer(writer, &simulate());
-        // SAFETY: this ends the process without calling any other code.
-        unsafe { libc::_exit(0) }
+        exit_at_once()
     };
     drop(writer);
     let result = serde_json::from_reader(reader);

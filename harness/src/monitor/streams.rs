@@ -2,10 +2,7 @@
 //! passed here, so the streams have no gap that a node has seen.
 
 use std::collections::BTreeMap;
-
-const TCP: u8 = 6;
-const SYN: u8 = 0x02;
-const ACK: u8 = 0x10;
+use whitewater_linux::packet::{ACK, Ip, SYN, Tcp};
 
 pub(super) struct Streams {
     port: u16,
@@ -41,10 +38,9 @@ impl Streams {
     }
 
     pub fn add(&mut self, [from, to]: [usize; 2], ip: &[u8]) -> Option<Segment> {
-        let tcp =
-            ip.get(usize::from(ip.first()? & 0xf) * 4..).filter(|tcp| ip.get(9) == Some(&TCP) && tcp.len() >= 20)?;
-        let [source, target] = [0, 2].map(|at| u16::from_be_bytes([tcp[at], tcp[at + 1]]));
-        let (sequence, flags) = (u32::from_be_bytes(*tcp[4..].first_chunk()?), tcp[13]);
+        let segment = Ip::parse(ip)?.segment()?;
+        let Tcp { sequence, flags, .. } = segment.tcp?;
+        let [source, target] = [segment.from.port(), segment.to.port()];
         let (key, side) = match (target == self.port, source == self.port) {
             (true, _) => (([from, to], source), 0),
             (_, true) => (([to, from], target), 1),
@@ -60,7 +56,7 @@ impl Streams {
             self.connections.get_mut(&key)?.directions[side] =
                 Some(Direction { first, length: 0, early: BTreeMap::new() });
         }
-        let data = tcp.get(usize::from(tcp[12] >> 4) * 4..).filter(|data| !data.is_empty())?;
+        let data = Some(segment.data).filter(|data| !data.is_empty())?;
         let open = self.connections.get_mut(&key)?;
         let bytes = open.directions[side].as_mut()?.add(if flags & SYN == 0 { sequence } else { first }, data)?;
         Some(Segment { connection: open.number, ends: key.0, bytes })

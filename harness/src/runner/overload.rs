@@ -27,9 +27,6 @@ pub(super) struct Load {
 
 impl Load {
     pub async fn measure(&mut self, clock: Clock) -> Infallible {
-        if simulator::guest::is_inside() {
-            return std::future::pending().await;
-        }
         // The limits of a container do not count, because the threads are those of the whole machine, too.
         let is_processor = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
         self.processors =

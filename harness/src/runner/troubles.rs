@@ -42,10 +42,10 @@ pub(super) fn of_cluster(cluster: &Cluster, clock: Clock) -> Vec<Trouble> {
     let mistake = cluster.cannot_start().map(|it| Trouble::new(TroubleKind::SetUp, programs(it.time), it.to_string()));
     let failures = cluster.own_failures().into_iter().map(|failure| {
         let harm = match failure.part {
-            // A node with damaged data can make the whole cluster give wrong answers.
-            Part::Disk => Harm::Everything { since: clock.time(failure.time) },
             Part::Output => Harm::Nothing,
             Part::Assertions | Part::Start => programs(failure.time),
+            // A node with a damaged disk can make the whole cluster give wrong answers.
+            _ => Harm::Everything { since: clock.time(failure.time) },
         };
         Trouble::of_harness(harm, failure.to_string())
     });

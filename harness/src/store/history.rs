@@ -78,9 +78,7 @@ impl HistoryWriter {
     /// If the file cannot be created.
     pub fn create(path: &Path, clock: impl Fn() -> u64 + Send + Sync + 'static) -> io::Result<HistoryWriter> {
         let file = File::create_new(path)?;
-        if simulator::guest::is_inside() {
-            simulator::guest::keep_as_log(&file)?;
-        }
+        whitewater_machine::world::keep_as_log(&file)?;
         let inner = Inner {
             file,
             buffer: Vec::new(),

@@ -1,9 +1,6 @@
 //! Nodes whose only network is their standard input and output.
 
-use super::{
-    WorldError,
-    processes::{Connect, Devices, NodeNetwork, ProcessWorld},
-};
+use super::{Connect, NodeNetwork, ProcessWorld, WorldError, site};
 use crate::{
     lock,
     net::{Links, Pipes},
@@ -32,7 +29,7 @@ struct PipedNetwork {
 /// If a directory is not available.
 pub fn open(pipes: Pipes, test: &Test, run: &RunDir) -> Result<ProcessWorld, WorldError> {
     let network = PipedNetwork { pipes, leaders: Arc::default() };
-    ProcessWorld::new(Box::new(network), Devices::default(), false, test, run)
+    ProcessWorld::with_network(Box::new(network), &site(test, run))
 }
 
 impl NodeNetwork for PipedNetwork {

@@ -3,18 +3,16 @@
 use super::{Plain, Tid, Tracee};
 use nix::{errno::Errno, libc::*};
 use std::{
-    fs,
     io::{self, Read},
-    mem::{self, offset_of},
+    mem,
     os::unix::process::CommandExt,
     process::Command,
     ptr,
     sync::atomic::{AtomicBool, AtomicI32, Ordering::Relaxed},
-    thread,
     time::Duration,
 };
-
-const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+pub use whitewater_linux::process::ensure_single_thread;
+use whitewater_linux::seccomp::{Action, Condition, Filter, Rule};
 
 static HAS_TICKED: AtomicBool = AtomicBool::new(false);
 static IS_ASKED_TO_END: AtomicBool = AtomicBool::new(false);
@@ -51,18 +49,6 @@ pub fn has_ticked() -> bool {
 /// Returns whether SIGTERM has come since the last call.
 pub fn is_asked_to_end() -> bool {
     IS_ASKED_TO_END.swap(false, Relaxed)
-}
-
-/// Fails unless this process has a single thread. Then no other thread can start one, or hold a lock during a fork.
-pub fn ensure_single_thread() -> io::Result<()> {
-    // A thread that was just joined is still listed for a moment.
-    for _ in 0..1000 {
-        if fs::read_dir("/proc/self/task")?.count() == 1 {
-            return Ok(());
-        }
-        thread::sleep(Duration::from_millis(1));
-    }
-    Err(io::Error::other("a simulation needs a process with a single thread"))
 }
 
 /// Returns in a child process, which is killed when the caller ends. The caller passes SIGTERM on to it, and ends with its
@@ -140,30 +126,23 @@ pub struct Unseen {
     pub unless: Option<(usize, i32)>,
 }
 
-fn filter(unseen: &[Unseen]) -> Vec<sock_filter> {
-    // `yes` and `no` are the numbers of steps to skip.
-    let step = |code: u32, k, yes, no| sock_filter { code: code as u16, k, jt: yes, jf: no };
-    let load = |offset: usize| step(BPF_LD | BPF_W | BPF_ABS, offset as u32, 0, 0);
-    let [allow, trace, trap] = [SECCOMP_RET_ALLOW, SECCOMP_RET_TRACE, SECCOMP_RET_TRAP].map(|k| step(BPF_RET, k, 0, 0));
-    let is_native = step(BPF_JMP | BPF_JEQ, AUDIT_ARCH_X86_64, 1, 0);
-    let mut steps = vec![load(offset_of!(seccomp_data, arch)), is_native, trap, load(offset_of!(seccomp_data, nr))];
+fn filter(unseen: &[Unseen]) -> Filter {
+    let mut rules = Vec::new();
     for &Unseen { number, unless } in unseen {
-        let body = unless.map_or(vec![allow], |(position, bits)| {
-            let argument = load(offset_of!(seccomp_data, args) + 8 * position);
-            vec![argument, step(BPF_JMP | BPF_JSET, bits as u32, 0, 1), trace, allow]
-        });
-        steps.push(step(BPF_JMP | BPF_JEQ, number as u32, 0, body.len() as u8));
-        steps.extend(body);
+        if let Some((argument, bits)) = unless {
+            let conditions = vec![Condition::HasAny { argument, bits: bits as u32 }];
+            rules.push(Rule { call: number, conditions, action: Action::Trace });
+        }
+        rules.push(Rule { call: number, conditions: Vec::new(), action: Action::Allow });
     }
-    steps.push(trace);
-    steps
+    Filter::new(&rules, Action::Trace, Action::Trap)
 }
 
 /// Starts a traced program with the same addresses and signal actions in each run. A seccomp filter stops the program at
 /// each system call that is not in `unseen`.
 pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
     ensure_single_thread()?;
-    let mut steps = filter(unseen);
+    let filter = filter(unseen);
     let (mut is_traced, tracing) = io::pipe()?;
     // SAFETY: with a single thread, no other one can hold a lock. The kernel only reads the structures that it gets.
     unsafe {
@@ -176,12 +155,11 @@ pub fn start(command: &mut Command, unseen: &[Unseen]) -> io::Result<Tracee> {
         drop(tracing);
         let _closed = is_traced.read(&mut [0]);
         (1..=64).for_each(|signal| _ = syscall(SYS_rt_sigaction, signal, &[0_u64; 4], 0_u64, 8_u64));
-        let program = sock_fprog { len: steps.len() as u16, filter: steps.as_mut_ptr() };
         let is_ready = setsid() >= 0
             && syscall(SYS_close_range, 3, u32::MAX, 0) == 0
             && personality(ADDR_NO_RANDOMIZE as u64) >= 0
             && prctl(PR_SET_TSC, PR_TSC_SIGSEGV) == 0
-            && syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &program) == 0;
+            && filter.install().is_ok();
         let error = if is_ready { command.exec() } else { io::Error::last_os_error() };
         _exit(error.raw_os_error().unwrap_or(EINVAL))
     }

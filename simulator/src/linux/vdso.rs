@@ -6,7 +6,6 @@
 use nix::libc::*;
 use std::{
     arch::global_asm,
-    ffi::CStr,
     fs::File,
     io,
     mem::offset_of,
@@ -14,6 +13,7 @@ use std::{
     ptr,
     sync::atomic::{AtomicI64, Ordering::Relaxed},
 };
+use whitewater_linux::vdso::{self, CLOCKS, Mapping, Patch};
 
 /// The place of the shared memory in each traced process: a page of clocks, a page of code, and room for the arguments of
 /// calls. Linux maps libraries downwards from above this address, and sanitizers allow it.
@@ -115,29 +115,12 @@ unsafe extern "C" {
     safe static FUNCTIONS: [u8; 512];
 }
 
-/// The functions that read the time, in the order of their replacements, each with its call.
-const CLOCKS: [(&CStr, i64); 3] = [
-    (c"__vdso_clock_gettime", SYS_clock_gettime),
-    (c"__vdso_gettimeofday", SYS_gettimeofday),
-    (c"__vdso_time", SYS_time),
-];
-
 pub struct Vdso {
     page: &'static Page,
-    /// The new beginning of each function, with its offset.
-    patches: Vec<(u64, Vec<u8>)>,
+    /// The new beginning of each function.
+    patches: Vec<Patch>,
     /// The offset of an instruction `syscall` in a changed vDSO.
     pub call_offset: u64,
-}
-
-/// Returns the address of a function in this process, and its offset.
-fn find(name: &CStr) -> Option<(u64, u64)> {
-    // SAFETY: the library is loaded already, and the names end with a null byte.
-    unsafe {
-        let library = ptr::NonNull::new(dlopen(c"linux-vdso.so.1".as_ptr(), RTLD_LAZY | RTLD_NOLOAD))?;
-        let address = ptr::NonNull::new(dlsym(library.as_ptr(), name.as_ptr()))?.as_ptr() as u64;
-        Some((address, address - getauxval(AT_SYSINFO_EHDR)))
-    }
 }
 
 /// Returns the code `mov eax, NUMBER; syscall; ret`.
@@ -159,26 +142,22 @@ impl Vdso {
             }
         };
         page.steps.iter().zip(STEPS).for_each(|(shared, steps)| shared.store(steps, Relaxed));
-        let offset =
-            |name| find(name).map(|(_, offset)| offset).ok_or_else(|| io::Error::other("the kernel has no vDSO"));
-        let getcpu = offset(c"__vdso_getcpu")?;
-        let mut patches = vec![(getcpu, calling(SYS_getcpu))];
+        let getcpu = vdso::offset_of(c"__vdso_getcpu")?;
+        let mut patches = vec![Patch { offset: getcpu, code: calling(SYS_getcpu) }];
         for (number, (name, _)) in (0..).zip(CLOCKS) {
             // movabs rax, ADDRESS; jmp rax
-            patches.push((
-                offset(name)?,
-                [&[0x48, 0xb8][..], &(CODE + 128 * number).to_le_bytes(), &[0xff, 0xe0]].concat(),
-            ));
+            let code = [&[0x48, 0xb8][..], &(CODE + 128 * number).to_le_bytes(), &[0xff, 0xe0]].concat();
+            patches.push(Patch { offset: vdso::offset_of(name)?, code });
         }
         // push -ENOSYS; pop rax; ret
-        patches.extend(offset(c"__vdso_getrandom").map(|offset| (offset, vec![0x6a, -ENOSYS as u8, 0x58, 0xc3])));
+        let code = vec![0x6a, -ENOSYS as u8, 0x58, 0xc3];
+        patches.extend(vdso::offset_of(c"__vdso_getrandom").map(|offset| Patch { offset, code }));
         Ok(Vdso { page, patches, call_offset: getcpu + 5 })
     }
 
     /// Changes the vDSO at this address of a traced process.
     pub fn replace(&self, pid: i32, address: u64) -> io::Result<()> {
-        let memory = File::options().write(true).open(format!("/proc/{pid}/mem"))?;
-        self.patches.iter().try_for_each(|(offset, code)| memory.write_all_at(code, address + offset))
+        Mapping::at(pid.cast_unsigned(), address)?.apply(&self.patches)
     }
 
     /// Sets the clocks for the thread that runs next, and the number of readings after which it makes a call.
@@ -205,7 +184,6 @@ pub fn time_of(readings: usize) -> i64 {
 
 /// Lets this process read the real time by calls, so that it needs no `rdtsc`.
 pub fn bypass() -> io::Result<()> {
-    let memory = File::options().write(true).open("/proc/self/mem")?;
-    let mut functions = CLOCKS.into_iter().filter_map(|(name, number)| Some((find(name)?.0, number)));
-    functions.try_for_each(|(address, number)| memory.write_all_at(&calling(number), address))
+    let patch = |&(name, number)| Some(Patch { offset: vdso::offset_of(name).ok()?, code: calling(number) });
+    Mapping::own()?.apply(&Vec::from_iter(CLOCKS.iter().filter_map(patch)))
 }

@@ -1,17 +1,12 @@
 //! Packets, and their form on a device: IPv4 behind a `struct virtio_net_hdr`.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+pub use whitewater_linux::packet::{ACK, FIN, RST, SYN};
+use whitewater_linux::packet::{Ip, OFFLOAD_BYTES, Segment, Tcp};
 
-pub const FIN: u8 = 0x01;
-pub const SYN: u8 = 0x02;
-pub const RST: u8 = 0x04;
-pub const ACK: u8 = 0x10;
 /// Windows count in units of so many bytes. All hosts use the same unit, so no option announces it.
 const WINDOW_UNIT: u32 = 128;
-const OFFLOAD_BYTES: usize = 10;
 const IP_BYTES: usize = 20;
-const TCP: u8 = 6;
-const UDP: u8 = 17;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Packet {
@@ -45,58 +40,31 @@ impl Packet {
     }
 
     pub fn encode(&self) -> Vec<u8> {
-        let mut body = [self.from.port().to_be_bytes(), self.to.port().to_be_bytes()].concat();
-        let (protocol, checksum_at) = match self.header {
-            Some(Header { flags, sequence, acknowledged, window }) => {
-                let [high, low] = ((window / WINDOW_UNIT) as u16).to_be_bytes();
-                body.extend(
-                    [sequence.to_be_bytes(), acknowledged.to_be_bytes(), [5 << 4, flags, high, low], [0; 4]].concat(),
-                );
-                (TCP, 16)
-            }
-            None => {
-                body.extend([(8 + self.data.len() as u16).to_be_bytes(), [0; 2]].concat());
-                (UDP, 6)
-            }
-        };
-        body.extend_from_slice(&self.data);
-        let octets = |end: SocketAddr| if let IpAddr::V4(ip) = end.ip() { ip.octets() } else { [0; 4] };
-        let [high, low] = ((IP_BYTES + body.len()) as u16).to_be_bytes();
-        let mut ip = [[0x45, 0, high, low], [0; 4], [64, protocol, 0, 0], octets(self.from), octets(self.to)].concat();
-        let checksums = [checksum(0, &ip), checksum_of_body(&ip, &body)].map(u16::to_be_bytes);
-        ip[10..12].copy_from_slice(&checksums[0]);
-        body[checksum_at..][..2].copy_from_slice(&checksums[1]);
-        [vec![0; OFFLOAD_BYTES], ip, body].concat()
+        let [from, to] = [self.from, self.to].map(|end| match end {
+            SocketAddr::V4(end) => end,
+            SocketAddr::V6(end) => SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, end.port()),
+        });
+        let tcp = self.header.map(|Header { flags, sequence, acknowledged, window }| Tcp {
+            flags,
+            sequence,
+            acknowledged,
+            window: (window / WINDOW_UNIT) as u16,
+        });
+        Segment { from, to, tcp, data: &self.data }.encode().expect("sockets limit the length of their packets")
     }
 
     /// Returns `None` if the packet is damaged.
     pub fn decode(bytes: &[u8]) -> Option<Packet> {
-        let (ip, body) = bytes.get(OFFLOAD_BYTES..)?.split_at_checked(IP_BYTES)?;
-        let data =
-            body.get(if ip[9] == TCP { 20.. } else { 8.. }).filter(|_| checksum_of_body(ip, body) == 0)?.to_vec();
-        let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u32::from(*byte));
-        let end = |ip, port| SocketAddr::from((Ipv4Addr::from(number(ip)), number(port) as u16));
-        let header = (ip[9] == TCP).then(|| Header {
-            flags: body[13],
-            sequence: number(&body[4..8]),
-            acknowledged: number(&body[8..12]),
-            window: number(&body[14..16]) * WINDOW_UNIT,
+        let Segment { from, to, tcp, data } =
+            Ip::parse(bytes.get(OFFLOAD_BYTES..)?).filter(Ip::is_intact)?.segment()?;
+        let header = tcp.map(|Tcp { flags, sequence, acknowledged, window }| Header {
+            flags,
+            sequence,
+            acknowledged,
+            window: u32::from(window) * WINDOW_UNIT,
         });
-        Some(Packet { from: end(&ip[12..16], &body[..2]), to: end(&ip[16..], &body[2..4]), header, data })
+        Some(Packet { from: from.into(), to: to.into(), header, data: data.to_vec() })
     }
-}
-
-/// The checksum of TCP and UDP also covers the addresses, the protocol and the length.
-fn checksum_of_body(ip: &[u8], body: &[u8]) -> u16 {
-    checksum(u64::from(!checksum(u64::from(ip[9]) + body.len() as u64, &ip[12..])), body)
-}
-
-/// Returns the checksum of RFC 1071.
-fn checksum(start: u64, bytes: &[u8]) -> u16 {
-    let (words, rest) = bytes.as_chunks();
-    let last = rest.first().map_or(0, |byte| u64::from(*byte) << 8);
-    let sum = words.iter().fold(start + last, |sum, word| sum + u64::from(u16::from_be_bytes(*word)));
-    !(sum.checked_sub(1).map_or(0, |less| less % 0xffff + 1) as u16)
 }
 
 #[cfg(test)]

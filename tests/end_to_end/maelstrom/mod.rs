@@ -204,15 +204,33 @@ fn a_link_runs_a_challenge_with_its_limits_and_names_idle_options() {
 #[ignore = "needs Python"]
 fn each_fault_of_links_hits_single_messages_of_a_described_node() {
     let (folder, file) = (crate::folder(), harness::shell::quote(format!("{EXAMPLE}/broadcast.toml")));
-    for nemeses in ["partition,delay,duplicate,reorder,reset,pause", "loss,corrupt,rate,flap,clients"] {
-        let options = "--nodes 4 --time-limit 6s --nemesis-interval 1s --seed 3 --recovery 30s";
-        run(&folder, &format!("test --system {file} --nemesis {nemeses} {options}"), 0);
-        let results = results(&folder.path().join("runs/latest"));
-        let felt =
-            results["faults"].as_array().expect("faults").iter().filter(|it| it["evidence"]["effect"] == "installed");
-        let felt: Vec<_> = felt.map(|fault| &fault["nemesis"]).collect();
-        assert!(nemeses.split(',').all(|name| name == "rate" || felt.iter().any(|it| **it == name)), "{felt:?}");
+    // A link carries only about 20 messages a second, so a mild fault would often hit none of them.
+    let faults = [
+        ("partition", "shape = 'halves'"),
+        ("delay", "shape = 'all'\ndelay = '50ms'"),
+        ("duplicate", "shape = 'all'\nprobability = 1.0"),
+        ("reorder", "shape = 'all'\nprobability = 0.5\nwithin = '800ms'"),
+        ("reset", "shape = 'all'\nevery = '200ms'"),
+        ("loss", "shape = 'all'\nprobability = 0.9"),
+        ("corrupt", "shape = 'all'\nprobability = 0.9"),
+        ("rate", "shape = 'all'\nbytes_per_second = 1000"),
+        ("flap", "shape = 'all'\ndown = '300ms'\nup = '50ms'"),
+        ("pause", "nodes = ['n1']"),
+        ("clients", "nodes = ['n1', 'n2']"),
+    ];
+    let mut schedule = "version = 1\n".to_owned();
+    for (position, (nemesis, fields)) in faults.iter().enumerate() {
+        let when = if position == 0 { String::new() } else { format!("when = ['fault {position} is healed']") };
+        schedule +=
+            &format!("[[faults]]\nnemesis = '{nemesis}'\n{fields}\n{when}\nstart = '100ms'\nduration = '1500ms'\n");
     }
+    fs::write(folder.path().join("all.toml"), schedule).expect("a file");
+    let options = "--nodes 4 --time-limit 5m --end-after-faults 1s --seed 3 --recovery 30s";
+    run(&folder, &format!("test --system {file} --schedule all.toml {options}"), 0);
+    let results = results(&folder.path().join("runs/latest"));
+    let all = results["faults"].as_array().expect("faults");
+    let felt = all.iter().filter(|it| it["evidence"]["effect"] == "installed").map(|fault| &fault["nemesis"]);
+    assert!(felt.eq(faults.iter().map(|(nemesis, _)| nemesis)), "{all:?}");
 }
 
 #[test]

@@ -13,7 +13,6 @@ mod router;
 mod schema;
 mod services;
 mod traffic;
-mod wire;
 
 pub use traffic::{Mistake, Passed, Traffic};
 

@@ -5,10 +5,9 @@ use super::{
     message::{self, Message, quote},
     services::Services,
     traffic::Journal,
-    wire::Wire,
 };
 use crate::{
-    net::{LinkTable, Passage},
+    net::{LinkTable, MessageWire, Passage},
     seed,
     test::{Maelstrom, SERVICES, Spread, client_number},
 };
@@ -51,7 +50,7 @@ pub(super) struct Router {
     pub journal: Journal,
     settings: Maelstrom,
     places: BTreeMap<String, Place>,
-    wires: BTreeMap<[usize; 2], Wire>,
+    wires: BTreeMap<[usize; 2], MessageWire>,
     /// The wires on which messages may wait, and the number of their bytes at the last look.
     holding: BTreeSet<[usize; 2]>,
     held_bytes: usize,
@@ -66,8 +65,7 @@ pub(super) struct Router {
 impl Router {
     pub fn new(names: &[String], links: &LinkTable, settings: &Maelstrom, seed: u64) -> Router {
         let position = |node: &String| names.iter().position(|name| name == node).expect("links join these nodes");
-        let wires =
-            links.iter().map(|(link, shared)| ([&link.from, &link.to].map(position), Wire::new(shared.clone())));
+        let wires = MessageWire::all(links).map(|(link, wire)| ([&link.from, &link.to].map(position), wire));
         let nodes = names.iter().enumerate().map(|(node, name)| (name.clone(), Place::Node(node)));
         let services = SERVICES.iter().enumerate().map(|(service, name)| ((*name).to_owned(), Place::Service(service)));
         Router {
@@ -206,7 +204,7 @@ impl Router {
         let (claimed, to) = (place("src", &src)?, place("dest", &dest)?);
         let is_of_client = [claimed, to].iter().any(|end| matches!(end, Place::Client(_)));
         if let (Place::Node(to), true) = (to, claimed == Place::Node(node)) {
-            self.wires.get(&[node, to]).and_then(|wire| wire.link.tap.get()).inspect(|tap| tap(body.get().as_bytes()));
+            self.wires.get(&[node, to]).inspect(|wire| wire.show(body.get().as_bytes()));
         }
         let line = self.number(is_of_client, &src, &dest, body.get());
         match to {
@@ -315,10 +313,9 @@ impl Router {
                 Passage::Undeliverable
             });
             if let Place::Node(from) = ends[0]
-                && let Some(Wire { link, .. }) = self.wires.get(&[from, to])
+                && let Some(wire) = self.wires.get(&[from, to])
             {
-                link.counters.lock().messages_undeliverable += u64::from(passage != Passage::Forwarded);
-                link.counters.forwarded(usize::from(passage == Passage::Forwarded), line.len());
+                wire.count(line.len(), passage);
             }
         }
         self.note(now, ends, passage, line);
@@ -367,7 +364,7 @@ impl Router {
             }
             if let Some(due) = self.wires[&link].next() {
                 self.holding.insert(link);
-                self.held_bytes += self.wires[&link].waiting.bytes();
+                self.held_bytes += self.wires[&link].waiting_bytes();
                 next = next.into_iter().chain([due, now + LOOK_AGAIN]).min();
             }
         }

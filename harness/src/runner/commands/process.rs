@@ -119,7 +119,7 @@ impl CommandRunner<'_> {
         let folder = view::data(host).filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
         let output = self.folder.join(format!("{number}.out"));
         let log_error = Arc::default();
-        let log = Output::open(&output, &log_error)?;
+        let log = crate::world::open_output(&output, &log_error)?;
         let mut command = cluster.system().test_command("/bin/sh", cluster.test(), cluster.spec(node));
         let file = place.folder.join(name);
         let interpreter = words_before_script(&file).unwrap_or_default();

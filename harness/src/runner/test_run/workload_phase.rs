@@ -183,7 +183,7 @@ impl TestRun<'_> {
             all = async { tokio::join!(work, hurt, end, cued) } => all,
             never = watch(self.cluster, &clients.counts, clock, log) => match never {},
             never = sightings::note(cluster, clock, log, &mut seen) => match never {},
-            never = progress.load.measure(clock) => match never {},
+            never = progress.load.measure(clock), if !self.test.deterministic => match never {},
             never = early => match never {},
             gone = self.folders.gone() => return Err(gone),
         };

@@ -1,0 +1,15 @@
+//! Safe forms of the interfaces of Linux that `nix` lacks. This crate has the `unsafe` code of `whitewater-machine`, and
+//! the parts that it shares with `simulator`. It is internal to Whitewater, and may change in any version.
+
+#![allow(unsafe_code)]
+
+pub mod allocator;
+pub mod before_exec;
+pub mod clock_code;
+pub mod forked;
+pub mod interface;
+pub mod packet;
+pub mod process;
+pub mod seccomp;
+pub mod tracee;
+pub mod vdso;

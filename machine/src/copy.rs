@@ -1,0 +1,63 @@
+//! Copies files with their holes and their extended attributes. Databases reserve much more space than they use.
+
+use nix::{
+    errno::Errno,
+    unistd::{Whence, lseek},
+};
+use rustix::fs::{XattrFlags, getxattr, listxattr, setxattr};
+use std::{
+    fs::{self, File},
+    io,
+    os::unix::fs::{FileExt, symlink},
+    path::Path,
+};
+
+/// The limit of Linux for the value of an extended attribute, and for the names of those of a file.
+const ATTRIBUTE_BYTES_MAX: usize = 65536;
+
+/// Copies the extended attributes of the namespace `user`, as far as the file system of the copy takes them.
+pub fn copy_attributes(from: &Path, to: &Path) {
+    let mut names = vec![0; ATTRIBUTE_BYTES_MAX];
+    let length = listxattr(from, &mut names[..]).unwrap_or(0);
+    for name in names[..length].split(|byte| *byte == 0).filter(|name| name.starts_with(b"user.")) {
+        let mut value = vec![0; ATTRIBUTE_BYTES_MAX];
+        let length = getxattr(from, name, &mut value[..]);
+        if let Err(error) = length.and_then(|length| setxattr(to, name, &value[..length], XattrFlags::empty())) {
+            tracing::warn!("{}: the attribute {} cannot be copied: {error}", to.display(), name.escape_ascii());
+        }
+    }
+}
+
+pub fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
+    let (source, target, mut next) = (File::open(from)?, File::create(to)?, 0);
+    let status = source.metadata()?;
+    copy_attributes(from, to);
+    target.set_permissions(status.permissions())?;
+    loop {
+        let start = match lseek(&source, next, Whence::SeekData) {
+            Err(Errno::ENXIO) => return target.set_len(status.len()),
+            start => start?,
+        };
+        next = lseek(&source, start, Whence::SeekHole)?.min(start + (4 << 20));
+        let mut bytes = vec![0; (next - start) as usize];
+        source.read_exact_at(&mut bytes, start as u64)?;
+        target.write_all_at(&bytes, start as u64)?;
+    }
+}
+
+/// Copies a folder, whose regular files `place` copies or links. Sockets and pipes are of no use without their processes.
+pub fn copy_folder(from: &Path, to: &Path, place: &dyn Fn(&Path, &Path) -> io::Result<()>) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    copy_attributes(from, to);
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (source, target) = (entry.path(), to.join(entry.file_name()));
+        match entry.file_type()? {
+            kind if kind.is_dir() => copy_folder(&source, &target, place)?,
+            kind if kind.is_file() => place(&source, &target)?,
+            kind if kind.is_symlink() && !target.is_symlink() => symlink(fs::read_link(source)?, target)?,
+            _ => {}
+        }
+    }
+    Ok(())
+}

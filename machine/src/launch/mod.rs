@@ -1,0 +1,328 @@
+//! Tells a program that cannot start, which is a mistake in the set-up, from one that has started and failed.
+//!
+//! Only a start that has failed is examined. An earlier check would refuse programs that a set-up creates.
+
+mod file;
+
+use crate::{
+    lock,
+    own_failure::{FirstError, OwnFailure, Part},
+    program,
+    view::{self, View, Viewer},
+};
+use file::Defect;
+#[doc(hidden)]
+pub use file::{interpreter, words_before_script};
+use nix::errno::Errno;
+use std::{
+    collections::BTreeMap,
+    env,
+    ffi::OsString,
+    io,
+    net::IpAddr,
+    path::{Path, PathBuf},
+    process::{Command, ExitStatus},
+    sync::{Arc, Mutex, OnceLock},
+    time::Instant,
+};
+
+/// The exit codes of shells for a program that they cannot execute, and for one that they do not find.
+const NOT_EXECUTED: i32 = 126;
+const NOT_FOUND: i32 = 127;
+/// The exit code of a shell that was given a damaged program as a script, and of an interpreter without its script.
+const MISUSED: i32 = 2;
+
+/// How shells, `env`, loaders and interpreters end if they cannot start a program: the exit code, and words of the last line.
+const REFUSALS: [(i32, &str); 11] = [
+    (NOT_FOUND, " not found"),
+    (NOT_FOUND, ": No such file or directory"),
+    (NOT_FOUND, ": error while loading shared libraries: "),
+    (NOT_FOUND, ": symbol lookup error: "),
+    (NOT_EXECUTED, ": Permission denied"),
+    (NOT_EXECUTED, ": Exec format error"),
+    (NOT_EXECUTED, ": cannot execute"),
+    (NOT_EXECUTED, ": bad interpreter"),
+    (MISUSED, ": can't open file '"),
+    (MISUSED, "sh: 0: cannot open "),
+    (1, "' not found (required by "),
+];
+/// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
+const MISSING_MODULES: [&str; 5] = [
+    "ModuleNotFoundError: No module named ",
+    "Error: Cannot find module ",
+    "Error [ERR_MODULE_NOT_FOUND]: ",
+    "Can't locate ",
+    "Error: Could not find or load main class ",
+];
+const AFTER_MODULES: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
+
+/// A program of the user that cannot start.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{name} cannot start: {cause}")]
+#[non_exhaustive]
+pub struct CannotStart {
+    /// Such as ``the command `check` ``.
+    pub name: String,
+    /// The node, if this is one of its own processes.
+    pub node: Option<String>,
+    pub time: Instant,
+    pub cause: String,
+}
+
+impl CannotStart {
+    pub(crate) fn new(name: String, cause: String) -> CannotStart {
+        CannotStart { name, node: None, time: Instant::now(), cause }
+    }
+}
+
+/// One start of a program.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct Launch {
+    name: String,
+    node: Option<String>,
+    program: PathBuf,
+    folder: PathBuf,
+    /// The value of `PATH`, if the command sets one.
+    search_path: Option<OsString>,
+    /// The files that the program sees, if they differ from those of the machine.
+    view: Option<Arc<View>>,
+}
+
+impl Launch {
+    pub fn of(name: String, command: &Command) -> Launch {
+        let own_path = command.get_envs().find(|(name, _)| *name == "PATH").and_then(|(_, value)| value);
+        Launch {
+            name,
+            node: None,
+            program: program::readable(command).into(),
+            folder: command.get_current_dir().unwrap_or(Path::new(".")).to_owned(),
+            search_path: own_path.map(OsString::from),
+            view: None,
+        }
+    }
+
+    pub fn on(self, node: &str) -> Launch {
+        Launch { node: Some(node.to_owned()), ..self }
+    }
+
+    pub fn in_view(self, address: IpAddr, viewer: Viewer) -> Launch {
+        Launch { view: view::find(address, viewer).filter(|view| view.changes.is_some()), ..self }
+    }
+
+    fn root(&self) -> Option<&Path> {
+        self.view.as_ref()?.root()
+    }
+
+    /// Runs a function that looks at files where the program would find them.
+    fn examine<T: Send>(&self, look: impl Fn() -> Option<T> + Sync) -> Option<T> {
+        match &self.view {
+            // Without a thread, the files of the machine could lead to a wrong cause.
+            Some(view) => view.run(|| Ok(look())).ok()?,
+            None => look(),
+        }
+    }
+
+    /// Returns the start of the program that the command becomes, in this folder.
+    pub fn becoming(self, program: PathBuf, folder: PathBuf) -> Launch {
+        Launch { program, folder, ..self }
+    }
+
+    fn mistake(&self, cause: String) -> CannotStart {
+        let place = self.root().map(|root| format!(" (in the root folder {})", root.display())).unwrap_or_default();
+        CannotStart { node: self.node.clone(), ..CannotStart::new(self.name.clone(), cause + &place) }
+    }
+
+    /// Returns the mistake behind an error of the start, unless the machine is to blame.
+    pub fn refused(&self, error: &io::Error) -> Option<CannotStart> {
+        if !is_about_file(error) || self.is_data_program(&self.program) {
+            return None;
+        }
+        let cause = self.examine(|| match self.defect(&self.program) {
+            _ if !self.folder.is_dir() => Some(format!("its folder {} does not exist", self.folder.display())),
+            defect => defect.map(|defect| defect.to_string()),
+        });
+        Some(self.mistake(cause.unwrap_or_else(|| format!("{}: {error}", self.program.display()))))
+    }
+
+    /// Returns the mistake behind an end, if the program or one that it needs has never run.
+    pub fn ended(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
+        if status.success() {
+            return None;
+        }
+        let is_from_shell = status.code().is_some_and(|code| [NOT_EXECUTED, NOT_FOUND, MISUSED].contains(&code));
+        // A build may have replaced the file after its start, so most defects count only if the end fits.
+        let defect = self.examine(|| self.defect(&self.program));
+        if let Some(defect) = defect.filter(|defect| is_from_shell || defect.crashes()) {
+            return Some(self.mistake(defect.to_string()));
+        }
+        let is_missing = |line: &&str| {
+            MISSING_MODULES.iter().any(|start| line.starts_with(start)) && !line.contains("object method")
+        };
+        // Only a few known lines may follow. After others, the program has gone on without the module.
+        let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
+        let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
+        let names_data = |line: &str| self.data_folders().any(|folder| line.contains(&*folder.to_string_lossy()));
+        if let Some(line) = last.filter(is_missing).filter(|line| !names_data(line)) {
+            return Some(self.mistake(line.to_owned()));
+        }
+        let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
+        REFUSALS.iter().find(|(code, words)| status.code() == Some(*code) && line.contains(words))?;
+        let quotes = ['\'', '"', '`', '‘', '’', ':'];
+        let names = Vec::from_iter(line.split(' ').map(|word| word.trim_matches(quotes)).filter(|it| it.contains('/')));
+        if names.iter().any(|name| self.is_data(Path::new(name))) {
+            return None;
+        }
+        // A shell also says `not found` if only the interpreter or the loader is missing.
+        let defect = self.examine(|| {
+            let existing = names.iter().map(Path::new).filter(|name| self.folder.join(name).is_file());
+            existing.filter_map(|name| self.defect(name)).next_back()
+        });
+        Some(self.mistake(defect.map_or_else(|| line.to_owned(), |defect| format!("{line} ({defect})"))))
+    }
+
+    /// A fault may take a program away that is among the data of a node, and the system may be to blame for that.
+    fn is_data(&self, path: &Path) -> bool {
+        self.data_folders().any(|folder| self.folder.join(path).starts_with(folder))
+    }
+
+    fn data_folders(&self) -> impl Iterator<Item = &Path> {
+        let mounted = self.view.iter().flat_map(|view| &view.changes).flat_map(|changes| &changes.data);
+        mounted.map(PathBuf::as_path).chain([Path::new(view::NODES)])
+    }
+
+    fn is_data_program(&self, program: &Path) -> bool {
+        // A bare name is looked up in `PATH`.
+        program.components().count() > 1 && self.is_data(program)
+    }
+
+    fn defect(&self, program: &Path) -> Option<Defect> {
+        let usual = || if self.root().is_some() { Some(view::SEARCH_PATH.into()) } else { env::var_os("PATH") };
+        let search_path = self.search_path.clone().or_else(usual).unwrap_or_default();
+        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &search_path))?
+    }
+}
+
+/// Returns whether the error of a start comes from the command, and not from the machine.
+fn is_about_file(error: &io::Error) -> bool {
+    use Errno::{E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR};
+    let codes = [E2BIG, EACCES, EISDIR, ELIBBAD, ELOOP, ENAMETOOLONG, ENOENT, ENOEXEC, ENOTDIR];
+    error.raw_os_error().is_some_and(|code| codes.contains(&Errno::from_raw(code)))
+}
+
+/// The starts of programs that have failed.
+#[derive(Debug, Default)]
+pub struct FailedStarts {
+    mistake: OnceLock<CannotStart>,
+    /// The errors of the machine, by node.
+    errors: Mutex<BTreeMap<Option<String>, FirstError>>,
+}
+
+impl FailedStarts {
+    /// Notes the error of a start. Returns the mistake behind it, if there is one.
+    #[doc(hidden)]
+    pub fn note_error(&self, launch: &Launch, error: &io::Error) -> Option<CannotStart> {
+        if !is_about_file(error) {
+            self.note_own_error(launch.node.as_deref(), error);
+        }
+        self.note(launch.refused(error))
+    }
+
+    /// Notes the mistake behind the error of a start. Returns whether there is one.
+    #[doc(hidden)]
+    pub fn note_refusal(&self, launch: &Launch, error: &io::Error) -> bool {
+        self.note(launch.refused(error)).is_some()
+    }
+
+    pub(crate) fn note_own_error(&self, node: Option<&str>, error: &io::Error) {
+        lock(&self.errors).entry(node.map(str::to_owned)).or_default().note(error);
+    }
+
+    /// Notes the end of a program. Returns the mistake behind it, if there is one.
+    #[doc(hidden)]
+    pub fn note_end(&self, launch: &Launch, status: ExitStatus, output: &str) -> Option<CannotStart> {
+        self.note(launch.ended(status, output))
+    }
+
+    fn note(&self, mistake: Option<CannotStart>) -> Option<CannotStart> {
+        mistake.inspect(|mistake| _ = self.mistake.set(mistake.clone()))
+    }
+
+    #[doc(hidden)]
+    pub fn mistake(&self) -> Option<&CannotStart> {
+        self.mistake.get()
+    }
+
+    #[doc(hidden)]
+    pub fn own_failures(&self) -> Vec<OwnFailure> {
+        lock(&self.errors).iter().filter_map(|(node, error)| error.failure(Part::Start, node.as_deref())).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::{
+        fs::{self, Permissions},
+        os::unix::{fs::PermissionsExt, process::ExitStatusExt},
+    };
+
+    /// Returns the cause for a file with these bytes and this mode, whose start has ended with an exit code and a line.
+    fn cause(bytes: &[u8], mode: u32, code: i32, line: &str) -> Option<String> {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("program");
+        fs::write(&path, bytes).expect("a file");
+        fs::set_permissions(&path, Permissions::from_mode(mode)).expect("a file");
+        let launch = Launch::of("it".to_owned(), Command::new("./program").current_dir(folder.path()));
+        launch.ended(ExitStatus::from_raw(code << 8), line).map(|mistake| mistake.cause)
+    }
+
+    #[test]
+    fn each_defect_of_a_file_is_named() {
+        let program = fs::read("/bin/sh").expect("a shell");
+        let mut foreign = program.clone();
+        foreign[18] = 0xfe;
+        let mut without_loader = program.clone();
+        let loader = program.windows(4).position(|bytes| bytes == b"/ld-").expect("a loader");
+        without_loader[loader + 1] = b'X';
+        for (bytes, mode, words) in [
+            (&b"#!/no/such -e\n"[..], 0o755, "/no/such does not exist"),
+            (b"#!/usr/bin/env -S A=1 no-such-program -u\n", 0o755, "no-such-program is in no folder of PATH"),
+            (b"#!/bin/sh\r\n", 0o755, "carriage return"),
+            (b"#!/bin/sh\n", 0o644, "chmod +x"),
+            (b"\xcf\xfa\xed\xfe\0\0", 0o755, "neither a program for Linux nor a script"),
+            (&foreign, 0o755, "another processor"),
+            (&program[..2000], 0o755, "damaged"),
+            (&without_loader, 0o755, "needs the loader"),
+        ] {
+            let cause = cause(bytes, mode, NOT_FOUND, "");
+            assert!(cause.as_ref().is_some_and(|cause| cause.contains(words)), "{words}: {cause:?}");
+        }
+        assert_eq!(cause(&program, 0o755, NOT_FOUND, ""), None);
+    }
+
+    #[test]
+    fn a_script_that_has_run_is_a_mistake_only_if_it_lacks_a_program() {
+        let is_mistake = |code, line| cause(b"#!/bin/sh\n", 0o755, code, line).is_some();
+        assert!(is_mistake(NOT_FOUND, "./program: 3: psql: not found"));
+        assert!(is_mistake(NOT_FOUND, "db: error while loading shared libraries: libz.so.9: cannot open"));
+        assert!(!is_mistake(1, "key 7: not found") && !is_mistake(NOT_FOUND, "127 rows are lost"));
+        assert!(!is_mistake(NOT_FOUND, "./program: 3: /run/whitewater/n1/data/tool: not found"));
+    }
+
+    #[test]
+    fn a_program_that_is_missing_from_the_data_of_a_node_is_left_to_the_verdict() {
+        let starts = FailedStarts::default();
+        let launch = Launch::of("it".to_owned(), &Command::new("/run/whitewater/n1/data/tool"));
+        assert_eq!(starts.note_error(&launch, &Errno::ENOENT.into()), None);
+        assert_eq!(starts.own_failures(), []);
+    }
+
+    #[test]
+    fn a_limit_of_the_machine_is_no_mistake() {
+        let starts = FailedStarts::default();
+        let launch = Launch::of("it".to_owned(), &Command::new("sh")).on("n1");
+        assert_eq!(starts.note_error(&launch, &Errno::EAGAIN.into()), None);
+        assert_eq!(starts.own_failures()[0].node.as_deref(), Some("n1"));
+    }
+}

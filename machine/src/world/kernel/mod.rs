@@ -1,0 +1,83 @@
+//! The parts of a world that differ between the real kernel and a simulation. A process chooses them once.
+
+mod real;
+mod simulated;
+
+use super::{
+    WorldError,
+    sandbox::{Files, Namespace, Obstacle},
+};
+use crate::{
+    clock::NodeClock,
+    disk::{FileSystem, NodeDisk},
+    net::{Subnet, Switch},
+    output::Output,
+    own_failure::FirstError,
+};
+use std::{
+    fs::File,
+    io,
+    net::{Ipv4Addr, SocketAddr},
+    path::Path,
+    sync::Arc,
+};
+
+/// Returns how many packets the kernel has rejected for a node because of a wrong checksum.
+pub(super) type ChecksumErrors = Box<dyn Fn() -> io::Result<u64> + Send + Sync>;
+/// Returns the addresses to which a process is connected.
+pub(super) type Peers = Box<dyn Fn(u32) -> Vec<SocketAddr>>;
+
+pub(super) trait Kernel: Sync {
+    /// Opens or creates the file for the output of a program. `error` gets the reason if output cannot be written later.
+    fn open_output(&self, path: &Path, error: &Arc<FirstError>) -> io::Result<Output>;
+
+    /// See [`keep_as_log`].
+    fn keep_as_log(&self, file: &File) -> io::Result<()>;
+
+    /// Looks up the connections that exist at this moment.
+    fn peers(&self) -> io::Result<Peers>;
+
+    /// Finds out whether this user may create network devices.
+    fn check_devices(&self) -> Result<(), Obstacle>;
+
+    /// Makes sure that no process outlives the sandbox.
+    fn enter_process_namespace(&self) -> Result<(), Obstacle>;
+
+    /// Creates a device that leads to the switch, in the network namespace of this thread.
+    fn open_device(&self, name: &str, address: Ipv4Addr) -> io::Result<File>;
+
+    /// Completes the network namespace of this thread for the node whose device has this name and address.
+    fn prepare_node(&self, device: &str, address: Ipv4Addr) -> io::Result<ChecksumErrors>;
+
+    /// Returns how many packets the switch reads from a device before it looks at the others.
+    fn packets_at_a_time(&self) -> usize;
+
+    /// Lets the packets of links without a fault bypass the switch.
+    fn add_direct_ways(&self, subnet: Subnet, nodes: &[(String, Namespace)], switch: &Switch) -> io::Result<()>;
+
+    /// Mounts the folders from which the views of all nodes are made, in the mount namespace of this thread.
+    fn mount_shared_folders(&self, files: &Files) -> io::Result<()>;
+
+    /// Finds out whether this user may serve disks.
+    fn check_disks(&self) -> Result<(), Obstacle>;
+
+    fn create_disk(&self, file_system: FileSystem, path: &Path, node: &Namespace) -> io::Result<NodeDisk>;
+
+    fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError>;
+}
+
+pub(super) fn kernel() -> &'static dyn Kernel {
+    if simulator::guest::is_inside() { &simulated::Simulated } else { &real::Real }
+}
+
+/// Opens or creates the file for the output of a program. `error` gets the reason if output cannot be written later.
+#[doc(hidden)]
+pub fn open_output(path: &Path, error: &Arc<FirstError>) -> io::Result<Output> {
+    kernel().open_output(path, error)
+}
+
+/// Declares that this process only appends to a file. A simulation adds its bytes to the fingerprint.
+#[doc(hidden)]
+pub fn keep_as_log(file: &File) -> io::Result<()> {
+    kernel().keep_as_log(file)
+}

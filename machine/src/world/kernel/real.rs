@@ -1,0 +1,151 @@
+//! The parts of a world on the real kernel: TUN devices, virtual cables, FUSE, a tracer for the clocks, and pipes.
+
+use super::{ChecksumErrors, Kernel, Peers};
+use crate::{
+    clock::NodeClock,
+    disk::{FileSystem, NodeDisk},
+    mounts::cover,
+    net::{Subnet, Switch},
+    output::Output,
+    own_failure::FirstError,
+    world::{
+        WorldError,
+        sandbox::{self, Files, Namespace, Obstacle, cables, namespaces, netlink, roots, tun},
+    },
+};
+use std::{
+    collections::BTreeMap,
+    ffi::CString,
+    fs::{self, File},
+    io,
+    net::{Ipv4Addr, SocketAddr, SocketAddrV4},
+    os::unix::fs::FileExt,
+    path::Path,
+    sync::Arc,
+};
+use whitewater_linux::interface;
+
+/// More than the kernel's counters of all protocols need.
+const STATISTICS_BYTES_MAX: usize = 16 << 10;
+const PACKETS_AT_A_TIME: usize = 64;
+
+pub(super) struct Real;
+
+impl Kernel for Real {
+    fn open_output(&self, path: &Path, error: &Arc<FirstError>) -> io::Result<Output> {
+        Output::through_pipe(path, error)
+    }
+
+    fn keep_as_log(&self, _: &File) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn peers(&self) -> io::Result<Peers> {
+        let sockets = established(&fs::read_to_string("/proc/net/tcp")?);
+        Ok(Box::new(move |pid| inodes(pid).iter().filter_map(|inode| sockets.get(inode).copied()).collect()))
+    }
+
+    fn check_devices(&self) -> Result<(), Obstacle> {
+        tun::check_driver()
+    }
+
+    fn enter_process_namespace(&self) -> Result<(), Obstacle> {
+        namespaces::enter_process_namespace()
+    }
+
+    fn open_device(&self, name: &str, address: Ipv4Addr) -> io::Result<File> {
+        tun::open(name, address)
+    }
+
+    fn prepare_node(&self, device: &str, address: Ipv4Addr) -> io::Result<ChecksumErrors> {
+        netlink::Socket::open()?.route_groups(address, interface::index(&CString::new(device)?)?)?;
+        let statistics = File::open("/proc/thread-self/net/snmp")?;
+        Ok(Box::new(move || {
+            let mut text = vec![0; STATISTICS_BYTES_MAX];
+            // The kernel writes the file anew for each read from its beginning.
+            let length = statistics.read_at(&mut text, 0)?;
+            Ok(checksum_errors(&String::from_utf8_lossy(&text[..length])))
+        }))
+    }
+
+    fn packets_at_a_time(&self) -> usize {
+        PACKETS_AT_A_TIME
+    }
+
+    fn add_direct_ways(&self, subnet: Subnet, nodes: &[(String, Namespace)], switch: &Switch) -> io::Result<()> {
+        cables::connect(subnet, nodes, switch)
+    }
+
+    fn mount_shared_folders(&self, files: &Files) -> io::Result<()> {
+        if !files.roots.layouts.is_empty() {
+            roots::build(&files.roots, &files.run, &Path::to_owned)?;
+        }
+        if files.has_own_temporary_folder {
+            cover("/tmp", "mode=1777", |_| true)?;
+        }
+        Ok(())
+    }
+
+    fn check_disks(&self) -> Result<(), Obstacle> {
+        sandbox::check_disks()
+    }
+
+    fn create_disk(&self, file_system: FileSystem, path: &Path, node: &Namespace) -> io::Result<NodeDisk> {
+        NodeDisk::create_with(file_system, path, node.processes())
+    }
+
+    fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError> {
+        NodeClock::create(node.processes()).map_err(WorldError::Clock)
+    }
+}
+
+/// Returns the remote address of each established connection, by the inode of its socket.
+fn established(table: &str) -> BTreeMap<u64, SocketAddr> {
+    const ESTABLISHED: &str = "01";
+    let connection = |line: &str| {
+        let mut fields = line.split_ascii_whitespace();
+        let (remote, state) = (fields.nth(2)?, fields.next()?);
+        // Most connections on a busy machine are closed ones, so these are skipped early.
+        (state == ESTABLISHED).then_some(())?;
+        Some((fields.nth(5)?.parse().ok()?, address(remote)?))
+    };
+    table.lines().skip(1).filter_map(connection).collect()
+}
+
+/// Parses an address such as `0100007F:1F90`: an IPv4 address as an integer in the machine's byte order, and a port.
+fn address(text: &str) -> Option<SocketAddr> {
+    let (ip, port) = text.split_once(':')?;
+    let ip = Ipv4Addr::from(u32::from_str_radix(ip, 16).ok()?.to_ne_bytes());
+    Some(SocketAddrV4::new(ip, u16::from_str_radix(port, 16).ok()?).into())
+}
+
+fn inodes(pid: u32) -> Vec<u64> {
+    let Ok(entries) = fs::read_dir(format!("/proc/{pid}/fd")) else { return Vec::new() };
+    let targets = entries.flatten().filter_map(|entry| fs::read_link(entry.path()).ok());
+    targets.filter_map(|target| target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()).collect()
+}
+
+/// Returns the sum over all protocols. Each has a line with the names of its counters, followed by one with the values.
+fn checksum_errors(statistics: &str) -> u64 {
+    let lines: Vec<&str> = statistics.lines().collect();
+    let errors = |protocol: &[&str]| {
+        let [names, values] = protocol else { return None };
+        let at = names.split(' ').position(|name| name == "InCsumErrors")?;
+        values.split(' ').nth(at)?.parse::<u64>().ok()
+    };
+    lines.chunks(2).filter_map(errors).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_of_all_protocols_are_counted() {
+        let text = "Ip: Forwarding DefaultTTL\nIp: 2 64\n\
+                    Tcp: InSegs OutSegs InErrs InCsumErrors\nTcp: 10 11 5 4\n\
+                    Udp: InDatagrams InCsumErrors MemErrors\nUdp: 9 2 0\n";
+        assert_eq!(checksum_errors(text), 6);
+        assert_eq!(checksum_errors(""), 0);
+    }
+}

@@ -1,0 +1,89 @@
+//! The ways in which a node's process can end.
+
+use nix::sys::signal::Signal;
+use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
+
+/// The exit codes of a panic in Go and in Rust.
+const PANIC_CODES: [i32; 2] = [2, 101];
+
+/// A process that ended because of the harness or one of its faults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ended {
+    pub node: String,
+    pub pid: u32,
+    pub status: ExitStatus,
+    /// Whether the harness killed the process.
+    pub is_killed: bool,
+}
+
+/// The way in which a fault makes a process end by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OwnEnd {
+    /// By SIGKILL, as after a power failure.
+    Killed,
+    /// With an exit code other than 0, because the node cannot continue.
+    Failed,
+}
+
+/// The end of a node's process that neither the harness nor a fault has caused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnexpectedExit {
+    pub node: String,
+    pub status: ExitStatus,
+    /// The last lines that the node has printed since it was started.
+    pub last_output: String,
+    /// When the harness noticed the end.
+    pub noticed: Instant,
+}
+
+impl UnexpectedExit {
+    pub fn summary(&self) -> String {
+        format!("node {} ended by itself: {}", self.node, self.status)
+    }
+
+    /// Returns whether this end is a crash even for a process that has a reason to end.
+    #[doc(hidden)]
+    pub fn is_crash(&self) -> bool {
+        is_crash(self.status)
+    }
+
+    #[doc(hidden)]
+    pub fn has_crash_signal(&self) -> bool {
+        has_crash_signal(self.status)
+    }
+
+    /// Returns whether the process was ended by a signal that comes from the kernel when memory runs out, from another
+    /// program, or from a user.
+    pub fn is_from_outside(&self) -> bool {
+        let signals = [Signal::SIGKILL, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGINT];
+        signals.iter().any(|&signal| self.status.signal() == Some(signal as i32))
+    }
+}
+
+/// Returns whether this end is a crash even for a process that was asked to terminate. Many programs answer that request
+/// with an exit code such as 1 or 143.
+pub(super) fn is_crash(status: ExitStatus) -> bool {
+    has_crash_signal(status) || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
+}
+
+fn has_crash_signal(status: ExitStatus) -> bool {
+    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+    // A shell adds 128 to the signal that has ended its command.
+    let signal = status.signal().or(status.code().map(|code| code - 128));
+    [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP].iter().any(|crash| signal == Some(*crash as i32))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_other_programs_end_has_not_ended_by_itself() {
+        let from_outside = |status| {
+            let (node, status, noticed) = ("n1".to_owned(), ExitStatus::from_raw(status), Instant::now());
+            UnexpectedExit { node, status, last_output: String::new(), noticed }.is_from_outside()
+        };
+        assert!(from_outside(Signal::SIGKILL as i32) && from_outside(Signal::SIGTERM as i32));
+        assert!(!from_outside(Signal::SIGABRT as i32) && !from_outside(0) && !from_outside(9 << 8));
+    }
+}

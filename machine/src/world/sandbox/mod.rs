@@ -1,0 +1,262 @@
+//! Nodes that each have a network, an IP address and a host name of their own, as on separate machines.
+//! They can be any programs: the harness applies faults to the packets that they send, in a [`Switch`].
+//!
+//! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
+
+mod bridge;
+pub(super) mod cables;
+mod files;
+mod hosts;
+mod mounts;
+mod namespace;
+pub(super) mod namespaces;
+pub(super) mod netlink;
+mod obstacle;
+pub(super) mod roots;
+mod round_trip;
+pub(super) mod tun;
+mod users;
+
+pub use files::{COMMANDS, Files, Layout, Roots, Source};
+pub(super) use namespace::Namespace;
+pub use obstacle::Obstacle;
+#[doc(hidden)]
+pub use roots::{ROOTS, build_for_simulation as build_roots};
+pub use round_trip::measure_round_trips;
+#[doc(hidden)]
+pub use users::enter_as as enter_user_namespace;
+
+use super::{
+    Site, SiteNode, WorldError,
+    kernel::kernel,
+    processes::{Devices, NodeNetwork, ProcessWorld},
+};
+use crate::{
+    disk::{self, FileSystem},
+    launch::CannotStart,
+    lock,
+    net::{Links, Subnet, Switch},
+    view::{self, Registration},
+};
+use bridge::Bridge;
+use mounts::Host;
+use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
+use std::{collections::BTreeSet, fs::File, io, net::SocketAddr, process::Command, sync::Mutex};
+
+/// The port at which every node listens to its peers.
+pub const PEER_PORT: u16 = 7000;
+/// The port at which every node listens to clients.
+pub const CLIENT_PORT: u16 = 8000;
+
+/// The subnets that are in use, because several tests may run at the same time, and the one that was given out last.
+static SUBNETS: Mutex<(BTreeSet<u8>, u8)> = Mutex::new((BTreeSet::new(), 0));
+
+/// Continues this program in a sandbox, as a child process. Does nothing if it is in one already.
+///
+/// This process must have a single thread.
+///
+/// # Errors
+/// Returns an error if this machine does not allow it.
+pub fn enter() -> Result<(), Obstacle> {
+    kernel().check_devices()?;
+    namespaces::enter()
+}
+
+/// The parts of all nodes that the harness serves itself, so that faults can be injected into them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Served {
+    pub disks: bool,
+    pub clocks: bool,
+}
+
+/// Creates the network of each node, and connects them. No node is started. If `has_bridge`, the nodes reach each other
+/// through a kernel bridge, where no fault has an effect.
+///
+/// # Errors
+/// Returns an error if this process is not in a sandbox, or if a device or a directory is not available.
+pub fn open(
+    has_bridge: bool,
+    served: Served,
+    file_system: FileSystem,
+    site: &Site,
+    files: &Files,
+) -> Result<ProcessWorld, WorldError> {
+    if !namespaces::is_entered() {
+        return Err(WorldError::OutsideSandbox);
+    }
+    let mut network = SwitchedNetwork::open(site.names(), site.seed)?;
+    if has_bridge {
+        network.add_bridge()?;
+    }
+    network.add_views(served, site, files)?;
+    let mut devices = Devices::default();
+    if served.disks {
+        kernel().check_disks()?;
+        for ((name, namespace), node) in network.nodes.iter().zip(&site.nodes) {
+            let failed = |source| WorldError::File { node: name.clone(), path: node.data.clone(), source };
+            devices
+                .disks
+                .insert(name.clone(), kernel().create_disk(file_system, &node.data, namespace).map_err(failed)?);
+        }
+    }
+    if served.clocks {
+        for (name, namespace) in &network.nodes {
+            devices.clocks.insert(name.clone(), kernel().create_clock(namespace)?);
+        }
+    }
+    ProcessWorld::new(Box::new(network), devices, true, site)
+}
+
+/// Finds out whether this user may serve a file system.
+pub(super) fn check_disks() -> Result<(), Obstacle> {
+    let device = File::options().read(true).write(true).open(disk::DEVICE);
+    device.map(drop).map_err(|error| Obstacle::new(SERVE_DISK, error))
+}
+
+/// Tries to enter a sandbox and to create a network in it. Returns the name of each part that the machine has to allow,
+/// and whether it does.
+pub fn check() -> [(&'static str, Result<(), Obstacle>); 3] {
+    // After a refusal, this process may have fewer rights than its user.
+    let (driver, disks) = (tun::check_driver(), check_disks());
+    let namespaces = namespaces::enter();
+    let disks = disks.and_then(|()| match namespaces {
+        Ok(()) => mounts::try_disk().map_err(|error| Obstacle::new(SERVE_DISK, error)),
+        Err(_) => Ok(()),
+    });
+    let device = driver.and_then(|()| match namespaces {
+        Ok(()) => SwitchedNetwork::open(vec!["n1".to_owned()], 0).map(drop),
+        Err(_) => Ok(()),
+    });
+    [("namespaces", namespaces), (tun::DEVICE, device), (disk::DEVICE, disks)]
+}
+
+struct SwitchedNetwork {
+    // Dropped first, which removes the clients' device. Only then may another network have the same subnet.
+    switch: Switch,
+    bridge: Option<Bridge>,
+    nodes: Vec<(String, Namespace)>,
+    views: Vec<Registration>,
+    has_own_locks: bool,
+    subnet: ReservedSubnet,
+}
+
+impl SwitchedNetwork {
+    fn open(names: Vec<String>, seed: u64) -> Result<SwitchedNetwork, Obstacle> {
+        SwitchedNetwork::create(names, seed).map_err(|error| Obstacle::new(CREATE_DEVICE, error))
+    }
+
+    fn create(names: Vec<String>, seed: u64) -> io::Result<SwitchedNetwork> {
+        let reserved = ReservedSubnet::reserve()?;
+        let ReservedSubnet(subnet) = reserved;
+        let (mut nodes, mut devices) = (Vec::new(), Vec::new());
+        for (position, name) in names.iter().enumerate() {
+            let (namespace, device) = Namespace::create(name, subnet.node(position))?;
+            nodes.push((name.clone(), namespace));
+            devices.push(device);
+        }
+        devices.push(kernel().open_device(&format!("clients{}", subnet.0), subnet.clients())?);
+        let switch = Switch::start(&names, subnet, devices, kernel().packets_at_a_time(), seed)?;
+        // Without the driver for cables, the switch carries all packets.
+        let _slower = kernel().add_direct_ways(subnet, &nodes, &switch);
+
+        Ok(SwitchedNetwork { switch, bridge: None, nodes, views: Vec::new(), has_own_locks: false, subnet: reserved })
+    }
+
+    /// Gives each node an address at a kernel bridge, and no longer returns the other one.
+    fn add_bridge(&mut self) -> Result<(), Obstacle> {
+        let namespaces = self.nodes.iter().map(|(_, namespace)| namespace);
+        let bridge = Bridge::open(self.subnet.0, namespaces).map_err(|error| Obstacle::new(CREATE_BRIDGE, error))?;
+        self.bridge = Some(bridge);
+        Ok(())
+    }
+
+    fn add_views(&mut self, served: Served, site: &Site, files: &Files) -> Result<(), WorldError> {
+        self.has_own_locks = files.has_own_locks;
+        let host = |node: &SiteNode| Host {
+            name: node.name.clone(),
+            data: node.data.clone(),
+            address: self.client_address(&node.name).ip(),
+            control: self.control_address(&node.name).ip(),
+        };
+        let views = mounts::create(&Vec::from_iter(site.nodes.iter().map(host)), served.disks, files);
+        self.views = views.map_err(|error| match error.get_ref().is_some_and(|it| it.is::<CannotStart>()) {
+            true => WorldError::Unprepared(error),
+            false => Obstacle::new("mount the files of a node", error).into(),
+        })?;
+        Ok(())
+    }
+
+    /// Returns a node's position and its network.
+    fn node(&self, name: &str) -> (usize, &Namespace) {
+        let position = self.nodes.iter().position(|(node, _)| node == name);
+        let position = position.unwrap_or_else(|| panic!("the network has no node {name}"));
+        (position, &self.nodes[position].1)
+    }
+}
+
+impl NodeNetwork for SwitchedNetwork {
+    fn links(&self) -> &dyn Links {
+        &self.switch
+    }
+
+    fn addresses(&self, node: &str) -> [SocketAddr; 2] {
+        let address = self.subnet.0.node(self.node(node).0);
+        let address = if self.bridge.is_some() { Bridge::address(address) } else { address };
+        [PEER_PORT, CLIENT_PORT].map(|port| (address, port).into())
+    }
+
+    fn control_address(&self, node: &str) -> SocketAddr {
+        match self.bridge {
+            Some(_) => self.client_address(node),
+            None => (self.subnet.0.control(self.node(node).0), CLIENT_PORT).into(),
+        }
+    }
+
+    fn checksum_errors(&self, node: &str) -> Option<u64> {
+        self.node(node).1.checksum_errors().ok()
+    }
+
+    fn processes(&self, node: &str) -> Vec<u32> {
+        (self.node(node).1.processes())()
+    }
+
+    fn clear_memory(&self, node: &str) {
+        let cleared = self
+            .node(node)
+            .1
+            .clear_ipc()
+            .and_then(|()| mounts::clear_memory(self.client_address(node).ip(), self.has_own_locks));
+        if let Err(error) = cleared {
+            tracing::warn!("{node}: its shared memory cannot be cleared: {error}");
+        }
+    }
+
+    fn place(&self, node: &str, command: &mut Command) {
+        self.node(node).1.place(command);
+        view::enter(self.client_address(node).ip(), command);
+    }
+}
+
+/// A subnet that no other network of this process uses.
+struct ReservedSubnet(Subnet);
+
+impl ReservedSubnet {
+    fn reserve() -> io::Result<ReservedSubnet> {
+        let (taken, last) = &mut *lock(&SUBNETS);
+        // The subnets take turns. The device of one that was just released may still exist, because a process that another
+        // test is starting has a copy of its file until it executes its program.
+        let free =
+            (1..=u8::MAX).filter(|number| !taken.contains(number)).min_by_key(|number| (number <= last, *number));
+        let number = free.ok_or_else(|| io::Error::other("too many tests run at the same time"))?;
+        taken.insert(number);
+        *last = number;
+        Ok(ReservedSubnet(Subnet(number)))
+    }
+}
+
+impl Drop for ReservedSubnet {
+    fn drop(&mut self) {
+        let ReservedSubnet(Subnet(number)) = self;
+        lock(&SUBNETS).0.remove(number);
+    }
+}

@@ -1,0 +1,121 @@
+//! The reasons why a machine refuses a sandbox, each with a fix.
+
+use super::tun;
+use crate::{
+    disk,
+    machine::{advice, is_container},
+};
+use nix::libc;
+use std::{fs, io, os::unix::fs::MetadataExt};
+
+/// Settings of the kernel that prevent a sandbox, each with the value that does, and the one that allows it.
+const PREVENTING: [(&str, &str, &str); 8] = [
+    ("user.max_user_namespaces", "0", "15000"),
+    ("user.max_net_namespaces", "0", "15000"),
+    ("user.max_mnt_namespaces", "0", "15000"),
+    ("user.max_pid_namespaces", "0", "15000"),
+    ("user.max_uts_namespaces", "0", "15000"),
+    ("user.max_ipc_namespaces", "0", "15000"),
+    ("kernel.unprivileged_userns_clone", "0", "1"),
+    // Ubuntu since 23.10, and the machines of GitHub's workflows.
+    ("kernel.apparmor_restrict_unprivileged_userns", "1", "0"),
+];
+
+/// The reason why this machine refuses a sandbox.
+#[derive(Debug, thiserror::Error)]
+#[error("the sandbox does not work on this machine, which refuses to {step} ({error}); {}", fix(.step, .error))]
+pub struct Obstacle {
+    /// The step that failed, as a verb with its object.
+    step: &'static str,
+    error: io::Error,
+}
+
+impl Obstacle {
+    #[doc(hidden)]
+    pub const SIMULATOR_NEEDS: &str = "the simulator needs Linux 5.9 or later, with ptrace and seccomp filters";
+
+    /// Explains an error of [`simulator::Simulation::run`].
+    #[doc(hidden)]
+    pub fn of_simulation(error: io::Error) -> Obstacle {
+        Obstacle::new(TRACE, error)
+    }
+
+    #[doc(hidden)]
+    pub fn new(step: &'static str, error: io::Error) -> Obstacle {
+        Obstacle { step, error }
+    }
+}
+
+const TRACE: &str = "trace a program in namespaces of its own with ptrace";
+pub(super) const KEEP_ROOT: &str = "keep the user root in a namespace";
+/// The steps that need drivers of the kernel.
+pub(super) const CREATE_DEVICE: &str = "create a network device";
+pub(super) const CREATE_BRIDGE: &str = "create a network bridge";
+pub(super) const SERVE_DISK: &str = "serve a file system";
+const DRIVERS: [(&str, &str); 3] = [(CREATE_DEVICE, "tun"), (CREATE_BRIDGE, "bridge veth"), (SERVE_DISK, "fuse")];
+
+/// Returns how to remove the obstacle at this step.
+fn fix(step: &str, error: &io::Error) -> String {
+    let device =
+        [(CREATE_DEVICE, tun::DEVICE), (SERVE_DISK, disk::DEVICE)].into_iter().find(|(needing, _)| *needing == step);
+    if let Some(fix) = device.and_then(|(_, device)| fix_mode(device, error)) {
+        return fix;
+    }
+    if matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE | libc::EAGAIN | libc::ENOMEM)) {
+        return advice(error).unwrap_or_default().to_owned();
+    }
+    let setting = |name: &str| fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/")));
+    let prevents = |(name, value, _): &&(&str, &str, &str)| setting(name).is_ok_and(|current| current.trim() == *value);
+    let setting = PREVENTING.iter().find(prevents).map(|(name, _, allowed)| format!("sudo sysctl -w {name}={allowed}"));
+    if step == KEEP_ROOT && setting.is_none() {
+        return "root needs the capability CAP_SETFCAP for that; grant it, or run as another user".to_owned();
+    }
+    if step == TRACE && setting.is_none() && !is_container() {
+        let rivals = "a debugger, a seccomp profile, or kernel.yama.ptrace_scope=3 can prevent ptrace";
+        return format!("{}; {rivals}", Obstacle::SIMULATOR_NEEDS);
+    }
+    if is_container() {
+        let options = format!(
+            "start the container with --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
+             --security-opt systempaths=unconfined --device {} --device {} (in Kubernetes: privileged: true)",
+            tun::DEVICE,
+            disk::DEVICE
+        );
+        return setting
+            .map_or(options.clone(), |command| format!("{options}, and before, on the machine itself: {command}"));
+    }
+    let driver = DRIVERS.iter().find(|(needing, _)| *needing == step);
+    match driver.map(|(_, modules)| format!("sudo modprobe -a {modules}")).or(setting) {
+        Some(command) => format!("allow it: {command}"),
+        None => "the kernel needs user, network, mount, PID, UTS and IPC namespaces".to_owned(),
+    }
+}
+
+/// Returns how to change the mode of a device, if that has caused the error. A container refuses a device with `EPERM`.
+fn fix_mode(device: &str, error: &io::Error) -> Option<String> {
+    let mode = fs::metadata(device).ok()?.mode() & 0o777;
+    (error.raw_os_error() == Some(libc::EACCES) && mode & 0o666 != 0o666)
+        .then(|| format!("{device} has the mode {mode:03o}; allow it: sudo chmod 666 {device}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_mode_of_a_device_is_named_only_if_it_is_the_obstacle() {
+        let private = tempfile::NamedTempFile::new().expect("a file");
+        let private = private.path().to_str().expect("a path");
+        let fix = |device, errno| fix_mode(device, &io::Error::from_raw_os_error(errno));
+        assert!(fix(private, libc::EACCES).is_some_and(|fix| fix.contains("mode 600; allow it: sudo chmod 666")));
+        assert_eq!((fix(private, libc::EPERM), fix("/dev/null", libc::EACCES)), (None, None));
+    }
+
+    #[test]
+    fn an_obstacle_names_the_step_and_a_fix() {
+        let error = io::Error::from(io::ErrorKind::NotFound);
+        let text = Obstacle::new(CREATE_DEVICE, error).to_string();
+        assert!(text.contains("refuses to create a network device (entity not found); "), "{text}");
+        assert!(text.contains("tun") && !text.contains('\n'), "{text}");
+    }
+}
