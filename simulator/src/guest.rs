@@ -2,6 +2,11 @@
 //!
 //! Each network namespace is a *host*, with its own ports and clocks. A host has an address once it has a device.
 
+mod splicer;
+
+#[doc(hidden)]
+pub use splicer::{FRAME_START_BYTES, FRAMES_KEPT, Frame, Splicer, Totals};
+
 use crate::{Notice, Relation, Report, Subject, Unflushed};
 use nix::{errno::Errno, libc};
 use serde::{Deserialize, Serialize};
@@ -35,6 +40,10 @@ pub(crate) enum Request {
     Unflushed { file: RawFd },
     Hold { pid: u32, sort: Sort, passing: u64 },
     EndHold { number: u64 },
+    Join { splicer: u16, source: RawFd, target: RawFd, header_bytes: u8 },
+    PartAll { splicer: u16 },
+    Totals { splicer: u16 },
+    LastFrames { splicer: u16 },
 }
 
 /// The requests whose result is a new descriptor.

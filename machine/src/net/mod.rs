@@ -41,6 +41,7 @@ pub use thread::ProxyThread;
 
 use crate::{history::Link, machine::Mend};
 use proxy::OpenProxy;
+use simulator::guest::Splicer;
 use std::{
     collections::BTreeMap,
     io,
@@ -84,6 +85,14 @@ impl Network {
             network.proxies.insert(link.clone(), open);
         }
         Ok(network)
+    }
+
+    /// Lets the simulator forward the messages of links without a fault.
+    pub(crate) fn add_splicers(&self) {
+        for (link, shared) in self.links.iter() {
+            let number = self.proxies[link].address.port();
+            shared.splicer.get_or_init(|| Splicer { number, header_bytes: FRAME_HEADER_BYTES as u8 });
+        }
     }
 
     /// Returns the address to which `from` has to connect in order to reach `to`.

@@ -93,6 +93,17 @@ impl Outlet {
         self.stream = None;
     }
 
+    /// Leaves the next frames of a source to the link's splicer, if it has one and no fault is in force. All bytes that
+    /// were read from the source must have been delivered.
+    pub fn splice(&self, source: &TcpStream) {
+        let (Some(splicer), Some(target)) = (self.proxy.link.splicer.get(), &self.stream) else { return };
+        // No fault can begin while the state is borrowed.
+        let state = self.state.borrow();
+        if state.cuts == 0 && state.rules.is_empty() && state.resets == self.resets {
+            let _relayed_here = splicer.join(source, target);
+        }
+    }
+
     /// Takes what the receiver has sent before it closed the connection.
     pub fn take_answer(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.answer)

@@ -4,7 +4,7 @@
 //! If a link has no rules, messages are forwarded directly from the read buffer: all messages of one read in one write,
 //! before the task sleeps again. This is safe at both ends of a fault, because the decision follows the read, and uses
 //! the state of the link at that time. A message that was sent after a fault was installed is subject to the fault, and
-//! no message is forwarded directly while an earlier one waits.
+//! no message is forwarded directly while an earlier one waits. In a simulation, the simulator does that forwarding.
 //!
 //! If a link has rules, messages go through a queue, from which each is forwarded when it is due. Waiting messages are
 //! in flight. If the sender ends, even by a kill, they are still delivered, and the end of the connection follows the
@@ -130,6 +130,9 @@ impl Relay {
                 continue;
             }
             self.buffer.advance(self.frames.bytes());
+            if self.buffer.is_empty() && self.waiting.is_empty() {
+                self.outlet.splice(&self.source);
+            }
             if self.buffer.is_empty() && self.buffer.capacity() > BUFFER_BYTES_KEPT {
                 self.buffer = BytesMut::with_capacity(READ_BYTES);
             }

@@ -2,12 +2,13 @@
 
 use crate::lock;
 use serde::{Deserialize, Serialize};
+use simulator::guest::{FRAME_START_BYTES, FRAMES_KEPT};
 use std::{collections::VecDeque, sync::Mutex, time::Instant};
 
 /// The number of messages of a link that are kept. In a busy cluster, these are the messages of half a minute.
-const KEPT_MAX: usize = 16 << 10;
+const KEPT_MAX: usize = FRAMES_KEPT;
 /// The number of bytes of a message that are kept. All fields before the data of entries and snapshots fit into them.
-const BYTES_KEPT: usize = 64;
+const BYTES_KEPT: usize = FRAME_START_BYTES;
 
 /// The fate of a message at its link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +37,14 @@ pub struct SeenMessage {
 }
 
 impl SeenMessage {
+    /// `first_bytes` may be the whole message, which has this length.
+    pub(super) fn new(moment: Instant, passage: Passage, first_bytes: &[u8], bytes: usize) -> SeenMessage {
+        let mut start = [0; BYTES_KEPT];
+        let kept = first_bytes.len().min(BYTES_KEPT);
+        start[..kept].copy_from_slice(&first_bytes[..kept]);
+        SeenMessage { moment, passage, start, bytes }
+    }
+
     /// Returns the first bytes of the message.
     pub fn start(&self) -> &[u8] {
         &self.start[..self.bytes.min(BYTES_KEPT)]
@@ -47,13 +56,11 @@ pub(super) struct SeenMessages(Mutex<VecDeque<SeenMessage>>);
 
 impl SeenMessages {
     pub fn add(&self, message: &[u8], passage: Passage) {
-        let mut start = [0; BYTES_KEPT];
-        start.iter_mut().zip(message).for_each(|(to, from)| *to = *from);
         let mut seen = lock(&self.0);
         if seen.len() == KEPT_MAX {
             seen.pop_front();
         }
-        seen.push_back(SeenMessage { moment: Instant::now(), passage, start, bytes: message.len() });
+        seen.push_back(SeenMessage::new(Instant::now(), passage, message, message.len()));
     }
 
     /// Returns the messages of this period, in order.

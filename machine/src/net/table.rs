@@ -5,10 +5,10 @@ use super::{
     LinkCounters,
     counter::Counters,
     rule::{ActiveRule, Rule, RuleId},
-    seen::{SeenMessage, SeenMessages},
+    seen::{Passage, SeenMessage, SeenMessages},
 };
 use crate::{history::Link, lock, seed};
-use simulator::guest::Direct;
+use simulator::guest::{Direct, Splicer};
 use std::{
     collections::BTreeMap,
     io,
@@ -28,6 +28,8 @@ pub(super) struct SharedLink {
     pub counters: Counters,
     pub seen: SeenMessages,
     pub tap: OnceLock<Tap>,
+    /// In a simulation, it forwards the frames of a proxy's connections until the link changes.
+    pub splicer: OnceLock<Splicer>,
     direct: Mutex<DirectWay>,
 }
 
@@ -53,7 +55,28 @@ impl SharedLink {
 
     fn change(&self, change: impl FnOnce(&mut LinkState)) {
         self.state.send_modify(change);
+        // If this fails, the counters show that the fault had no effect.
+        let _still_joined = self.splicer.get().map(Splicer::part_all);
         self.follow();
+    }
+
+    fn counters(&self) -> LinkCounters {
+        let spliced = self.splicer.get().and_then(|splicer| splicer.totals().ok()).unwrap_or_default();
+        let mut counters = *self.counters.lock();
+        counters.messages_forwarded += spliced.frames;
+        counters.bytes_forwarded += spliced.bytes;
+        counters
+    }
+
+    fn messages(&self, start: Instant, end: Instant) -> Vec<SeenMessage> {
+        let now = Instant::now();
+        let frames = self.splicer.get().and_then(|splicer| splicer.last_frames().ok()).unwrap_or_default();
+        let spliced = frames
+            .into_iter()
+            .map(|(age, frame)| SeenMessage::new(now - age, Passage::Forwarded, &frame.start, frame.payload_bytes));
+        let mut messages = self.seen.between(start, end);
+        messages.extend(spliced.filter(|message| (start..=end).contains(&message.moment)));
+        messages
     }
 
     /// Opens or closes the direct way, as the current faults demand.
@@ -197,14 +220,14 @@ impl LinkTable {
 
     /// Returns what each link has counted since the start.
     pub fn counters(&self) -> BTreeMap<Link, LinkCounters> {
-        self.links.iter().map(|(link, shared)| (link.clone(), *shared.counters.lock())).collect()
+        self.links.iter().map(|(link, shared)| (link.clone(), shared.counters())).collect()
     }
 
     /// Returns the messages that the links have seen in this period, as far as they are kept, in order of time.
     pub fn messages(&self, start: Instant, end: Instant) -> Vec<(Link, SeenMessage)> {
         let of_link = |(link, shared): (&Link, &Arc<SharedLink>)| {
             let link = link.clone();
-            shared.seen.between(start, end).into_iter().map(move |message| (link.clone(), message))
+            shared.messages(start, end).into_iter().map(move |message| (link.clone(), message))
         };
         let mut messages: Vec<_> = self.links.iter().flat_map(of_link).collect();
         messages.sort_by_key(|(_, message)| message.moment);

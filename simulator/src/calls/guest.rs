@@ -7,13 +7,13 @@ use crate::{
     guest::{Direct, NewFile, Request},
     kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, sysfs},
     linux::Pointer,
-    net::{self, HostId, Way},
+    net::{self, HostId, Joint, SocketId, Way},
 };
 use nix::{
     errno::Errno,
     libc::{EFD_CLOEXEC, EFD_NONBLOCK, EINVAL, POLLIN, SYS_eventfd2},
 };
-use std::net::Ipv4Addr;
+use std::{net::Ipv4Addr, time::Duration};
 
 /// No encoded request is longer.
 const REQUEST_BYTES_MAX: usize = 256;
@@ -85,6 +85,27 @@ impl Kernel {
                 self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;
                 return Ok(time);
             }
+            Request::Join { splicer, source, target, header_bytes } => {
+                let joint = Joint { splicer, target: self.socket_behind(target)?, header_bytes: header_bytes.into() };
+                let source = self.socket_behind(source)?;
+                // The header has the length, and a socket that sends to itself would never end.
+                if usize::from(header_bytes) < size_of::<u32>() || source == joint.target {
+                    return error(EINVAL);
+                }
+                self.network().join(source, joint);
+            }
+            Request::PartAll { splicer } => self.network().part_all(splicer),
+            Request::Totals { splicer } => {
+                let totals = self.network().moved.entry(splicer).or_default().totals;
+                self.write_answer(postcard::to_stdvec(&totals), text, room)?;
+            }
+            Request::LastFrames { splicer } => {
+                let now = self.now;
+                let frames = self.network().moved.entry(splicer).or_default().frames.iter();
+                let aged = frames.map(|(time, frame)| (Duration::from_nanos((now - time).cast_unsigned()), frame));
+                let answer = postcard::to_stdvec(&Vec::from_iter(aged));
+                self.write_answer(answer, text, room)?;
+            }
         }
         Ok(0)
     }
@@ -125,6 +146,18 @@ impl Kernel {
     fn open_placeholder(&mut self, kind: Kind, flags: i32) -> Reply<(Descriptor, FileId)> {
         let descriptor = Descriptor::from(self.execute(SYS_eventfd2, registers![0, EFD_CLOEXEC | flags])?);
         Ok((descriptor, self.adopt(descriptor, kind)?))
+    }
+
+    fn write_answer(&mut self, answer: postcard::Result<Vec<u8>>, text: Pointer<u8>, room: usize) -> Reply<()> {
+        let answer = answer.ok().filter(|answer| answer.len() <= room).ok_or(Errno::ERANGE)?;
+        Ok(self.memory.write_array(text, &answer)?)
+    }
+
+    fn socket_behind(&mut self, descriptor: i32) -> Reply<SocketId> {
+        match self.find(Descriptor(descriptor))? {
+            (_, Kind::Socket(id)) => Ok(id),
+            _ => error(EINVAL),
+        }
     }
 
     fn host_at(&mut self, address: Ipv4Addr) -> Reply<HostId> {

@@ -171,6 +171,7 @@ impl Network {
         let before = (socket.events(), socket.unread());
         let State::Connected(connection) = &mut socket.state else { return None };
         let result = change(connection);
+        self.splice(id);
         self.follow(id, before);
         Some(result)
     }

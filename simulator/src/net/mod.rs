@@ -10,6 +10,7 @@ mod list;
 mod netlink;
 mod packet;
 mod socket;
+mod splice;
 mod tcp;
 
 pub use diagnosis::SocketQuery;
@@ -17,6 +18,7 @@ pub use interface::{Address, DEVICE, Interface, LOOPBACK, Traffic};
 pub use list::{Identity, Listed, TcpState};
 pub use netlink::{Netlink, Refused, Request};
 pub use socket::{BACKLOG_MAX, EPHEMERAL_PORTS, Family, KeepAlive, Options};
+pub use splice::Joint;
 
 use crate::clock::NEVER;
 use packet::Packet;
@@ -52,6 +54,8 @@ pub struct Network {
     pub rng: Xoshiro256PlusPlus,
     /// The packets that wait for their release, by their source and their destination.
     held: BTreeMap<[SocketAddr; 2], Vec<(HostId, Packet)>>,
+    /// By the number of the splicer.
+    pub moved: FxHashMap<u16, splice::Moved>,
 }
 
 #[derive(Default)]
@@ -134,6 +138,7 @@ impl Network {
             serial: 0,
             rng,
             held: BTreeMap::new(),
+            moved: FxHashMap::default(),
         }
     }
 

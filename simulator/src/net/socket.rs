@@ -1,7 +1,7 @@
 //! The operations of a program on its sockets, with the errors of Linux. None of them waits.
 
 use super::{
-    Event, HostId, Interface, Netlink, Network, SocketId,
+    Event, HostId, Interface, Joint, Netlink, Network, SocketId,
     packet::Packet,
     tcp::{Connection, Phase},
 };
@@ -55,6 +55,7 @@ pub struct Socket {
     pub(super) listener: Option<SocketId>,
     /// The time of the next timer.
     pub(super) timer: i64,
+    pub(super) joint: Option<Joint>,
 }
 
 /// The options that change the behaviour of a socket here.
@@ -174,6 +175,7 @@ impl Network {
             is_shut: false,
             listener: None,
             timer: NEVER,
+            joint: None,
         };
         self.serial += 1;
         self.sockets.insert(self.serial, socket);
@@ -409,6 +411,7 @@ impl Network {
         let port = socket.local.port();
         let resets = socket.options.resets_on_close;
         socket.owner = None;
+        socket.joint = None;
         if let Some(bound) = self.hosts[host].ports.get_mut(&port) {
             bound.retain(|other| *other != id);
             if bound.is_empty() {

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    net::{Subnet, Switch},
+    net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
 };
@@ -36,6 +36,9 @@ pub(super) trait Kernel: Sync {
 
     /// Looks up the connections that exist at this moment.
     fn peers(&self) -> io::Result<Peers>;
+
+    /// Lets the messages of links without a fault bypass this process, if the kernel can record them.
+    fn bypass_proxies(&self, network: &Network);
 
     /// Finds out whether this user may create network devices.
     fn check_devices(&self) -> Result<(), Obstacle>;

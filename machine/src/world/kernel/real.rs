@@ -5,7 +5,7 @@ use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
     mounts::cover,
-    net::{Subnet, Switch},
+    net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     world::{
@@ -44,6 +44,8 @@ impl Kernel for Real {
         let sockets = established(&fs::read_to_string("/proc/net/tcp")?);
         Ok(Box::new(move |pid| inodes(pid).iter().filter_map(|inode| sockets.get(inode).copied()).collect()))
     }
+
+    fn bypass_proxies(&self, _: &Network) {}
 
     fn check_devices(&self) -> Result<(), Obstacle> {
         tun::check_driver()

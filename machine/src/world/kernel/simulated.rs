@@ -4,7 +4,7 @@ use super::{ChecksumErrors, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    net::{Subnet, Switch},
+    net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
     world::{
@@ -28,6 +28,10 @@ impl Kernel for Simulated {
 
     fn peers(&self) -> io::Result<Peers> {
         Ok(Box::new(guest::peers))
+    }
+
+    fn bypass_proxies(&self, network: &Network) {
+        network.add_splicers();
     }
 
     fn check_devices(&self) -> Result<(), Obstacle> {

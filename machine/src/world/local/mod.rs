@@ -11,6 +11,7 @@ pub use port::Port;
 
 use super::{
     Site, WorldError,
+    kernel::kernel,
     processes::{Devices, ProcessWorld},
 };
 use crate::net::{ClientProxies, Network, ProxyThread};
@@ -38,6 +39,7 @@ pub async fn open(wiring: Wiring<'_>, can_cut_clients: bool, site: &Site) -> Res
         Wiring::UntracedProxies(thread) => thread.network(all.clone(), site.seed).await?,
         Wiring::Direct => Network::start(&[], site.seed).await?,
     };
+    kernel().bypass_proxies(&network);
     let (has_proxies, are_observed) = (!matches!(wiring, Wiring::Direct), matches!(wiring, Wiring::Proxies));
     let mut ports = Vec::new();
     for node in all {
