@@ -114,6 +114,6 @@ impl Kernel {
         }
         let copy = Pointer::new(SCRATCH);
         self.memory.write_array(copy, &operations)?;
-        self.retry(registers![set, copy, count], EAGAIN)
+        self.retry(registers![set, copy, count, 0], EAGAIN)
     }
 }

@@ -11,7 +11,8 @@
 //! - It uses the program's memory through `self.memory`, with the structures of `libc`. `linux/plain.rs` lists them.
 //! - It never blocks. It returns `Stop::Park`, and runs again from its beginning when the thread is woken, which may happen
 //!   without a reason. Work that must not be repeated is noted in a variant of [`Progress`](crate::kernel::Progress).
-//! - `self.perform()` lets the real kernel make the call, and `self.execute(SYS_y, registers![..])` another one.
+//! - `self.perform()` lets the real kernel make the call, and `self.execute(SYS_y, registers![..])` another one,
+//!   with all its arguments. Each costs a second stop, so prefer a call on the simulator's duplicate of a descriptor.
 //!   `Stop::Pass` leaves the call to the real kernel without waiting for its result, which is faster.
 //! - Its result depends only on the state of the simulation, and never on the real machine.
 //! - A test in `tests/` compares it with the real kernel.

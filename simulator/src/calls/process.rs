@@ -23,8 +23,8 @@ impl Kernel {
         }
         if flags.contains(CloneFlags::CLONE_UNTRACED) {
             // No thread may run outside of its turn.
-            let tracee = &self.thread().tracee;
-            tracee.store(user_regs_struct { rdi: tracee.registers.rdi & !(CLONE_UNTRACED as u64), ..tracee.registers });
+            let traced = self.call.arguments[0] & !(CLONE_UNTRACED as u64);
+            self.thread().tracee.replace_argument(0, traced);
         }
         Err(Stop::Pass)
     }
@@ -81,7 +81,7 @@ impl Kernel {
         // Most calls ask for a child that lives, which needs no help of the real kernel.
         let creator = self.processes.get(&pid).and_then(|child| self.threads.get(&child.creator?));
         let is_alive = creator.map(|creator| creator.pid) == Some(self.thread().pid);
-        let child = if is_alive { 0 } else { self.execute(SYS_wait4, registers![pid, status, options | WNOHANG])? };
+        let child = if is_alive { 0 } else { self.execute(SYS_wait4, registers![pid, status, options | WNOHANG, 0])? };
         self.end_wait(child != 0, options, usage)?;
         Ok(child)
     }
@@ -95,7 +95,7 @@ impl Kernel {
         usage: Option<Pointer<rusage>>,
     ) -> Reply {
         let info = info.unwrap_or(Pointer::new(SCRATCH));
-        self.execute(SYS_waitid, registers![kind, id, info, options | WNOHANG])?;
+        self.execute(SYS_waitid, registers![kind, id, info, options | WNOHANG, 0])?;
         let has_child = self.memory.read(field!(info, siginfo_t.si_signo))? == SIGCHLD;
         self.end_wait(has_child, options, usage)?;
         Ok(0)

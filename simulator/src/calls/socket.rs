@@ -83,7 +83,7 @@ impl Kernel {
             self.write_peer(place, Some(peer), family)?;
         }
         let domain = if family == Family::V6 { AF_INET6 } else { AF_INET };
-        let descriptor = self.execute(SYS_socket, registers![domain, SOCK_STREAM | flags])?;
+        let descriptor = self.execute(SYS_socket, registers![domain, SOCK_STREAM | flags, 0])?;
         let (taken, _) = self.network().accept(listener, false)?;
         assert_eq!(taken, socket, "no other thread has run in between");
         let connection = self.own(descriptor.into(), socket)?;

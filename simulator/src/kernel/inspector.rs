@@ -5,7 +5,7 @@
 //! turns anyway, so attaching only has to keep a thread from getting another one.
 
 use super::{Kernel, Reply, Stop};
-use crate::linux::{Pointer, Tid, Tracee, Unpadded, field};
+use crate::linux::{Pointer, Tid, Unpadded, field};
 use nix::{errno::Errno, libc::*};
 
 /// The flags of clone(2) that start an inspector, unless it is a thread.
@@ -93,12 +93,7 @@ impl Kernel {
     fn registers_of(&self, tid: Tid) -> user_regs_struct {
         let thread = &self.threads[&tid];
         // During a call, the real registers may be those of another call that the simulator has made.
-        if thread.call.is_some() {
-            return thread.tracee.registers;
-        }
-        let mut tracee = Tracee::new(tid);
-        tracee.load();
-        tracee.registers
+        if thread.call.is_some() { thread.tracee.registers_in_call() } else { thread.tracee.read_registers() }
     }
 
     /// Returns whether the current process has attached to this thread, and has not waited for it since.

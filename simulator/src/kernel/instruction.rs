@@ -12,9 +12,9 @@ const CYCLES_PER_NS: u64 = 2;
 impl Kernel {
     /// Returns `None` if the signal is meant for the program. Otherwise returns for how long the thread has to pause.
     pub(super) fn emulate_instruction(&mut self, signal: i32) -> Option<Option<i64>> {
-        let tracee = &mut self.thread().tracee;
-        (signal == SIGSEGV && tracee.signal().code == SI_KERNEL).then(|| tracee.load())?;
-        let (mut r, mut pause) = (tracee.registers, None);
+        let tracee = &self.thread().tracee;
+        let mut r = (signal == SIGSEGV && tracee.signal().code == SI_KERNEL).then(|| tracee.read_registers())?;
+        let mut pause = None;
         match self.memory.read_array(crate::linux::Pointer::<u8>::new(r.rip), 3).ok()?[..] {
             [0x0f, 0xa2, _] => {
                 let question = [r.rax as u32, r.rcx as u32];

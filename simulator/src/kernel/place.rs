@@ -45,9 +45,7 @@ impl Kernel {
 
     /// Names the next instruction of the current thread, which has to be stopped.
     pub(super) fn describe_place(&mut self) -> String {
-        let tracee = &mut self.thread().tracee;
-        tracee.load();
-        let address = tracee.registers.rip;
+        let address = self.thread().tracee.read_registers().rip;
         match mappings(self.current).into_iter().find(|mapping| mapping.addresses.contains(&address)) {
             Some(Mapping { addresses, offset, path, .. }) => {
                 format!("at offset {:#x} of {path}", offset + address - addresses.start)

@@ -172,7 +172,7 @@ impl Kernel {
             let file = tracee.execute(SYS_open, registers![random, O_RDWR])? as u64;
             let rights = PROT_READ | PROT_WRITE | PROT_EXEC;
             let flags = MAP_SHARED | MAP_FIXED_NOREPLACE;
-            let address = tracee.execute(SYS_mmap, registers![vdso::ADDRESS, vdso::BYTES, rights, flags, file])?;
+            let address = tracee.execute(SYS_mmap, registers![vdso::ADDRESS, vdso::BYTES, rights, flags, file, 0])?;
             tracee.execute(SYS_close, &[file])?;
             if hides_rdrand {
                 tracee.execute(SYS_arch_prctl, &[ARCH_SET_CPUID, 0])?;
@@ -264,8 +264,8 @@ impl Kernel {
         while Event::next(-1, 0) != Err(nix::errno::Errno::ECHILD) {}
     }
 
-    pub(super) fn detach_all(&self) {
-        for thread in self.threads.values() {
+    pub(super) fn detach_all(&mut self) {
+        for thread in self.threads.values_mut() {
             if thread.call.is_some() {
                 thread.tracee.rewind();
             }

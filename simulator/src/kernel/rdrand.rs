@@ -69,7 +69,7 @@ impl Kernel {
 
     /// Returns `None` if the thread has not faulted at such an instruction. Otherwise returns its pause, if any.
     pub(super) fn emulate_random_instruction(&mut self) -> Option<Option<i64>> {
-        let mut registers = self.thread().tracee.registers;
+        let mut registers = self.thread().tracee.read_registers();
         let mut code = step::read_code(self.memory, registers.rip)?;
         let opcode = code.windows(2).position(|bytes| bytes == [HLT, elf::OPCODE[1]])?;
         code[opcode] = elf::OPCODE[0];

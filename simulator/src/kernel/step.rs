@@ -82,9 +82,8 @@ pub fn read_code(memory: Memory, address: u64) -> Option<Vec<u8>> {
 
 impl Step {
     /// Returns `None` if the stopped thread must not make a single step, because that would begin or repeat a call.
-    pub fn observe(tracee: &mut Tracee) -> Option<Step> {
-        tracee.load();
-        let registers = tracee.registers;
+    pub fn observe(tracee: &Tracee) -> Option<Step> {
+        let registers = tracee.read_registers();
         let memory = Memory(tracee.tid);
         let code = read_code(memory, registers.rip)?;
         let instruction = Decoder::with_ip(64, &code, registers.rip, DecoderOptions::NONE).decode();

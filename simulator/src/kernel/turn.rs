@@ -6,7 +6,7 @@ use crate::{
     clock::{MICROSECOND, NEVER},
     digest,
     linux::{
-        Event, Memory, Tid,
+        Event, Invocation, Memory, Tid,
         vdso::{self, READING_TIME, Reading},
     },
 };
@@ -115,8 +115,7 @@ impl Kernel {
     /// Returns for how long the thread has to pause before its call is served, if at all.
     fn begin_call(&mut self) -> Option<i64> {
         let thread = self.thread();
-        thread.tracee.load();
-        let (number, arguments) = thread.tracee.call();
+        let Invocation { number, arguments } = thread.tracee.begin_call();
         if number == SYS_mprotect {
             // This leaves no trace, so that a run does not depend on when a heap grows.
             self.note_writable(arguments[0]..arguments[0].saturating_add(arguments[1]));

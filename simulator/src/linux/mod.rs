@@ -3,6 +3,7 @@
 #![allow(unsafe_code)]
 
 pub mod aio;
+mod call;
 pub mod descriptor;
 pub mod elf;
 pub mod limit;
@@ -15,6 +16,7 @@ mod request;
 mod tracee;
 pub mod vdso;
 
+pub use call::Invocation;
 pub use memory::Memory;
 pub use plain::{Plain, Unpadded};
 pub(crate) use pointer::field;

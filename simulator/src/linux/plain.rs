@@ -117,6 +117,7 @@ layouts!(Plain:
     Elf64_Ehdr = 64,
     Elf64_Phdr = 56,
     siginfo_t = 128,
+    super::request::CallInfo = 80,
     super::request::SignalInfo = 128,
     super::process::TimerSignal = 128,
     user_fpregs_struct = 512,

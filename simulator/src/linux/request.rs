@@ -28,6 +28,7 @@ pub struct Request<T>(c_uint, PhantomData<T>);
 
 pub const GET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_GETREGS, PhantomData);
 pub const SET_REGISTERS: Request<user_regs_struct> = Request(PTRACE_SETREGS, PhantomData);
+pub const GET_CALL: Request<CallInfo> = Request(PTRACE_GET_SYSCALL_INFO, PhantomData);
 pub const GET_VECTORS: Request<user_fpregs_struct> = Request(PTRACE_GETFPREGS, PhantomData);
 pub const GET_EVENT_MESSAGE: Request<u64> = Request(PTRACE_GETEVENTMSG, PhantomData);
 pub const GET_SIGNAL: Request<SignalInfo> = Request(PTRACE_GETSIGINFO, PhantomData);
@@ -38,8 +39,8 @@ pub const SET_BLOCKED: Request<u64> = Request(PTRACE_SETSIGMASK, PhantomData);
 impl<T: Plain> Request<T> {
     /// Has no effect if the thread was killed.
     pub fn send(self, tid: Tid, value: &mut T) {
-        // SAFETY: the request uses one `T`, for which each pattern of bits is valid. Those for the blocked signals take
-        // its size as their address, and the others ignore that.
+        // SAFETY: the request uses one `T`, for which each pattern of bits is valid. Those for the call and for the
+        // blocked signals take its size as their address, and the others ignore that.
         let result = unsafe { ptrace(self.0, tid, size_of::<T>(), &raw mut *value) };
         check(result, self.0);
     }
@@ -50,6 +51,13 @@ impl<T: Plain> Request<T> {
         self.send(tid, &mut value);
         value
     }
+}
+
+/// Sets a register, by its position in `user_regs_struct`. Has no effect if the thread was killed.
+pub fn set_register(tid: Tid, register: i32, value: u64) {
+    // SAFETY: the request uses no memory of this process.
+    let result = unsafe { ptrace(PTRACE_POKEUSER, tid, register as usize * size_of::<u64>(), value) };
+    check(result, PTRACE_POKEUSER);
 }
 
 /// Returns the first signals that wait for a thread, or with PTRACE_PEEKSIGINFO_SHARED for its process.
@@ -66,6 +74,19 @@ pub fn queued_signals(tid: Tid, flags: u32) -> impl Iterator<Item = i32> {
 fn check(result: i64, request: c_uint) {
     let result = Errno::result(result);
     assert!(matches!(result, Ok(_) | Err(Errno::ESRCH)), "the request {request:#x} of ptrace has failed: {result:?}");
+}
+
+/// The beginning of a `struct ptrace_syscall_info`, without its union.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct CallInfo {
+    kind_of_stop: u32,
+    architecture: u32,
+    pub instruction_pointer: u64,
+    stack_pointer: u64,
+    /// The number at the beginning of a call, and the result at its end.
+    pub number_or_result: i64,
+    pub arguments: [u64; 6],
 }
 
 /// A `siginfo_t` with the fields of SIGCHLD. `libc` cannot change those. The first three are the same for all signals.

@@ -1,13 +1,7 @@
 //! A thread under ptrace(2).
 
-use super::{Plain, Tid, request::*};
+use super::{Tid, call::CallState, request::*};
 use nix::{errno::Errno, libc::*};
-use std::mem;
-
-/// The length of the instruction `syscall`.
-const CALL_BYTES: u64 = 2;
-/// The number of a call that the kernel skips.
-const NO_CALL: u64 = u64::MAX;
 
 /// The reason why a thread no longer runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,10 +25,7 @@ pub enum Event {
 /// A stopped thread. If it was killed, requests have no effect, and the next wait reports its end.
 pub struct Tracee {
     pub tid: Tid,
-    /// The registers at the last [`Tracee::load`].
-    pub registers: user_regs_struct,
-    /// Whether the thread is at the end of a call, and no longer at its beginning.
-    has_returned: bool,
+    pub(super) call: CallState,
 }
 
 impl Event {
@@ -59,7 +50,7 @@ impl Event {
 
 impl Tracee {
     pub fn new(tid: Tid) -> Tracee {
-        Tracee { tid, registers: user_regs_struct::zeroed(), has_returned: false }
+        Tracee { tid, call: CallState::default() }
     }
 
     /// Traces this thread and all that it starts. They end with this process.
@@ -69,20 +60,12 @@ impl Tracee {
         Command::Seize.send(self.tid, options)
     }
 
-    /// Reads the registers after a stop.
-    pub fn load(&mut self) {
-        GET_REGISTERS.send(self.tid, &mut self.registers);
-        self.has_returned = false;
+    pub fn read_registers(&self) -> user_regs_struct {
+        GET_REGISTERS.get(self.tid)
     }
 
     pub fn store(&self, mut registers: user_regs_struct) {
         SET_REGISTERS.send(self.tid, &mut registers);
-    }
-
-    /// Returns the number and the arguments of the thread's call.
-    pub fn call(&self) -> (i64, [u64; 6]) {
-        let r = &self.registers;
-        (r.orig_rax as i64, [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9])
     }
 
     /// Returns the registers for floating point and for vectors, without the upper halves of the latter.
@@ -111,7 +94,7 @@ impl Tracee {
     }
 
     /// Runs until the next event besides a late effect of [`Tracee::interrupt`].
-    fn go(&self, command: Command) -> Event {
+    pub(super) fn go(&self, command: Command) -> Event {
         loop {
             if command.send(self.tid, 0).is_err() {
                 return Event::Ended(128 + SIGKILL);
@@ -136,77 +119,9 @@ impl Tracee {
             return event;
         }
         // The interruption may still be pending, and would disturb the call.
-        self.load();
+        self.begin_call();
         self.rewind();
         self.go(Command::Continue)
-    }
-
-    /// Lets the thread make its call again when it goes on.
-    pub fn rewind(&self) {
-        let r = self.registers;
-        self.store(user_regs_struct { rip: r.rip - CALL_BYTES, rax: r.orig_rax, orig_rax: NO_CALL, ..r });
-    }
-
-    /// Brings the thread to the beginning of a call, without the delivery of a signal.
-    fn enter(&mut self) -> Option<()> {
-        if mem::take(&mut self.has_returned) {
-            let mut blocked = self.blocked();
-            SET_BLOCKED.send(self.tid, &mut !0);
-            self.rewind();
-            (self.go(Command::Continue) == Event::Call).then_some(())?;
-            SET_BLOCKED.send(self.tid, &mut blocked);
-        }
-        Some(())
-    }
-
-    /// Lets a thread that is in a call make any call that does not wait. Returns its result, or `None` if the thread was killed.
-    pub fn execute(&mut self, number: i64, arguments: &[u64]) -> Option<i64> {
-        assert!(arguments.len() <= 6, "a call has six registers");
-        self.enter()?;
-        let [rdi, rsi, rdx, r10, r8, r9] = std::array::from_fn(|index| arguments.get(index).copied().unwrap_or(0));
-        let mut registers = user_regs_struct { orig_rax: number as u64, rdi, rsi, rdx, r10, r8, r9, ..self.registers };
-        self.store(registers);
-        (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
-        self.has_returned = true;
-        GET_REGISTERS.send(self.tid, &mut registers);
-        Some(registers.rax as i64)
-    }
-
-    /// Leaves the thread's call to the kernel.
-    pub fn pass(&mut self) {
-        self.enter();
-    }
-
-    /// Ends the thread's call with a result.
-    pub fn finish(&self, result: i64) {
-        self.store(user_regs_struct { orig_rax: NO_CALL, rax: result as u64, ..self.registers });
-    }
-
-    /// Ends the thread's call for a pending signal. The kernel's code, such as ERESTARTSYS, decides whether it is repeated.
-    pub fn finish_for_signal(&mut self, code: i64) {
-        if !self.has_returned {
-            self.execute(SYS_getpid, &[]);
-        }
-        self.store(user_regs_struct { rax: -code as u64, ..self.registers });
-    }
-
-    /// Lets a thread that has loaded a program make calls before its first instruction. `instruction` is the address of a
-    /// `syscall`, and `trapped` the number of any call that the filter stops.
-    pub fn prepare(
-        &mut self,
-        instruction: u64,
-        trapped: i64,
-        calls: impl FnOnce(&mut Tracee) -> Option<()>,
-    ) -> Option<()> {
-        (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
-        self.load();
-        let first = self.registers;
-        self.registers.rip = instruction + CALL_BYTES;
-        self.registers.orig_rax = trapped as u64;
-        self.has_returned = true;
-        calls(self)?;
-        self.store(first);
-        Some(())
     }
 
     /// Returns the blocked signals. Bit 0 stands for signal 1.
