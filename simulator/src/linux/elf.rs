@@ -22,6 +22,8 @@ const ENTRY_BYTES: usize = 8;
 const FUNCTION_FIELD: u64 = 8;
 /// A library with this message hashes its own code, and ends the program if that has changed.
 const SELF_TEST: &[u8] = b"FIPS integrity test failed";
+/// Code is searched in blocks of this size, which stay in the CPU's cache and need no new pages.
+const BLOCK_BYTES: u64 = 128 << 10;
 
 struct Elf<'a> {
     file: &'a File,
@@ -89,17 +91,32 @@ impl Elf<'_> {
         let entries = index.starts_with(&INDEX_FORMAT).then(|| index.get(INDEX_HEADER_BYTES..))??.as_chunks().0;
         let mut offsets = Vec::new();
         for segment in self.loaded().filter(|segment| segment.p_flags & PF_X != 0) {
-            let code = self.bytes(segment.p_offset, segment.p_filesz)?;
-            let is_confirmed = |position: usize| {
-                let address = segment.p_vaddr.checked_add(position as u64)?;
+            let is_confirmed = |position: u64| {
+                let address = segment.p_vaddr.checked_add(position)?;
                 let function = self.function_at(address, entries, index_segment.p_vaddr)?;
-                let start = function.start.checked_sub(segment.p_vaddr)? as usize;
-                Some(is_instruction(code.get(start..(function.end - segment.p_vaddr) as usize)?, position - start))
+                let start = function.start.checked_sub(segment.p_vaddr)?;
+                (function.end - segment.p_vaddr <= segment.p_filesz).then_some(())?;
+                let code = self.bytes(segment.p_offset + start, function.end - function.start)?;
+                Some(is_instruction(&code, (position - start) as usize))
             };
-            let confirmed = matches(&code).into_iter().filter(|position| is_confirmed(*position) == Some(true));
-            offsets.extend(confirmed.map(|position| segment.p_offset + position as u64));
+            let confirmed =
+                self.matches_in(segment)?.into_iter().filter(|position| is_confirmed(*position) == Some(true));
+            offsets.extend(confirmed.map(|position| segment.p_offset + position));
         }
         (!offsets.is_empty() && !self.tests_itself()).then_some(offsets)
+    }
+
+    /// Returns the positions in a segment at which the bytes look like one of the instructions.
+    fn matches_in(&self, segment: &Elf64_Phdr) -> Option<Vec<u64>> {
+        // A match that begins in a block may end after it.
+        let mut buffer = vec![0; BLOCK_BYTES as usize + OPCODE.len()];
+        let mut positions = Vec::new();
+        for start in (0..segment.p_filesz).step_by(BLOCK_BYTES as usize) {
+            let count = buffer.len().min((segment.p_filesz - start) as usize);
+            self.file.read_exact_at(&mut buffer[..count], segment.p_offset.checked_add(start)?).ok()?;
+            positions.extend(matches(&buffer[..count]).into_iter().map(|position| start + position as u64));
+        }
+        Some(positions)
     }
 
     /// Each entry has the addresses of a function and of its frame description, as distances from `base`.
@@ -128,6 +145,7 @@ impl Elf<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use nix::sys::memfd::{MFdFlags, memfd_create};
 
     const RDRAND_EAX: [u8; 3] = [0x0f, 0xc7, 0xf0];
 
@@ -137,6 +155,17 @@ mod tests {
             let mut code = [0x90; 24];
             code[position..][..3].copy_from_slice(&RDRAND_EAX);
             assert_eq!(matches(&code), [position]);
+        }
+    }
+
+    #[test]
+    fn the_bytes_are_found_once_at_the_border_of_two_blocks() {
+        for position in BLOCK_BYTES - 3..=BLOCK_BYTES {
+            let file = File::from(memfd_create(c"", MFdFlags::empty()).unwrap());
+            file.write_all_at(&RDRAND_EAX, position).unwrap();
+            let length = position + RDRAND_EAX.len() as u64;
+            let segment = Elf64_Phdr { p_filesz: length, ..Plain::zeroed() };
+            assert_eq!(Elf { file: &file, length, segments: Vec::new() }.matches_in(&segment), Some(vec![position]));
         }
     }
 
