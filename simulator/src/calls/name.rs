@@ -58,7 +58,15 @@ impl Kernel {
         Ok(SCRATCH_PATH)
     }
 
+    /// Returns whether a path stands for its descriptor itself.
+    pub(super) fn names_descriptor(&self, at: PathAt, flags: AtFlags) -> bool {
+        flags == AtFlags::AT_EMPTY_PATH && at.directory.0 >= 0 && self.memory.read(at.path) == Ok(0)
+    }
+
     pub(super) fn look_up(&mut self, at: PathAt, flags: AtFlags) -> Reply<Found> {
+        if !self.process().may_have_own_users && self.names_descriptor(at, flags) {
+            return self.look_up_descriptor(at.directory);
+        }
         self.execute(SYS_newfstatat, registers![at.directory, at.path, SCRATCH_STATUS, flags])?;
         Ok(Found::new(self.memory.read(SCRATCH_STATUS)?))
     }

@@ -17,7 +17,7 @@ use std::{
 /// The level and the name of an option.
 type Name = (i32, i32);
 
-/// The options that a connection takes over from its listener.
+/// The options that a connection takes over from its listener. None needs a privilege, so the simulator can set them.
 const INHERITED: [Name; 10] = [
     (SOL_SOCKET, SO_KEEPALIVE),
     (SOL_SOCKET, SO_REUSEADDR),
@@ -30,6 +30,8 @@ const INHERITED: [Name; 10] = [
     (SOL_TCP, TCP_KEEPINTVL),
     (SOL_TCP, TCP_KEEPCNT),
 ];
+/// No value of these options is longer than a timeout.
+const VALUE_BYTES_MAX: usize = size_of::<timeval>();
 /// Linux's least sizes of buffers.
 const RECEIVE_BYTES_MIN: usize = 2304;
 const SEND_BYTES_MIN: usize = 4608;
@@ -98,7 +100,12 @@ impl Kernel {
             }
             name if is_missing(name) => return error(ENOPROTOOPT),
             name => {
-                self.perform()?;
+                if INHERITED.contains(&name) && value.length <= VALUE_BYTES_MAX {
+                    let bytes = self.memory.read_array(start, value.length)?;
+                    descriptor::set_option(&self.file(file).duplicate, name.0, name.1, &bytes)?;
+                } else {
+                    self.perform()?;
+                }
                 copy_option(&self.file(file).duplicate, name, &mut options)?;
             }
         }
@@ -149,10 +156,9 @@ impl Kernel {
 
     pub(super) fn inherit_options(&mut self, listener: FileId, connection: FileId) {
         for (level, name) in INHERITED {
-            // No value is longer than a timeout.
-            let value = descriptor::option::<[u8; size_of::<timeval>()]>(&self.file(listener).duplicate, level, name);
+            let value = descriptor::option::<[u8; VALUE_BYTES_MAX]>(&self.file(listener).duplicate, level, name);
             if let Some(value) = value.filter(|value| value.iter().any(|byte| *byte != 0)) {
-                descriptor::set_option(&self.file(connection).duplicate, level, name, &value);
+                let _same_kind = descriptor::set_option(&self.file(connection).duplicate, level, name, &value);
             }
         }
     }

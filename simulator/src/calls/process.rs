@@ -21,6 +21,8 @@ impl Kernel {
         if is_thread != flags.contains(CloneFlags::CLONE_FILES) && !self.starts_inspector() {
             return Err(OWN_DESCRIPTORS);
         }
+        // The child inherits this.
+        self.process().may_have_own_users |= flags.contains(CloneFlags::CLONE_NEWUSER);
         if flags.contains(CloneFlags::CLONE_UNTRACED) {
             // No thread may run outside of its turn.
             let traced = self.call.arguments[0] & !(CLONE_UNTRACED as u64);
@@ -40,6 +42,8 @@ impl Kernel {
             return Err(OWN_DESCRIPTORS);
         }
         self.perform()?;
+        // Without flags, setns(2) enters a namespace of any kind.
+        self.process().may_have_own_users |= flags.is_empty() || flags.contains(CloneFlags::CLONE_NEWUSER);
         self.thread().host = self.find_host()?;
         Ok(0)
     }

@@ -37,22 +37,33 @@ impl Kernel {
         self.status(result)
     }
 
-    pub(super) fn sys_fstat(&mut self, _descriptor: Descriptor, result: Pointer<stat>) -> Reply {
-        self.status(result)
+    pub(super) fn sys_fstat(&mut self, descriptor: Descriptor, result: Pointer<stat>) -> Reply {
+        if self.process().may_have_own_users {
+            return self.status(result);
+        }
+        let status = self.look_up_descriptor(descriptor)?.status;
+        self.show_status(status, result)
     }
 
     pub(super) fn sys_newfstatat(
         &mut self,
-        _directory: Descriptor,
-        _path: Pointer<u8>,
+        directory: Descriptor,
+        path: Pointer<u8>,
         result: Pointer<stat>,
+        flags: AtFlags,
     ) -> Reply {
+        if self.names_descriptor(PathAt { directory, path }, flags) {
+            return self.sys_fstat(directory, result);
+        }
         self.status(result)
     }
 
     fn status(&mut self, result: Pointer<stat>) -> Reply {
         self.perform()?;
-        let mut status = self.memory.read(result)?;
+        self.show_status(self.memory.read(result)?, result)
+    }
+
+    fn show_status(&mut self, mut status: stat, result: Pointer<stat>) -> Reply {
         self.virtualize_status(&mut status);
         self.memory.write(result, &status)?;
         Ok(0)

@@ -38,6 +38,8 @@ pub struct Process {
     /// The true time by which it has earned the long readings of the clock that it has had.
     pub(super) long_readings_paid_at: i64,
     pub limits: Limits,
+    /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
+    pub may_have_own_users: bool,
     pub(super) inspection: Option<Inspection>,
 }
 
@@ -94,12 +96,14 @@ impl Kernel {
             missed: None,
             long_readings_paid_at: 0,
             limits: Limits::default(),
+            may_have_own_users: false,
             inspection: None,
         };
         self.keep_spare_descriptors(&process.handle);
         if creator.is_some() {
             process.lineage.clone_from(&self.process().lineage);
             process.limits = self.process().limits;
+            process.may_have_own_users = self.process().may_have_own_users;
             // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
             if self.starts_inspector() {
                 process.inspection = Some(Inspection::of(self.thread().pid));

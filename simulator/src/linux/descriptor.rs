@@ -91,9 +91,11 @@ pub fn option<T: Plain>(socket: &File, level: i32, name: i32) -> Option<T> {
     (result == 0).then_some(value)
 }
 
-pub fn set_option(socket: &File, level: i32, name: i32, value: &[u8]) {
+pub fn set_option(socket: &File, level: i32, name: i32, value: &[u8]) -> Result<(), Errno> {
     // SAFETY: the kernel reads at most the bytes of the value.
-    unsafe { setsockopt(socket.as_raw_fd(), level, name, value.as_ptr().cast(), value.len() as socklen_t) };
+    let result =
+        unsafe { setsockopt(socket.as_raw_fd(), level, name, value.as_ptr().cast(), value.len() as socklen_t) };
+    Errno::result(result).map(drop)
 }
 
 /// Starts the loopback device in the network namespace of this thread.
