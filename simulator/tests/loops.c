@@ -228,6 +228,15 @@ static long take_turns(void) {
     return count;
 }
 
+static long sleep_between_writes(void) {
+    long count = 0;
+    for (int file = records(0); count < 100; count++) {
+        if (write(file, &count, 8) != 8) abort();
+        for (int round = 0; round < 6; round++) usleep(20);
+    }
+    return count;
+}
+
 static long check_deadline(void) {
     long count = 0;
     for (long deadline = now() + 4000000000; count < 2000000 && now() < deadline;) count++;
@@ -256,6 +265,13 @@ static long print_errors(void) {
 static long repeat_error(void) {
     dup2(creat("/tmp/errors", 0600), 2);
     for (finish_after(2000); !done;) fputs("the index is out of range, as it was before\n", stderr);
+    return 1;
+}
+
+// Sleeps briefly a few times after each wait, as the monitor of Go's runtime does.
+static long monitor(void) {
+    for (finish_after(2000); !done; poll(NULL, 0, 3))
+        for (int round = 0; round < 6; round++) usleep(20);
     return 1;
 }
 
@@ -323,10 +339,12 @@ int main(int count, char **arguments) {
     LOOP(look_up_records);
     LOOP(scan_directory);
     LOOP(take_turns);
+    LOOP(sleep_between_writes);
     LOOP(check_deadline);
     LOOP(reread_file);
     LOOP(print_errors);
     LOOP(repeat_error);
+    LOOP(monitor);
     LOOP(watch_clock);
     LOOP(watch_cycles);
     LOOP(draw_from_cpu);

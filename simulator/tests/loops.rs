@@ -97,6 +97,7 @@ fn calls_that_make_progress_get_no_pauses() {
         let run = simulate(&program, name);
         assert!(run.calls > 50_000 && run.seconds < 0.1, "{name}: {run:?}");
     }
+    assert!(simulate(&program, "sleep_between_writes").seconds < 0.1);
     assert_eq!(simulate(&program, "check_deadline").result, 2_000_000);
 }
 
@@ -108,6 +109,7 @@ fn time_passes_for_a_loop_that_polls_or_prints() {
         ("reread_file", 60_000),
         ("print_errors", 110_000),
         ("repeat_error", 15_000),
+        ("monitor", 1000),
         ("watch_clock", 10_000),
         ("watch_cycles", 100),
     ] {

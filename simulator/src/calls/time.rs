@@ -95,7 +95,12 @@ impl Kernel {
         if !self.call.is_resumed {
             let time = self.memory.read(request)?.to_ns()?;
             let clock = clock(id).ok_or(Stop::Unsupported("with a clock of processor time"))?;
-            if is_absolute { self.set_deadline((clock, time)) } else { self.set_timeout(Some(time)) }
+            if is_absolute {
+                self.set_deadline((clock, time));
+            } else {
+                let pause = self.thread().pace.count_sleep(time);
+                self.set_timeout(Some(time + pause));
+            }
         }
         let waited = self.wait(Restart::Never);
         if matches!(waited, Err(Stop::Signal(_))) && !is_absolute {

@@ -46,8 +46,18 @@ const MESSAGES_MAX: usize = 1024;
 /// After pauses of this total length, a run that is not valid names the thread.
 const NOTABLE_PAUSES: i64 = SECOND;
 
-/// Among the readings of the clock in a row, these take twice as long as the one before, from 10 µs to 10 ms.
-const LONG_READINGS: RangeInclusive<usize> = 8..=18;
+/// After so many calls without work, the simulator reads the paths and offsets of further ones, which takes real time.
+const UNEXAMINED_CALLS: i64 = 64;
+
+/// A sleep below Linux's timer slack cannot be meant as a time. It only lets other threads run.
+const BRIEF_SLEEP: i64 = 50 * MICROSECOND;
+/// So many brief sleeps without work in between have their own length. Each further one is twice as long, up to a limit.
+const BRIEF_SLEEPS_FREE: u32 = 8;
+/// One tick of a kernel with 250 Hz. Without high-resolution timers, each sleep takes that long.
+const BRIEF_SLEEP_PAUSE_MAX: i64 = 4 * MILLISECOND;
+
+/// Among the readings of the clock in a row, these take twice as long as the one before, from 41 µs to 10 ms.
+const LONG_READINGS: RangeInclusive<usize> = 10..=18;
 /// A process spends at most one of so many parts of its time in long readings, apart from its first ones.
 const LONG_READINGS_SHARE: i64 = 100;
 const LONG_READINGS_FIRST: i64 = 25 * MILLISECOND;
@@ -63,6 +73,8 @@ pub struct Pace {
     silent: i64,
     /// The error messages that it has repeated since it last did work.
     repeats: i64,
+    /// Its brief sleeps since a call last did work or printed. A wait does not start this count again.
+    brief_sleeps: u32,
     /// The bytes of the last call, as a number of further calls.
     weight: i64,
     /// The sum of the pauses, in ns.
@@ -119,10 +131,21 @@ impl Pace {
 
     fn note(&mut self, effect: Effect) {
         match effect {
-            Effect::None => {}
+            Effect::None => return,
             Effect::Print => self.silent = 0,
             Effect::Work => self.note_work(),
         }
+        self.brief_sleeps = 0;
+    }
+
+    /// Counts a sleep of this length, and returns by how much it is late.
+    pub fn count_sleep(&mut self, length: i64) -> i64 {
+        if !(1..BRIEF_SLEEP).contains(&length) {
+            return 0;
+        }
+        self.brief_sleeps = self.brief_sleeps.saturating_add(1);
+        let Some(excess) = self.brief_sleeps.checked_sub(BRIEF_SLEEPS_FREE + 1) else { return 0 };
+        BRIEF_SLEEP.saturating_mul(2_i64.saturating_pow(excess)).min(BRIEF_SLEEP_PAUSE_MAX)
     }
 
     pub(super) fn note_work(&mut self) {
@@ -191,6 +214,8 @@ impl Kernel {
         let count = *reply.as_ref().unwrap_or(&0);
         let is_passed = *reply == Err(Stop::Pass);
         let [first, second, _, fourth, ..] = self.call.arguments;
+        let thread = self.thread();
+        let may_poll = thread.futile > 0 || thread.pace.workless >= UNEXAMINED_CALLS;
         let effect = match self.call.number {
             SYS_write | SYS_writev | SYS_pwrite64 | SYS_pwritev | SYS_pwritev2 | SYS_sendto | SYS_sendmsg
                 if count > 0 || is_passed =>
@@ -199,12 +224,12 @@ impl Kernel {
                 if first == STDERR_FILENO as u64 || self.writes_log() { Effect::Print } else { Effect::Work }
             }
             // The real kernel reads files, so their bytes are not known here.
-            SYS_read | SYS_readv | SYS_preadv2 if is_passed => {
+            SYS_read | SYS_readv | SYS_preadv2 if is_passed && may_poll => {
                 let position = self.call.file.and_then(|file| self.file(file).duplicate.stream_position().ok());
                 let offset = if self.call.number == SYS_preadv2 { fourth } else { 0 };
                 self.visit(mix(mix(first, offset), position.unwrap_or(0)))
             }
-            SYS_pread64 | SYS_preadv if is_passed => self.visit(mix(first, fourth)),
+            SYS_pread64 | SYS_preadv if is_passed && may_poll => self.visit(mix(first, fourth)),
             SYS_read | SYS_readv | SYS_preadv2 | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_sendmmsg
             | SYS_sendfile | SYS_copy_file_range | SYS_splice | SYS_tee | SYS_vmsplice | SYS_io_submit
             | SYS_getrandom | SYS_accept | SYS_accept4 | SYS_msgrcv | SYS_futex
@@ -214,10 +239,18 @@ impl Kernel {
             }
             SYS_open | SYS_creat | SYS_stat | SYS_lstat | SYS_access | SYS_readlink | SYS_mkdir | SYS_rmdir
             | SYS_unlink | SYS_rename | SYS_link | SYS_chmod | SYS_chown | SYS_lchown | SYS_chdir | SYS_truncate
-            | SYS_utimes | SYS_getxattr | SYS_lgetxattr => self.visit_path(Pointer::new(first)),
+            | SYS_utimes | SYS_getxattr | SYS_lgetxattr
+                if may_poll =>
+            {
+                self.visit_path(Pointer::new(first))
+            }
             SYS_openat | SYS_newfstatat | SYS_statx | SYS_faccessat | SYS_faccessat2 | SYS_readlinkat | SYS_mkdirat
             | SYS_unlinkat | SYS_renameat | SYS_renameat2 | SYS_linkat | SYS_symlink | SYS_fchmodat | SYS_fchownat
-            | SYS_utimensat => self.visit_path(Pointer::new(second)),
+            | SYS_utimensat
+                if may_poll =>
+            {
+                self.visit_path(Pointer::new(second))
+            }
             _ => Effect::None,
         };
         self.thread().pace.note(effect);

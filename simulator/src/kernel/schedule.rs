@@ -21,6 +21,7 @@
 //! | a thread that keeps | pauses | see |
 //! | --- | --- | --- |
 //! | yielding, or polling with a short timeout in vain | after 8 calls, up to 2 ms | [`Kernel::back_off`] |
+//! | sleeping for less than 50 µs, also with waits in between, as the monitor of Go's runtime does | after 8 sleeps, up to 4 ms | `pace.rs` |
 //! | repeating an error message | after 1,000 times, for 1 s in the first 8,000 | `pace.rs` |
 //! | making other calls that find nothing new | after 10,000 calls, for 1 s in the first 42,000 | `pace.rs` |
 //! | printing | after 10,000 calls, for 1 s in the first 73,000 | `pace.rs` |
@@ -29,7 +30,7 @@
 //! | spinning on memory, with or without a counter | for 1 to 21 ms at a time | `spin.rs` |
 //!
 //! **Readings of the clock in a row take longer and longer.** A program that measures its own speed does more work until
-//! the clock has advanced enough. With steps of one length, that work would grow without a limit. Steps of up to 5 µs are
+//! the clock has advanced enough. With steps of one length, that work would grow without a limit. Steps of up to 20 µs are
 //! always there (`vdso.rs`). Those of up to 10 ms delay only the thread, and are limited to 1 % of the time of its process.
 //!
 //! **Real time decides nothing that a program can see.** It only says when to look at a thread that makes no call, and

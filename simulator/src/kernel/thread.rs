@@ -38,7 +38,7 @@ pub struct Thread {
     pub is_signalled: bool,
     /// The polls that have found nothing since the thread last made progress.
     pub futile: u32,
-    pub(super) pace: super::pace::Pace,
+    pub pace: super::pace::Pace,
     /// The number of instructions in the loop in which it spins.
     pub(super) lap: Option<usize>,
     /// Its virtual processor time, in ns.

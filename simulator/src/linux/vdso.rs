@@ -29,15 +29,15 @@ pub const READING_TIME: i64 = 40;
 /// The steps by which the clocks have advanced after each number of readings.
 ///
 /// A program that measures a short piece of its code needs a clock that has advanced by more than that code could take. So
-/// each of the first readings takes twice as long as the one before, up to 5 µs. A longer series is a loop that looks at a
+/// each of the first readings takes twice as long as the one before, up to 20 µs. A longer series is a loop that looks at a
 /// deadline, and its readings are short again.
 const STEPS: [i64; READINGS_MAX + 1] = {
     let mut steps = [0; READINGS_MAX + 1];
     let mut before = 0;
     while before < READINGS_MAX {
         let step = match before {
-            0..8 => 1 << before,
-            8..32 => 128,
+            0..10 => 1 << before,
+            10..32 => 128,
             _ => 8,
         };
         steps[before + 1] = steps[before] + step;
