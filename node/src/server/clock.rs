@@ -7,8 +7,10 @@ use nix::time::{ClockId, clock_gettime};
 #[cfg(feature = "fault-injection")]
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+#[cfg(feature = "fault-injection")]
+use tokio::sync::Notify;
 
-/// The maximum time until a timer is checked again if the clock may be changed in the meantime.
+/// The maximum time until a timer is checked again while the clock has a wrong speed or jumps back and forth.
 #[cfg(feature = "fault-injection")]
 const LOOK: Duration = Duration::from_millis(10);
 
@@ -21,6 +23,8 @@ pub struct Clock {
     /// The injected faults, in a node that allows them.
     #[cfg(feature = "fault-injection")]
     distortion: Option<Arc<Mutex<Distortion>>>,
+    #[cfg(feature = "fault-injection")]
+    has_changed: Arc<Notify>,
 }
 
 impl Clock {
@@ -30,6 +34,8 @@ impl Clock {
             epoch: since_boot(),
             #[cfg(feature = "fault-injection")]
             distortion: None,
+            #[cfg(feature = "fault-injection")]
+            has_changed: Arc::default(),
         }
     }
 
@@ -43,6 +49,15 @@ impl Clock {
     pub fn when(&self, ticks: Ticks) -> Instant {
         let wait = (self.epoch + Duration::from_millis(ticks.0)).saturating_sub(self.shown());
         Instant::now() + self.true_wait(wait)
+    }
+
+    /// Waits until a fault has changed the clock, so that earlier results of [`Clock::when`] are wrong.
+    pub async fn changed(&self) {
+        #[cfg(feature = "fault-injection")]
+        if self.distortion.is_some() {
+            return self.has_changed.notified().await;
+        }
+        std::future::pending().await
     }
 
     #[cfg(not(feature = "fault-injection"))]
@@ -68,6 +83,7 @@ impl Clock {
     pub fn distort(&self, fault: ClockFault) {
         if let Some(mut distortion) = self.distortion() {
             distortion.distort(fault, since_boot());
+            self.has_changed.notify_one();
         }
     }
 
@@ -86,10 +102,12 @@ impl Clock {
         self.distortion().map_or(now, |mut distortion| distortion.show(now))
     }
 
-    /// Returns how long to wait until the clock has advanced by `wait`, or must be checked again because it may have
-    /// been changed.
+    /// Returns how long to wait until the clock has advanced by `wait`, or must be checked again.
     fn true_wait(&self, wait: Duration) -> Duration {
-        self.distortion().map_or(wait, |distortion| distortion.wait(wait).min(LOOK))
+        match self.distortion() {
+            Some(distortion) if !distortion.runs_correctly() => distortion.wait(wait).min(LOOK),
+            _ => wait,
+        }
     }
 
     fn distortion(&self) -> Option<MutexGuard<'_, Distortion>> {
@@ -112,6 +130,18 @@ mod tests {
         std::thread::sleep(clock.when(due) - Instant::now());
         assert!(clock.now() >= due);
         assert!(clock.when(due) <= Instant::now(), "what is over is due now");
+    }
+
+    #[cfg(feature = "fault-injection")]
+    #[tokio::test]
+    async fn a_correct_clock_is_not_polled_and_reports_each_change_once() {
+        let clock = Clock::start_faulty();
+        let has_changed = async || tokio::time::timeout(Duration::ZERO, clock.changed()).await.is_ok();
+        assert!(clock.when(Ticks(3_600_000)) > Instant::now() + LOOK);
+        assert!(!has_changed().await);
+        clock.clone().distort(ClockFault::Jump(1));
+        assert!(has_changed().await);
+        assert!(!has_changed().await);
     }
 
     #[cfg(feature = "fault-injection")]

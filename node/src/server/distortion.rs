@@ -91,6 +91,11 @@ impl Distortion {
         self.strayed_ns as i64
     }
 
+    /// Returns whether the clock advances as the true time does, whatever its offset.
+    pub fn runs_correctly(&self) -> bool {
+        self.rate_ppm == RIGHT_PPM && self.strobe.is_none()
+    }
+
     /// Returns the minimum time until the clock has advanced by `more`.
     pub fn wait(&self, more: Duration) -> Duration {
         let wait_ns = (more.as_nanos() * u128::from(RIGHT_PPM)).checked_div(self.rate_ppm.into());

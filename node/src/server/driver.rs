@@ -137,6 +137,7 @@ impl Driver {
                     self.replica.batch_applied(batch.expect("a batch is applied"));
                 }
                 () = &mut timer => {}
+                () = self.clock.changed() => {}
                 Some(input) = inbox.recv() => {
                     self.take(input);
                     if !inbox.is_empty() {
