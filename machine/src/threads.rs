@@ -6,7 +6,14 @@ use nix::{
     sys::signal::{Signal, kill},
     unistd::{Pid, getpgid},
 };
-use std::{collections::BTreeMap, fs, io, path::PathBuf, sync::Mutex, time::Instant};
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, Read},
+    path::{Path, PathBuf},
+    sync::Mutex,
+    time::Instant,
+};
 
 /// When each process was killed by [`kill_together`]. Its exit status does not say who has sent the signal.
 static KILLED: Mutex<BTreeMap<u32, Instant>> = Mutex::new(BTreeMap::new());
@@ -43,8 +50,8 @@ pub fn kill_together(processes: impl Fn() -> Vec<u32>) -> Vec<u32> {
 /// Returns whether every thread of a process is stopped by a signal. The signal reaches the threads one after the
 /// other.
 pub fn is_stopped(pid: u32) -> bool {
-    let mut states = states(pid);
-    states.next() == Some('T') && states.all(|state| state == 'T')
+    // Most processes run, which their first thread shows with few system calls.
+    state_of(Path::new(&format!("/proc/{pid}/task/{pid}"))) == Some('T') && states(pid).all(|state| state == 'T')
 }
 
 /// Returns whether no thread of a process can continue its program, after the process has received SIGSTOP. A thread in
@@ -111,7 +118,14 @@ pub(crate) fn next_instructions(pid: u32) -> io::Result<Vec<u64>> {
 
 /// Returns the states of all threads, as proc(5) lists them.
 fn states(pid: u32) -> impl Iterator<Item = char> {
-    threads(pid).filter_map(|thread| state_letter(&fs::read_to_string(thread.join("stat")).ok()?))
+    threads(pid).filter_map(|thread| state_of(&thread))
+}
+
+fn state_of(thread: &Path) -> Option<char> {
+    // The 52 fields have at most 20 digits each, and one read returns them all.
+    let mut stat = [0; 2048];
+    let length = fs::File::open(thread.join("stat")).ok()?.read(&mut stat).ok()?;
+    state_letter(&String::from_utf8_lossy(&stat[..length]))
 }
 
 fn threads(pid: u32) -> impl Iterator<Item = PathBuf> {

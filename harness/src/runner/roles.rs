@@ -7,7 +7,6 @@ use crate::{
     history::trace::{Role, TraceEvent, TraceEventKind},
     store::RunDir,
     system::NodeStatus,
-    world::ProcessState,
 };
 use serde::{
     Deserialize, Serialize,
@@ -56,14 +55,15 @@ impl<'a> RoleRecord<'a> {
         statuses: &[(String, io::Result<NodeStatus>)],
     ) -> io::Result<()> {
         for (node, status) in statuses {
-            let kind = match (cluster.state(node), status) {
+            let pid = cluster.pid(node);
+            let kind = match (pid, status) {
                 // Only a role ends a stop, so a node without roles would seem to stay down.
-                (ProcessState::Dead, _) => self.known.contains_key(node).then_some(TraceEventKind::Stop {}),
+                (None, _) => self.known.contains_key(node).then_some(TraceEventKind::Stop {}),
                 (_, Ok(status)) => role(status),
                 _ => None,
             };
             if let Some(kind) = kind {
-                self.write(node, cluster.pid(node), asked, TraceEvent { t, kind })?;
+                self.write(node, pid, asked, TraceEvent { t, kind })?;
             }
         }
         Ok(())

@@ -375,7 +375,8 @@ impl TestRun<'_> {
         }
         let clock = Clock::start().map_err(RunError::Clock)?;
         let history = HistoryWriter::create(&self.run.history(), move || clock.now());
-        let history = Arc::new(history.map_err(|error| self.history_error(error))?);
+        // A simulation that is killed leaves no history anyway.
+        let history = Arc::new(history.map_err(|error| self.history_error(error))?.buffered(self.test.deterministic));
         let timeout = Duration::from_millis(self.test.operation_timeout_ms);
         let profile = self.cluster.profile();
         let clients = Arc::new(Clients {

@@ -24,6 +24,8 @@ pub struct HistoryWriter {
     inner: Mutex<Inner>,
     clock: Box<dyn Fn() -> u64 + Send + Sync>,
     path: PathBuf,
+    /// Whether the completions of clients may stay in the buffer.
+    is_buffered: bool,
 }
 
 struct Inner {
@@ -89,7 +91,17 @@ impl HistoryWriter {
             pairing: Some(Pairing::default()),
             contradiction: None,
         };
-        Ok(HistoryWriter { inner: Mutex::new(inner), clock: Box::new(clock), path: path.to_owned() })
+        Ok(HistoryWriter {
+            inner: Mutex::new(inner),
+            clock: Box::new(clock),
+            path: path.to_owned(),
+            is_buffered: false,
+        })
+    }
+
+    /// Leaves the completions of clients in the buffer until it is full or [flushed](HistoryWriter::flush).
+    pub(crate) fn buffered(self, is_buffered: bool) -> HistoryWriter {
+        HistoryWriter { is_buffered, ..self }
     }
 
     /// Records the start of an operation. It must be called before the request is sent.
@@ -126,7 +138,9 @@ impl HistoryWriter {
         let Completion { value, error, found, .. } = completion;
         let event =
             self.record(Event { index: 0, time: 0, process, kind, f: f.to_string(), value, error, found, node })?;
-        self.flush()?;
+        if !self.is_buffered || process == Process::Nemesis {
+            self.flush()?;
+        }
         Ok(event)
     }
 
