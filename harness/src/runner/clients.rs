@@ -5,7 +5,7 @@
 
 use super::{Clock, long_values};
 use crate::{
-    client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency},
+    client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency, home},
     cluster::activity::ExtraOperations,
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
@@ -26,13 +26,19 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::{sync::watch, task::JoinSet, time::sleep};
+use tokio::{
+    sync::watch,
+    task::JoinSet,
+    time::{sleep, sleep_until},
+};
 
 /// The pause of a client after a node has refused a request. A refusal takes almost no time, so without a pause the
 /// history would fill with refusals while the cluster is down.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(20);
 /// The same for a client that stays at a node which has been refusing for long. It must not use up the rate.
 const PAUSE_AFTER_REFUSALS: Duration = Duration::from_millis(200);
+/// The least time between the ends of two short pauses, so that many clients do not flood a cluster that is down.
+const RETRY_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The data that all client processes of a group share.
 pub struct Clients {
@@ -133,6 +139,8 @@ impl Clients {
             turn: tokio::sync::Mutex::new(()),
             extra,
             stop: stop.clone(),
+            last_retry: Mutex::new(Instant::now()),
+            servers: Mutex::default(),
         });
         let mut slots = JoinSet::new();
         for (process, client) in (first..).zip(clients) {
@@ -177,6 +185,9 @@ impl Clients {
             let timeout = self.timeouts[usize::from(!process.is_multiple_of(2))];
             let (event, is_unavailable) = self.call(&mut *client, process, &invocation, timeout).await?;
             shift.generator().complete(&event);
+            if event.kind == EventType::Ok && !client.moves_on() {
+                lock(&shift.servers).insert(event.f.clone(), home(process, self.concurrency, self.homes));
+            }
             if is_unavailable {
                 refused.get_or_insert_with(|| (invocation.f.clone(), Instant::now(), self.counts.read().0));
             } else if event.error.as_deref().is_none_or(|error| error == MISMATCH) {
@@ -187,17 +198,28 @@ impl Clients {
             let is_vain = waits_for_others && refused.as_ref().is_some_and(|it| it.2 == self.counts.read().0);
             // After an unknown outcome, the operation may still be running, and a process runs only one at a time. A
             // program cannot turn to another node, and takes long to start, so it is replaced only after many refusals.
-            if event.kind == EventType::Info || is_stuck && !stays && !is_vain && !client.moves_on() {
-                process += step;
-                (client, refused) = (self.client(process), None);
+            let is_leaving = is_stuck && !stays && !is_vain && !client.moves_on();
+            if event.kind == EventType::Info || is_leaving {
+                let server = refused.take().filter(|(.., successes)| is_leaving && *successes < self.counts.read().0);
+                let server = server.and_then(|(function, ..)| lock(&shift.servers).get(&function).copied());
+                process += step * self.steps_to(server, process);
+                client = self.client(process);
             } else if is_unavailable && stays && client.moves_on() {
                 client = self.client(process);
             }
-            if is_unavailable {
-                sleep(if is_stuck && stays { PAUSE_AFTER_REFUSALS } else { PAUSE_AFTER_REFUSAL }).await;
+            if is_stuck && stays {
+                sleep(PAUSE_AFTER_REFUSALS).await;
+            } else if is_unavailable {
+                sleep_until(shift.next_retry().into()).await;
             }
         }
         Ok(process)
+    }
+
+    /// Returns the number of successors after which a process has this home, or 1 if it has that one or needs none.
+    fn steps_to(&self, wanted: Option<usize>, process: ProcessId) -> u64 {
+        let own = home(process, self.concurrency, self.homes);
+        wanted.map_or(0, |wanted| (wanted + self.homes - own) % self.homes).max(1) as u64
     }
 
     pub(super) async fn prepare(&self, client: &mut dyn Client) {
@@ -266,7 +288,7 @@ impl Clients {
                     return Ok(Some(invocation));
                 }
                 Next::Wait(until) => tokio::select! {
-                    () = tokio::time::sleep_until(self.clock.instant(until).into()) => {}
+                    () = sleep_until(self.clock.instant(until).into()) => {}
                     () = shift.extra.take() => shift.generator().hurry(),
                     () = told(&shift.stop) => {}
                 },
@@ -282,9 +304,20 @@ struct PhaseContext {
     turn: tokio::sync::Mutex<()>,
     extra: Arc<ExtraOperations>,
     stop: watch::Receiver<bool>,
+    /// The end of the last short pause after a refusal.
+    last_retry: Mutex<Instant>,
+    /// For each function, the home of the client that had the last success with it, of those that cannot move on.
+    servers: Mutex<BTreeMap<String, usize>>,
 }
 
 impl PhaseContext {
+    /// Returns the end of a short pause that begins now.
+    fn next_retry(&self) -> Instant {
+        let mut last = lock(&self.last_retry);
+        *last = (*last + RETRY_INTERVAL).max(Instant::now() + PAUSE_AFTER_REFUSAL);
+        *last
+    }
+
     fn generator(&self) -> MutexGuard<'_, Box<dyn Generator>> {
         self.generator.lock().expect("a generator that panics ends the run")
     }
