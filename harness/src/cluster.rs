@@ -17,7 +17,7 @@ use crate::{
     assertions::{Collector, Followed, Source},
     client::Endpoint,
     disk::{NodeDisk, Wound},
-    future::within,
+    future::{BoxFuture, within},
     lock, machine,
     monitor::Monitor,
     net::{Pipes, Post, ProxyThread},
@@ -48,6 +48,7 @@ const RESTART_LIMIT_MIN: Duration = Duration::from_secs(15);
 const STATUS_TIMEOUT_MIN: Duration = Duration::from_millis(300);
 /// How long after its start a command may end because its program goes on in the background.
 const DETACHING: Duration = Duration::from_secs(2);
+const DETACHING_POLL: Duration = Duration::from_millis(100);
 /// How long a node may take to end a fault inside of it, or to report on it. The fault itself may delay the answer.
 const INNER_FAULT_TIMEOUT: Duration = Duration::from_secs(1);
 /// A node that is held or paused obeys late. The request that ends a fault must not overtake the one that injects it.
@@ -300,7 +301,7 @@ impl Cluster {
                     return self.ended(node);
                 }
             }
-            self.sleep(POLL).await;
+            self.sleep(DETACHING_POLL).await;
         }
         std::future::pending().await
     }
@@ -469,7 +470,7 @@ impl Cluster {
         let spares = self.spares().iter().filter(|node| self.state(node) == ProcessState::Running);
         let asked: Vec<_> = (self.nodes().iter().chain(spares))
             .map(|node| match self.state(node) {
-                ProcessState::Running => (node, Ok(tokio::spawn(self.status(self.control_address(node))))),
+                ProcessState::Running => (node, Ok(tokio::spawn(self.ask_role(node)))),
                 state => (node, Err(io::Error::new(io::ErrorKind::NotConnected, format!("{node} is {state}")))),
             })
             .collect();
@@ -487,7 +488,7 @@ impl Cluster {
 
     /// Returns the role that a node reports, if it runs and answers.
     pub(crate) async fn role(&self, node: &str) -> Option<String> {
-        let status = (self.state(node) == ProcessState::Running).then(|| self.status(self.control_address(node)))?;
+        let status = (self.state(node) == ProcessState::Running).then(|| self.ask_role(node))?;
         Some(self.with_messages(node, status.await.ok()?).role)
     }
 
@@ -547,9 +548,19 @@ impl Cluster {
     }
 
     fn status(&self, client: SocketAddr) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
-        let limit = self.status_timeout();
-        // This enforces the limit for systems that do not observe it. The others have a better error.
-        let answer = within(limit + POLL, self.system.status(client, limit));
+        self.in_time(self.system.status(client, self.status_timeout()))
+    }
+
+    fn ask_role(&self, node: &str) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
+        self.in_time(self.system.role(self.control_address(node), self.status_timeout()))
+    }
+
+    /// Enforces the limit of a status for systems that do not observe it. The others have a better error.
+    fn in_time(
+        &self,
+        answer: BoxFuture<'static, io::Result<NodeStatus>>,
+    ) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
+        let answer = within(self.status_timeout() + POLL, answer);
         async move { answer.await.inspect_err(machine::note) }
     }
 }

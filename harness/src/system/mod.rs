@@ -69,6 +69,11 @@ pub trait System: Send + Sync {
     }
     /// Asks a node for its status.
     fn status(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>>;
+    /// Asks a running node for its status, many times a second. The caller does not need to know whether it is ready.
+    #[doc(hidden)]
+    fn role(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        self.status(client, timeout)
+    }
     /// Creates the client of a process. The default client speaks RESP. `mapping` is that of the workload; clients for
     /// other protocols do not need it.
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

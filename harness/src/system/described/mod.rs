@@ -185,6 +185,9 @@ impl System for DescribedSystem {
         let profile = Profile::of(self, test);
         let peers = spec.peers.iter().chain(&spec.spares).map(|peer| (&peer.name, peer.client));
         let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
+        let client_log = ClientLog(RunDir::of_node_data(&spec.data).client_log());
+        // A library may use one system for several runs.
+        let former = self.node(|known| known.name == spec.name && known.client_log.0 == client_log.0);
         let node = Node {
             name: spec.name.clone(),
             address: spec.client,
@@ -200,10 +203,11 @@ impl System for DescribedSystem {
             failed_starts: Arc::clone(&self.failed_starts),
             log: Log::of(&spec.data),
             setup_mark: self.setup_mark(test, spec),
-            client_log: ClientLog(RunDir::of_node_data(&spec.data).client_log()),
+            client_log,
+            idle_programs: Arc::default(),
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,
-            questions: node::Questions::default(),
+            questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
         };
         let mut nodes = lock(&self.nodes);
         nodes.retain(|known| known.name != spec.name);
@@ -250,12 +254,20 @@ impl System for DescribedSystem {
         })
     }
 
+    fn role(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
+        let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
+        Box::pin(async move {
+            let (leader, node) = node?;
+            node.role(leader, limit).await
+        })
+    }
+
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         let home = self.node(|node| node.name == spec.nodes[spec.home()].name);
         match &self.description.client.access {
             Access::Program(command) => {
                 let node = home.expect("clients use nodes that were started");
-                Box::new(node.client(command, &node.values, spec))
+                Box::new(node.client(command, &node.values, spec).with_idle_programs(&node.idle_programs))
             }
             Access::Http(api) => {
                 let node = home.expect("clients use nodes that were started");

@@ -14,7 +14,7 @@ use crate::{
     assertions::Outlet,
     client::{
         ClientSpec, DataType, Endpoint, HostNames, ReadConsistency, http,
-        program::{ClientLog, ProgramClient, ProgramCommand},
+        program::{ClientLog, IdlePrograms, ProgramClient, ProgramCommand},
     },
     future::within,
     launch::FailedStarts,
@@ -60,6 +60,7 @@ pub struct Node {
     pub assertions: Outlet,
     pub failed_starts: Arc<FailedStarts>,
     pub client_log: ClientLog,
+    pub idle_programs: Arc<IdlePrograms>,
     /// How long a client of the node may take to start.
     pub client_start_limit: Duration,
     /// How long a command that concerns the node may take.
@@ -71,12 +72,24 @@ pub struct Node {
 #[derive(Default)]
 pub struct Questions {
     is_ready: AtomicBool,
+    /// Whether the last answer to `leader` named a node.
+    has_named_leader: AtomicBool,
     /// When the command `ready` first ran after the set-up.
     asked_since: OnceLock<Instant>,
     ready: Probe,
     leader: Probe,
     api: Mutex<Option<HttpClient>>,
     client: Arc<Mutex<Option<ProgramClient>>>,
+    /// The client that asked for the leader before the last start, until it is tried again.
+    former_client: Arc<Mutex<Option<ProgramClient>>>,
+}
+
+impl Questions {
+    /// Returns the state for the next start of the node. It takes the client, unless that one waits for an answer.
+    pub fn after_restart(&self) -> Questions {
+        let client = self.client.try_lock().ok().and_then(|mut client| client.take());
+        Questions { former_client: Arc::new(Mutex::new(client)), ..Questions::default() }
+    }
 }
 
 /// The way to ask a node for the leader.
@@ -121,6 +134,25 @@ impl Node {
         let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
         let checked = within(limit, self.check_ready()).await;
         checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
+        self.ask_leader(leader, deadline, limit).await
+    }
+
+    /// Returns the status, but leaves out the check `ready` while the node names a leader. That check needs a new connection.
+    pub async fn role(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
+        let status = match self.questions.has_named_leader.swap(false, Relaxed) {
+            true => self.ask_leader(leader, Instant::now() + limit, limit).await?,
+            false => self.status(leader, limit).await?,
+        };
+        self.questions.has_named_leader.store(status.leader.is_some(), Relaxed);
+        Ok(status)
+    }
+
+    async fn ask_leader(
+        &self,
+        leader: Option<LeaderSource>,
+        deadline: Instant,
+        limit: Duration,
+    ) -> io::Result<NodeStatus> {
         let (asked, what) = match &leader {
             None => return Ok(NodeStatus::default()),
             Some(LeaderSource::Command(command)) => (timeout_at(deadline, self.run_leader(command)).await, "command"),
@@ -188,7 +220,16 @@ impl Node {
         let client = Arc::clone(&self.questions.client);
         // A program may wait for a connection that a fault has broken. It is replaced after this time.
         let limit = self.client_start_limit / 4;
-        let question = async move { client.lock().await.get_or_insert(new).leader(limit).await };
+        let former = Arc::clone(&self.questions.former_client);
+        let question = async move {
+            let mut client = client.lock().await;
+            if let Some(mut former) = former.lock().await.take()
+                && former.reconnects().await
+            {
+                *client = Some(former);
+            }
+            client.get_or_insert(new).leader(limit).await
+        };
         self.questions.leader.ask(question).await
     }
 
