@@ -457,7 +457,7 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/search/space.rs", "rate"),
     ("plan/src/reproduce.rs", "rate"),
     // The clients, as an end of links, as a column or in a count.
-    ("harness/src/runner/test_run.rs", "clients"),
+    ("harness/src/runner/summary.rs", "clients"),
     ("reports/src/run.rs", "clients"),
     ("machine/src/net/switch/mod.rs", "clients"),
     ("reports/src/html/messages.rs", "clients"),

@@ -1,6 +1,6 @@
 //! The part of a run that depends on what programs report: the end of their set-up, and their assertions.
 
-use super::{Clock, watch::Watchers};
+use super::{Clock, actors::ActorKind, watch::Watchers};
 use crate::{
     assertions::Assertions,
     checker::{CheckResult, Record, Violation, Witness, assertions},
@@ -15,10 +15,14 @@ const POLL: Duration = Duration::from_millis(20);
 
 /// Waits for the report that the set-up is complete, if the system's file announces one. Commands also wait for it if a node
 /// uses an SDK.
-pub(super) async fn await_setup(cluster: &Cluster, watchers: &Watchers<'_>) -> Result<(), String> {
+pub(super) async fn await_setup(
+    cluster: &Cluster,
+    kind: &dyn ActorKind,
+    watchers: &Watchers<'_>,
+) -> Result<(), String> {
     let (Some(all), stated) = (cluster.assertions(), cluster.profile().awaits_setup) else { return Ok(()) };
     all.catch_up(false).await;
-    let is_expected = stated.unwrap_or(cluster.test().commands.is_some() && all.so_far().lines > 0);
+    let is_expected = stated.unwrap_or(kind.awaits_setup() && all.so_far().lines > 0);
     let reported = async {
         while is_expected && all.so_far().setup.is_none() {
             sleep(POLL).await;
@@ -41,6 +45,7 @@ pub(super) async fn await_setup(cluster: &Cluster, watchers: &Watchers<'_>) -> R
 /// If commands have begun too early, so that their failures would accuse the system falsely.
 pub(super) async fn collect(
     cluster: &Cluster,
+    kind: &dyn ActorKind,
     has_waited: bool,
     watchers: &Watchers<'_>,
 ) -> Result<Assertions, String> {
@@ -54,7 +59,7 @@ pub(super) async fn collect(
     }
     let all = mem::take(&mut *collector.so_far());
     let is_unannounced =
-        cluster.test().commands.is_some() && cluster.profile().awaits_setup.is_none() && cluster.profile().has_server;
+        kind.awaits_setup() && cluster.profile().awaits_setup.is_none() && cluster.profile().has_server;
     match all.setup.as_ref().filter(|source| is_unannounced && !has_waited && cluster.nodes().contains(&source.name)) {
         Some(source) => Err(format!(
             "{} reported `setup_complete` after the first command; write `setup_complete = true` in [cluster], so that commands wait for it",

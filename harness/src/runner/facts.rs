@@ -26,6 +26,8 @@ pub(super) struct Sources {
 /// The results of the phases that have been completed.
 #[derive(Default)]
 pub(super) struct Progress {
+    /// Whether a program had reported `setup_complete` before the actors began.
+    pub(super) was_set_up: bool,
     pub(super) faults: Vec<Fault>,
     /// The end of the workload phase, in ns since its start.
     pub(super) workload_end: Option<u64>,

@@ -1,8 +1,10 @@
 //! Determines whether a run had a fail-over. Most systems lose data or answer wrongly only then, so a run without one has
 //! shown little.
 
+use super::Clock;
 use crate::{
     checker::{Record, Situation},
+    cluster::Cluster,
     history::{Effect, Fault},
     nemesis::Family,
     span::Span,
@@ -27,6 +29,10 @@ pub(super) struct Missing {
 }
 
 impl Leaders {
+    pub fn of(cluster: &Cluster, clock: Clock) -> Leaders {
+        Leaders(cluster.leaders().into_iter().map(|(since, node)| (clock.time(since), node)).collect())
+    }
+
     /// Returns the times at which the leader changed.
     fn changes(&self) -> impl Iterator<Item = u64> {
         self.0.iter().skip(1).map(|(time, _)| *time).filter(|time| *time > 0)

@@ -1,7 +1,7 @@
 //! The gaps that show only when a run is over: operations and faults that have tested too little.
 
 use super::{
-    commands,
+    actors::kind_of,
     facts::Facts,
     fail_over, long_values,
     shown::{Service, untested, untested_operations},
@@ -53,17 +53,15 @@ pub(super) fn of_operations(
     }
     gaps.extend(test.value_bytes.and_then(|most| long_values::shortfall(&record.operations, most)).map(remark));
 
-    // The remarks of checkers assume a correct history. But a search may accept the failure of one command, and then it still
-    // matters what the others have tested.
     let is_content = |name| is_gate(name) || checkers.get(name).is_some_and(|result| result.verdict == Verdict::Valid);
-    if let Some(commands) = test.commands.as_ref().filter(|_| is_content(RECORD)) {
-        gaps.extend(commands::gaps(commands, record));
-    } else if is_content(RECORD) && facts.checkers.iter().all(|checker| is_content(checker.name())) {
-        let remarks = unseen.into_iter().chain(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
-        for Remark { sentence, example, is_decisive } in remarks {
-            gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
-            gaps.extend((!example.is_empty()).then(|| Gap::new(GapKind::Operations, Weight::Warning, example)));
+    if is_content(RECORD) {
+        let mut remarks = Vec::new();
+        // The remarks of checkers assume a correct history.
+        if facts.checkers.iter().all(|checker| is_content(checker.name())) {
+            remarks.extend(unseen);
+            remarks.extend(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
         }
+        gaps.extend(kind_of(test).gaps(record, remarks));
     }
     gaps
 }
@@ -102,7 +100,7 @@ pub(super) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
     let has_fail_overs = facts.profile.has_links && test.demands_service();
     let needed = match facts.are_named {
         // Without a fail-over, no other node can serve in place of one that is down.
-        _ if !has_fail_overs || test.commands.is_some() || facts.are_scheduled => Service::Ever,
+        _ if !has_fail_overs || !kind_of(test).shows_service() || facts.are_scheduled => Service::Ever,
         true => Service::DuringEach,
         false => Service::DuringAny,
     };

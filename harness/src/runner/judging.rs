@@ -1,8 +1,8 @@
 //! Runs all checks on the facts of a run, and collects their evidence. [`crate::verdict`] turns that into the verdict.
 
 use super::{
-    assertions, commands, crashes, facts::Facts, gaps, logs, network, record::of_history, roles::ReportedElections,
-    traces::Traces, traffic, warnings,
+    actors::kind_of, assertions, crashes, facts::Facts, gaps, logs, network, record::of_history,
+    roles::ReportedElections, traces::Traces, traffic, warnings,
 };
 use crate::{
     checker::{
@@ -10,7 +10,7 @@ use crate::{
         Verdict, raft_messages, raft_safety,
     },
     store::RunDir,
-    test::{CommandKind, Commands, Test},
+    test::{Commands, Test},
     verdict::{Accusation, Evidence, Judged, LOGS, NETWORK, OWN_CHECK, PROCESSES, RECORD},
     workload::Workload,
 };
@@ -22,8 +22,7 @@ const AVAILABILITY_WINDOW: Duration = Duration::from_millis(500);
 /// Returns all checkers for a run of this test with this workload. `untraced` is the run if its nodes write no traces.
 pub(super) fn checkers(workload: &dyn Workload, test: &Test, untraced: Option<&RunDir>) -> Vec<Box<dyn Checker>> {
     let mut checkers = workload.checkers();
-    // Only a command knows whether the system has served it.
-    if test.demands_service() && test.commands.is_none() {
+    if test.demands_service() && kind_of(test).shows_service() {
         checkers.push(Box::new(AvailabilityRule));
     }
     if let Some(most) = test.elections_max {
@@ -76,9 +75,7 @@ fn record(facts: &mut Facts) -> (Record, CheckResult) {
         facts.warnings.extend(traces.missing());
     }
     let faults = &mut facts.progress.faults;
-    if sources.test.commands.is_some() {
-        commands::discount_idle_faults(faults, &facts.recorded.operations, facts.profile.has_server);
-    }
+    kind_of(&sources.test).discount_faults(faults, &facts.recorded.operations, facts.profile.has_server);
     let record = Record {
         defect: facts.recorded.error.as_ref().map(ToString::to_string),
         faults: faults.clone(),
@@ -123,7 +120,9 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
     }
     let with_origins = |(name, result): (String, CheckResult)| {
         let origins = match (name.as_str(), &facts.traffic) {
-            (Commands::NAME, _) => commands::failures(record, &facts.failed_commands).origins,
+            (Commands::NAME, _) => {
+                kind_of(test).failures(record, &facts.failed_commands).map(|judged| judged.origins).unwrap_or_default()
+            }
             (traffic::PROTOCOL, Some(traffic)) => traffic::origins(traffic, &result, record, facts.clock),
             _ => Vec::new(),
         };
@@ -149,21 +148,14 @@ fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BT
 fn coverage(facts: &Facts, record: &Record) -> Vec<Situation> {
     let leaders = facts.leaders.as_ref().filter(|_| !facts.profile.has_trace && record.nodes.len() > 1);
     let mut coverage = Vec::from_iter(leaders.into_iter().flat_map(|leaders| leaders.situations(&record.faults)));
-    match &facts.sources.test.commands {
-        Some(commands) => {
-            coverage.extend(checker::protocol_coverage(record));
-            coverage.extend(commands::situations(commands, &record.operations));
-        }
-        None => coverage.extend(checker::coverage(record)),
-    }
+    coverage.extend(kind_of(&facts.sources.test).coverage(record));
     coverage.extend(facts.assertions.situations());
     coverage
 }
 
 fn stats(test: &Test, record: &Record) -> Stats {
     let mut stats = checker::stats(record);
-    // Such a command runs before the history begins, which therefore lacks its duration.
-    stats.latency_ms.retain(|name, _| test.commands.is_none() || !CommandKind::is(name, &[CommandKind::First]));
+    stats.latency_ms.retain(|name, _| kind_of(test).has_latency(name));
     stats
 }
 
@@ -178,13 +170,17 @@ fn results(
         super::disks::add_to_explanations(sentence, &mut checkers);
     }
     let stats = stats(&facts.sources.test, record);
-    let has_clients = facts.sources.test.commands.is_none();
+    let shows_service = kind_of(&facts.sources.test).shows_service();
     Results {
         version: 1,
         checkers,
         warnings: warnings::all(&facts, record, &stats),
         stats,
-        availability: if has_clients { checker::availability(record, AVAILABILITY_WINDOW) } else { Default::default() },
+        availability: if shows_service {
+            checker::availability(record, AVAILABILITY_WINDOW)
+        } else {
+            Default::default()
+        },
         performance: Some(checker::performance(record)),
         coverage,
         faults: facts.progress.faults,

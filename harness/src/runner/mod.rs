@@ -4,7 +4,9 @@
 //!
 //! The verdict is saved before the cluster is stopped, so that an error during the stop cannot lose it.
 
+mod actors;
 mod assertions;
+mod client_actors;
 mod clients;
 mod clock;
 mod comeback;
@@ -12,6 +14,7 @@ mod commands;
 mod crashes;
 mod disks;
 mod early;
+mod error;
 mod event;
 mod exit;
 mod facts;
@@ -27,6 +30,7 @@ mod messages;
 mod network;
 mod offered;
 mod overload;
+mod preparation;
 mod raft_messages;
 mod record;
 mod recovery;
@@ -36,6 +40,7 @@ mod setup;
 mod shown;
 mod sightings;
 mod slow_setup;
+mod summary;
 mod teardown;
 mod test_run;
 mod traces;
@@ -48,6 +53,7 @@ pub use clients::{Clients, Counts};
 pub use clock::Clock;
 pub use commands::{check_commands, remarks_on_commands};
 pub use crashes::PROCESS_LIVENESS;
+pub use error::RunError;
 pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
 pub use exit::{Findings, exit_code};
 pub use gaps::NOTHING_TO_JUDGE;
@@ -59,4 +65,5 @@ pub use recovery::wait_for_service;
 pub(crate) use salvage::salvage;
 pub use setup::{NotUp, await_cluster};
 pub use shown::{never_succeeded, untested_operations};
-pub use test_run::{OR_MORE, RunError, run, summary};
+pub use summary::{OR_MORE, summary};
+pub use test_run::run;

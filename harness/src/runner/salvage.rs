@@ -1,6 +1,6 @@
 //! Judges what programs have left in the folder of a run that has ended without results.
 
-use super::{Clock, assertions, commands, crashes, logs, record_of};
+use super::{Clock, actors::kind_of, assertions, crashes, logs, record_of};
 use crate::{
     checker::{self, Record, Results, Verdict},
     cluster::Cluster,
@@ -41,7 +41,7 @@ pub(crate) fn salvage(
     let history = read_history(&run.history(), u64::MAX);
     let workload_end = history.end;
     let record = Record { workload_end, ..record_of(run, test, history).unwrap_or_default() };
-    let commands = test.commands.as_ref().map(|_| commands::failures(&record, &BTreeMap::new()));
+    let commands = kind_of(test).failures(&record, &BTreeMap::new());
     let crashes = read_json::<Judged>(&run.path().join(CRASHES)).ok();
     let printed = logs::judge(rules, run, &test.node_names(), &mut evidence);
     let mut results = Results {

@@ -1,6 +1,9 @@
 //! The wait for a cluster whose nodes have started. Faults and clients must not begin before it can serve.
 
-use super::recovery::{NotServed, await_service};
+use super::{
+    actors::kind_of,
+    recovery::{NotServed, await_service},
+};
 use crate::{
     client::{DataType, Endpoint},
     cluster::Cluster,
@@ -23,7 +26,7 @@ pub enum NotUp {
 /// Waits until the cluster has its first leader or, if nodes do not say who leads, until it serves.
 pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotUp> {
     let (system, limit) = (cluster.system(), cluster.start_limit());
-    let needs_leader = cluster.test().commands.is_some() && cluster.profile().names_leader;
+    let needs_leader = kind_of(cluster.test()).awaits_setup() && cluster.profile().names_leader;
     if !cluster.test().has_probes() && !needs_leader {
         return Ok(());
     }

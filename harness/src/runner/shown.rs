@@ -1,6 +1,7 @@
 //! Determines whether a run has tested the requested nemeses. A nemesis is tested if at least one of its faults took
 //! effect and operations succeeded during that fault. If its faults stop all nodes, it is tested if data survived one.
 
+use super::actors::kind_of;
 use crate::{
     checker::{Record, is_served, outlived},
     history::{Effect, Fault, Operation, Outcome},
@@ -57,8 +58,8 @@ pub fn never_succeeded(record: &Record) -> Vec<(String, bool)> {
 /// The same for a run of this test. It has also proved nothing if a function of its workload never succeeded, however
 /// seldom it was tried.
 pub fn untested_operations(record: &Record, test: &Test) -> Vec<(String, bool)> {
-    if test.commands.is_some() {
-        // Their checker knows which of them are needed.
+    if !kind_of(test).shows_service() {
+        // The checker of commands knows which of them are needed.
         return Vec::new();
     }
     let is_strict = test.conventions().needs_each_function;

@@ -1,6 +1,6 @@
 //! Warnings about runs that tested less than it seems, although no check failed.
 
-use super::facts::Facts;
+use super::{actors::kind_of, facts::Facts};
 use crate::{
     checker,
     checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, SURVIVAL, Situation, Stats},
@@ -19,7 +19,7 @@ pub(super) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> 
     let mut warnings = facts.warnings.clone();
     warnings.extend(stopped(&checker::standstills(record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
-    warnings.extend(slow(test.rate.filter(|_| !is_cut_short && test.commands.is_none()), stats, &record.operations));
+    warnings.extend(slow(kind_of(test).rate(test).filter(|_| !is_cut_short), stats, &record.operations));
     warnings.extend(nemesis::warnings(&record.faults));
     let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
     let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));

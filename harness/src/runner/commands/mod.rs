@@ -1,27 +1,29 @@
 //! Runs the files of [`Test::commands`](crate::test::Test::commands) in place of clients. Each start is an operation: `ok`
 //! after the exit code 0, `info` if a fault or the harness explains another end, and `fail` otherwise.
 
+mod actors;
 mod evidence;
 mod exits;
 mod place;
 mod process;
 mod quiet;
 
-pub(super) use evidence::{discount_idle_faults, situations};
 pub use exits::{check_commands, remarks_on_commands};
-pub(super) use exits::{failures, gaps};
 
-use super::{Clients, clients::told};
+use super::{
+    Clients,
+    actors::{Setting, Work},
+    clients::told,
+};
 use crate::{
     cluster::Cluster,
     future::BoxFuture,
-    generator::{Generator, Invocation, Next},
+    generator::{Invocation, Next},
     history::{Event, EventType, Outcome, Process, ProcessId},
     lock,
     outcome::Completion,
     seed,
     span::Span,
-    store::RunDir,
     system::{CommandRules, Endings},
     test::{
         CommandKind::{self, Eventually, Finally, First, Singleton},
@@ -54,9 +56,10 @@ const POLL: Duration = Duration::from_millis(20);
 /// A filter of a command's output may still have assertions to write.
 const CHILDREN_WAIT: Duration = Duration::from_secs(2);
 
-pub(super) struct CommandRunner<'a> {
+struct CommandRunner<'a> {
     commands: &'a Commands,
     cluster: &'a Cluster,
+    interrupt: &'a watch::Receiver<bool>,
     rules: CommandRules,
     /// The folder for output, requests and the notes of the commands.
     folder: PathBuf,
@@ -82,17 +85,18 @@ struct State {
 }
 
 impl<'a> CommandRunner<'a> {
-    pub fn new(commands: &'a Commands, cluster: &'a Cluster, run: &RunDir) -> io::Result<CommandRunner<'a>> {
+    fn new(commands: &'a Commands, setting: Setting<'a>) -> io::Result<CommandRunner<'a>> {
+        let Setting { cluster, run, interrupt, .. } = setting;
         let rules = cluster.system().command_rules();
         let places = place::places(commands, cluster);
         let folder = run.commands();
         fs::create_dir_all(folder.join(process::NOTES))?;
         quiet::install(&folder)?;
-        Ok(CommandRunner { commands, cluster, rules, folder, places, state: Mutex::default() })
+        Ok(CommandRunner { commands, cluster, interrupt, rules, folder, places, state: Mutex::default() })
     }
 
     /// Runs one of the commands `first_`. Returns why the workload cannot begin, if it cannot.
-    pub async fn begin(&self) -> io::Result<Option<String>> {
+    async fn run_first(&self) -> io::Result<Option<String>> {
         let Some(name) = self.commands.one_of(&[First], self.cluster.test().seed) else { return Ok(None) };
         let node = &self.places[name].nodes[0];
         let Some(started) = self.start(name, node)? else {
@@ -107,7 +111,7 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Enters the command `first_` at the beginning of the history.
-    pub fn record_first(&self, clients: &Clients) -> io::Result<()> {
+    fn record_first(&self, clients: &Clients) -> io::Result<()> {
         let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
         clients.invoke(0, &Invocation::new(&name, Value::Null))?;
         self.complete(clients, 0, (&name, &self.places[&name].nodes[0], pid), completion).map(drop)
@@ -139,18 +143,6 @@ impl<'a> CommandRunner<'a> {
         Ok(event)
     }
 
-    /// Returns the process of each command that has failed, by the position of its completion in the history.
-    pub fn failed(&self) -> BTreeMap<u64, u32> {
-        lock(&self.state).failed.clone()
-    }
-
-    /// Returns a gap for each command whose failure was excused by a call that only the served disk refuses.
-    pub fn excused(&self) -> Vec<Gap> {
-        let topic =
-            |name| format!("a failure of {name} was not counted, because it followed a call that the disk refused");
-        lock(&self.state).refused.iter().map(|name| Gap::skipped(topic(name), "")).collect()
-    }
-
     async fn perform(
         &self,
         clients: &Clients,
@@ -165,12 +157,8 @@ impl<'a> CommandRunner<'a> {
 
     /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
     /// get some time after `healed`, unless `abort` is true. Returns the next number of a process.
-    pub async fn work(
-        &self,
-        (clients, generator, end): (&Clients, &mut dyn Generator, u64),
-        [stop, healed, abort]: [&watch::Receiver<bool>; 3],
-        heal: impl FnOnce(),
-    ) -> io::Result<ProcessId> {
+    async fn run_drivers(&self, work: &mut Work<'_>) -> io::Result<ProcessId> {
+        let Work { clients, ref mut generator, end, stop, heal, healed, abort } = *work;
         let (clock, is_over) = (clients.clock, watch::Sender::new(false));
         let (over, mut rng) = (&is_over.subscribe(), seed::rng(self.cluster.test().seed, "nodes of commands"));
         let (mut idle, mut running) = (Vec::from_iter((0..clients.concurrency).rev()), FuturesUnordered::new());
@@ -245,12 +233,11 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Runs the commands `finally_` and `eventually_` at the healed nodes. Returns a sentence if one of them did not end.
-    pub async fn end(
+    async fn run_last(
         &self,
         clients: &Clients,
         mut process: ProcessId,
         healed: &[String],
-        interrupt: &watch::Receiver<bool>,
     ) -> io::Result<Option<String>> {
         let kinds: &[CommandKind] =
             if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
@@ -264,10 +251,10 @@ impl<'a> CommandRunner<'a> {
             for node in place.nodes.iter().filter(|node| healed.contains(node)).take(copies) {
                 let (Some(started), begun) = (self.start(name, node)?, self.cluster.now()) else { continue };
                 let event =
-                    self.perform(clients, process, started, Box::pin(unless(interrupt, self.timeout()))).await?;
+                    self.perform(clients, process, started, Box::pin(unless(self.interrupt, self.timeout()))).await?;
                 if event.kind == EventType::Info {
                     let is_late = self.cluster.now() - begun >= self.rules.timeout;
-                    if is_late || *interrupt.borrow() {
+                    if is_late || *self.interrupt.borrow() {
                         return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
                     }
                     process += 1;
@@ -278,7 +265,7 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Waits a moment for the processes that commands have left behind. Returns a remark if some still run.
-    pub async fn await_children(&self) -> Option<Gap> {
+    async fn await_children(&self) -> Option<Gap> {
         let start = self.cluster.now();
         while lock(&self.state).left_behind.iter().any(process::Group::exists) {
             if self.cluster.now() - start > CHILDREN_WAIT {

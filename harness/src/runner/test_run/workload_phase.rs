@@ -1,12 +1,14 @@
 //! The phase of a run in which clients work under faults.
 
-use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, Worked, save};
+use super::{INTERRUPTED_RECOVERY_MAX, Progress, RunError, TestRun, save};
 use crate::{
-    client::Client,
     generator::{Generator, Idle, Stagger, TimeLimit},
+    history::ProcessId,
     nemesis::{self, Cue, PacedRun, PlannedFault},
     runner::{
-        Clients, Counts, Phase, assertions,
+        Clients, Counts, Phase,
+        actors::Work,
+        assertions,
         clients::told,
         early::Early,
         raft_messages, sightings,
@@ -33,6 +35,16 @@ const UNLIMITED_NS: u64 = 365 * 24 * 3600 * 1_000_000_000;
 /// a search.
 const EARLY_INTERVAL: Duration = Duration::from_millis(500);
 const EARLY_PAUSE: u32 = 10;
+
+/// The state that the phases after the workload continue with.
+pub(super) struct Worked {
+    pub generator: Box<dyn Generator>,
+    pub next_process: ProcessId,
+    /// The nodes that were healed; `None` if all were.
+    pub core: Option<Vec<String>>,
+    /// The time at which the faults began to be healed.
+    pub healing: Instant,
+}
 
 /// The parts of a run that its paced faults need.
 struct Pace<'a> {
@@ -66,7 +78,7 @@ impl TestRun<'_> {
     /// Runs clients under faults until the time limit, and then heals the faults.
     pub(super) async fn work(
         &self,
-        (clients, first_clients): (&Arc<Clients>, Vec<Box<dyn Client>>),
+        clients: &Arc<Clients>,
         plan: &[PlannedFault],
         log: &FaultLog<'_>,
         progress: &mut Progress,
@@ -77,10 +89,10 @@ impl TestRun<'_> {
         let mut generator = self.workload.generator(self.test);
         if self.test.is_idle() {
             generator = Box::new(Idle(generator));
-        } else if let Some(rate) = self.test.rate.filter(|_| self.commands.is_none()) {
+        } else if let Some(rate) = self.kind.rate(self.test) {
             generator = Box::new(Stagger::new(generator, rate, self.test.seed));
         }
-        let mut generator: Box<dyn Generator> = Box::new(TimeLimit::new(generator, limit));
+        let generator = Box::new(TimeLimit::new(generator, limit));
 
         let (stop, stopped) = flag::channel(false);
         let (end_early, ended_early) = flag::channel(false);
@@ -90,21 +102,16 @@ impl TestRun<'_> {
             stop.send_replace(true);
         };
         let work = async {
-            let worked = match self.commands {
-                Some(commands) => {
-                    let worked = Box::pin(commands.work(
-                        (clients, &mut *generator, limit),
-                        [&ended_early, &healed, &aborted],
-                        heal,
-                    ))
-                    .await;
-                    worked.map(|next_process| (generator, next_process))
-                }
-                None => {
-                    let extra = Arc::clone(&self.cluster.activity.extra_operations);
-                    clients.run_with(first_clients, (generator, extra), 0, &ended_early).await
-                }
+            let work = Work {
+                clients,
+                generator,
+                end: limit,
+                stop: &ended_early,
+                heal: &heal,
+                healed: &healed,
+                abort: &aborted,
             };
+            let worked = self.actors.work(work).await;
             // Stop the clients before the faults, so that all their operations take place under faults.
             if !*stop.borrow() {
                 heal();
@@ -193,8 +200,7 @@ impl TestRun<'_> {
         }
         (progress.faults, progress.workload_end) = (faults, Some(end));
         let (generator, next_process) = worked.map_err(|error| self.history_error(error))?;
-        let core = self.core(log.core());
-        Ok(Worked { generator, next_process, core, healing })
+        Ok(Worked { generator, next_process, core: log.core(), healing })
     }
 
     /// Waits until the events so far show a violation, and describes it. Without `--fail-fast`, waits forever.

@@ -1,0 +1,111 @@
+//! Commands as the actors of a run.
+
+use super::{CommandRunner, evidence, exits};
+use crate::{
+    checker::{self, Record, Remark, Situation},
+    future::BoxFuture,
+    generator::Generator,
+    history::{Fault, Operation, ProcessId},
+    lock,
+    runner::{
+        Clients, RunError,
+        actors::{ActorKind, Actors, Ending, NewClient, Setting, Unfinished, Work},
+    },
+    test::{CommandKind, Commands, Test},
+    verdict::{Gap, Judged},
+};
+use std::{collections::BTreeMap, convert::Infallible, io};
+
+impl ActorKind for Commands {
+    fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
+        match CommandRunner::new(self, setting) {
+            Ok(runner) => Ok(Box::new(runner)),
+            Err(error) => Err(RunError::Io { path: setting.run.commands(), error }),
+        }
+    }
+
+    fn awaits_setup(&self) -> bool {
+        true
+    }
+
+    fn shows_service(&self) -> bool {
+        // Only a command knows whether the system has served it.
+        false
+    }
+
+    fn rate(&self, _test: &Test) -> Option<f64> {
+        None
+    }
+
+    fn has_latency(&self, function: &str) -> bool {
+        // Such a command runs before the history begins.
+        !CommandKind::is(function, &[CommandKind::First])
+    }
+
+    fn discount_faults(&self, faults: &mut [Fault], operations: &[Operation], has_server: bool) {
+        evidence::discount_idle_faults(faults, operations, has_server);
+    }
+
+    fn failures(&self, record: &Record, processes: &BTreeMap<u64, u32>) -> Option<Judged> {
+        Some(exits::failures(record, processes))
+    }
+
+    fn coverage(&self, record: &Record) -> Vec<Situation> {
+        checker::protocol_coverage(record).into_iter().chain(evidence::situations(self, &record.operations)).collect()
+    }
+
+    fn gaps(&self, record: &Record, _remarks: Vec<Remark>) -> Vec<Gap> {
+        // The checkers give no remarks after a violation. But a search may accept the failure of one command, and then it
+        // still matters what the others have tested.
+        exits::gaps(self, record)
+    }
+}
+
+impl Actors for CommandRunner<'_> {
+    fn serve(&self) -> BoxFuture<'_, Infallible> {
+        Box::pin(self.grant_quiet())
+    }
+
+    fn prepare<'a>(&'a self, _new_client: &'a NewClient<'a>) -> BoxFuture<'a, Result<Option<String>, RunError>> {
+        Box::pin(async { self.run_first().await.map_err(|error| self.run_error(error)) })
+    }
+
+    fn begin(&self, clients: &Clients) -> io::Result<()> {
+        self.record_first(clients)
+    }
+
+    fn work<'a>(&'a self, mut work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>> {
+        Box::pin(async move {
+            let next_process = self.run_drivers(&mut work).await?;
+            Ok((work.generator, next_process))
+        })
+    }
+
+    fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {
+        let Ending { clients, next_process, core, has_recovered, .. } = ending;
+        Box::pin(async move {
+            if !has_recovered || *self.interrupt.borrow() {
+                return Ok(Unfinished::default());
+            }
+            let hung =
+                self.run_last(clients, next_process, &core.names).await.map_err(|error| self.run_error(error))?;
+            Ok(Unfinished { failures: Vec::from_iter(hung), gaps: Vec::from_iter(self.await_children().await) })
+        })
+    }
+
+    fn excused(&self) -> Vec<Gap> {
+        let topic =
+            |name| format!("a failure of {name} was not counted, because it followed a call that the disk refused");
+        lock(&self.state).refused.iter().map(|name| Gap::skipped(topic(name), "")).collect()
+    }
+
+    fn failed_processes(&self) -> BTreeMap<u64, u32> {
+        lock(&self.state).failed.clone()
+    }
+}
+
+impl CommandRunner<'_> {
+    fn run_error(&self, error: io::Error) -> RunError {
+        RunError::Io { path: self.folder.clone(), error }
+    }
+}

@@ -1,0 +1,86 @@
+//! The phase of a run between the start of the nodes and the workload.
+
+use super::TestRun;
+use crate::{
+    client::{ClientSpec, ReadConsistency},
+    runner::{Clients, Clock, Counts, NotUp, RunError, assertions, await_cluster, clients::told, facts::Progress},
+    store::HistoryWriter,
+};
+use std::{sync::Arc, time::Duration};
+
+impl TestRun<'_> {
+    /// Waits until the workload can begin, or until it is clear that it cannot. Returns `None` if the run is interrupted.
+    pub(super) async fn set_up(&self) -> Result<Option<Progress>, RunError> {
+        let mut progress = Progress::default();
+        let not_recovered = tokio::select! {
+            obstacle = self.come_up(&mut progress) => obstacle?,
+            sentence = self.cluster.await_mistake() => Some(sentence),
+            mistake = self.cluster.await_cannot_start() => return Err(RunError::Refused(mistake.to_string())),
+            () = told(&self.interrupt) => return Ok(None),
+        };
+        Ok(Some(Progress { not_recovered, ..progress }))
+    }
+
+    /// Waits until the cluster can serve, and prepares the actors. Returns why the workload cannot begin, if it cannot.
+    async fn come_up(&self, progress: &mut Progress) -> Result<Option<String>, RunError> {
+        let up = self.await_nodes().await;
+        progress.was_set_up = self.cluster.assertions().is_some_and(|all| all.so_far().setup.is_some());
+        match up {
+            Ok(()) => {}
+            Err(NotUp::System(sentence)) => return Ok(Some(sentence)),
+            Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
+        }
+        let new_client = |process| {
+            let spec = ClientSpec {
+                nodes: Arc::clone(&self.nodes),
+                homes: self.nodes.len(),
+                process,
+                concurrency: self.test.concurrency as u64,
+                data: self.workload.data(),
+                reads: self.reads(),
+            };
+            self.system.client(spec, Arc::new(Arc::clone(&self.workload)))
+        };
+        self.actors.prepare(&new_client).await
+    }
+
+    async fn await_nodes(&self) -> Result<(), NotUp> {
+        assertions::await_setup(self.cluster, self.kind, self.watchers).await.map_err(NotUp::System)?;
+        match await_cluster(self.cluster, self.workload.data()).await {
+            Err(NotUp::System(sentence)) if !self.test.demands_service() => self.watchers.warn(sentence),
+            up => up?,
+        }
+        Ok(())
+    }
+
+    /// Starts the clock and the history of the run.
+    pub(super) fn begin_history(&self) -> Result<Clients, RunError> {
+        let clock = Clock::start().map_err(RunError::Clock)?;
+        let history = HistoryWriter::create(&self.run.history(), move || clock.now());
+        // A simulation that is killed leaves no history anyway.
+        let history = history.map_err(|error| self.history_error(error))?.buffered(self.test.deterministic);
+        let timeout = Duration::from_millis(self.test.operation_timeout_ms);
+        let clients = Clients {
+            system: Arc::clone(self.system),
+            nodes: Arc::clone(&self.nodes),
+            homes: self.nodes.len(),
+            workload: Arc::clone(&self.workload),
+            reads: self.reads(),
+            history: Arc::new(history),
+            counts: Arc::new(Counts::default()),
+            clock,
+            concurrency: self.test.concurrency as u64,
+            timeouts: [timeout, timeout.min(self.cluster.profile().short_timeout)],
+        };
+        self.actors.begin(&clients).map_err(|error| self.history_error(error))?;
+        Ok(clients)
+    }
+
+    fn reads(&self) -> ReadConsistency {
+        match self.workload.reads() {
+            _ if self.test.has_stale_reads() => ReadConsistency::Stale,
+            ReadConsistency::Leader if self.test.reads_at_any_node() => ReadConsistency::AnyNode,
+            reads => reads,
+        }
+    }
+}
