@@ -150,7 +150,7 @@ pub fn open_appends() -> io::Result<File> {
 }
 
 /// Returns the time of the monotonic clock at which an append has given a file this length or more. It is known only for
-/// recent appends after [`open_cues`].
+/// recent appends.
 pub fn grown_at(file: &File, length: u64) -> Option<u64> {
     is_inside().then(|| Request::GrownAt { file: file.as_raw_fd(), length }.send().ok())?.map(i64::cast_unsigned)
 }

@@ -24,6 +24,8 @@ use std::{
 /// The time between two looks at the files, and the same before the first line. Most systems have none.
 const PAUSE: Duration = Duration::from_millis(5);
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
+/// A simulation tells the exact times of lines, so its pauses are this many times as long.
+const SIMULATED_FACTOR: u32 = 6;
 /// A longer line is read in parts, which are no JSON.
 const LINE_BYTES_MAX: u64 = 16 << 20;
 /// After a plain file was empty for so many ns, the process is looked up that has it open.
@@ -65,6 +67,7 @@ struct Progress {
 impl Reader {
     /// The thread ends when the reader is dropped.
     pub fn start(keeper: Keeper) -> io::Result<Arc<Reader>> {
+        let factor = if matches!(keeper, Keeper::Simulator) { SIMULATED_FACTOR } else { 1 };
         let reader = Arc::new(Reader {
             assertions: Mutex::default(),
             files: Mutex::default(),
@@ -74,7 +77,7 @@ impl Reader {
         let weak = Arc::downgrade(&reader);
         thread::Builder::new().name("assertions".to_owned()).spawn(move || {
             while let Some(has_lines) = weak.upgrade().map(|reader| reader.read(false)) {
-                thread::sleep(if has_lines { PAUSE } else { FIRST_PAUSE });
+                thread::sleep(factor * if has_lines { PAUSE } else { FIRST_PAUSE });
             }
         })?;
         Ok(reader)

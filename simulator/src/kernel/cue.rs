@@ -55,11 +55,9 @@ impl Kernel {
         if self.thread().pid == self.first {
             return;
         }
-        if self.cues.listener.is_some() {
-            let appends = self.cues.appends.entry(file).or_default();
-            appends.drain(..appends.len().saturating_sub(APPENDS_MAX));
-            appends.push_back((length, self.now));
-        }
+        let appends = self.cues.appends.entry(file).or_default();
+        appends.drain(..appends.len().saturating_sub(APPENDS_MAX));
+        appends.push_back((length, self.now));
         self.cues.counters.retain(|counter| self.files.is_open(*counter));
         for counter in self.cues.counters.clone() {
             self.alert(counter);

@@ -24,7 +24,10 @@ impl TestRun<'_> {
     /// Waits until the cluster can serve, and prepares the actors. Returns why the workload cannot begin, if it cannot.
     async fn come_up(&self, progress: &mut Progress) -> Result<Option<String>, RunError> {
         let up = self.await_nodes().await;
-        progress.was_set_up = self.cluster.assertions().is_some_and(|all| all.so_far().setup.is_some());
+        if let Some(assertions) = self.cluster.assertions() {
+            assertions.catch_up(false).await;
+            progress.was_set_up = assertions.so_far().setup.is_some();
+        }
         match up {
             Ok(()) => {}
             Err(NotUp::System(sentence)) => return Ok(Some(sentence)),
