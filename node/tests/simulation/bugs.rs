@@ -59,7 +59,7 @@ const ELECTIONS: &[Hunt] = &[
 
 const READS: &[Hunt] = &[Hunt { bug: Bug::StaleRead, property: "stale read", world: rough }];
 
-/// Bugs of the log on disk, which are found by `node/tests/storage_bugs.rs`.
+/// Bugs of the log on disk, which are found by `node/tests/storage/bugs.rs`.
 const ELSEWHERE: &[Bug] = &[Bug::RetryFsync, Bug::TruncateAtDamage, Bug::NoDirectorySync];
 
 /// Runs five nodes with faults of all kinds.
