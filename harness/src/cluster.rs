@@ -7,6 +7,7 @@ mod failures;
 mod leaders;
 mod members;
 mod pipes;
+mod polling;
 pub(crate) mod reservation;
 pub(crate) mod stop;
 mod tail;
@@ -17,8 +18,8 @@ use crate::{
     assertions::{Collector, Followed, Source},
     client::Endpoint,
     disk::{NodeDisk, Wound},
-    future::{BoxFuture, within},
-    lock, machine,
+    future::within,
+    lock,
     monitor::Monitor,
     net::{Pipes, Post, ProxyThread},
     store::RunDir,
@@ -35,7 +36,6 @@ use crate::{
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
-    net::SocketAddr,
     ops::Deref,
     process::Command,
     sync::{Arc, Mutex},
@@ -73,6 +73,7 @@ pub struct Cluster {
     upgraded: Mutex<BTreeSet<String>>,
     ends: Mutex<stop::Ends>,
     leaders: Mutex<leaders::Leaders>,
+    pollers: Mutex<polling::Pollers>,
     joiners: Mutex<members::Joiners>,
     start_time: Duration,
     post: Option<Post>,
@@ -189,6 +190,7 @@ impl Cluster {
             upgraded: Mutex::default(),
             ends: Mutex::default(),
             leaders: Mutex::default(),
+            pollers: Mutex::default(),
             joiners: Mutex::default(),
             start_time: Duration::ZERO,
             post,
@@ -373,6 +375,7 @@ impl Cluster {
 
     fn start_as(&self, spec: &NodeSpec, may_end: Option<OwnEnd>) -> Result<u32, WorldError> {
         self.prepare_data(spec)?;
+        self.forget_poller(&spec.name);
         lock(&self.outlets).remove(&spec.name).iter().flatten().for_each(|file| file.retire());
         let commands = self.commands(spec, true);
         if let Some(monitor) = &self.monitor {
@@ -398,6 +401,7 @@ impl Cluster {
             self.commands(&self.current_spec(node), has_main)
         })?;
         if is_started.get() {
+            self.forget_poller(node);
             self.adopt_clock(node);
         }
         Ok(())
@@ -470,7 +474,7 @@ impl Cluster {
         let spares = self.spares().iter().filter(|node| self.state(node) == ProcessState::Running);
         let asked: Vec<_> = (self.nodes().iter().chain(spares))
             .map(|node| match self.state(node) {
-                ProcessState::Running => (node, Ok(tokio::spawn(self.ask_role(node)))),
+                ProcessState::Running => (node, Ok(tokio::spawn(self.poll_status(node)))),
                 state => (node, Err(io::Error::new(io::ErrorKind::NotConnected, format!("{node} is {state}")))),
             })
             .collect();
@@ -488,7 +492,7 @@ impl Cluster {
 
     /// Returns the role that a node reports, if it runs and answers.
     pub(crate) async fn role(&self, node: &str) -> Option<String> {
-        let status = (self.state(node) == ProcessState::Running).then(|| self.ask_role(node))?;
+        let status = (self.state(node) == ProcessState::Running).then(|| self.poll_status(node))?;
         Some(self.with_messages(node, status.await.ok()?).role)
     }
 
@@ -545,22 +549,5 @@ impl Cluster {
             ProcessState::Running => faults.request(self.control_address(node), request, limit).await,
             state => Err(io::Error::new(io::ErrorKind::NotConnected, format!("{node} is {state}"))),
         }
-    }
-
-    fn status(&self, client: SocketAddr) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
-        self.in_time(self.system.status(client, self.status_timeout()))
-    }
-
-    fn ask_role(&self, node: &str) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
-        self.in_time(self.system.role(self.control_address(node), self.status_timeout()))
-    }
-
-    /// Enforces the limit of a status for systems that do not observe it. The others have a better error.
-    fn in_time(
-        &self,
-        answer: BoxFuture<'static, io::Result<NodeStatus>>,
-    ) -> impl Future<Output = io::Result<NodeStatus>> + Send + 'static {
-        let answer = within(self.status_timeout() + POLL, answer);
-        async move { answer.await.inspect_err(machine::note) }
     }
 }

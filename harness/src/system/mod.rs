@@ -10,6 +10,7 @@ mod log_rules;
 pub mod maelstrom;
 mod membership;
 pub mod nats;
+mod poller;
 mod profile;
 mod program;
 pub mod raft;
@@ -26,6 +27,8 @@ pub use data_files::DataFiles;
 pub use inner_fault::{InnerFault, InnerFaults, InnerRequest, Loss, NodePart};
 pub use log_rules::{Crashes, LogMatch, LogRules, Pattern};
 pub use membership::{Change, Joining, Membership};
+#[doc(hidden)]
+pub use poller::StatusPoller;
 pub use profile::Profile;
 pub use program::{Program, missing};
 
@@ -69,10 +72,10 @@ pub trait System: Send + Sync {
     }
     /// Asks a node for its status.
     fn status(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>>;
-    /// Asks a running node for its status, many times a second. The caller does not need to know whether it is ready.
+    /// Returns a poller for the node with this address, if that saves work.
     #[doc(hidden)]
-    fn role(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        self.status(client, timeout)
+    fn status_poller(&self, _client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        None
     }
     /// Creates the client of a process. The default client speaks RESP. `mapping` is that of the workload; clients for
     /// other protocols do not need it.

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 /// The greatest number of idle programs at a node. Each has memory, and may have a connection.
 const PROGRAMS_MAX: usize = 4;
 
-/// The idle programs of one node since its last start. Each has answered all of its requests.
+/// The idle programs of one node. Each has answered all of its requests.
 #[derive(Default)]
 pub(crate) struct IdlePrograms(Mutex<Vec<Program>>);
 
@@ -19,6 +19,11 @@ impl IdlePrograms {
             programs.remove(0);
         }
         programs.push(program);
+    }
+
+    /// Kills all programs.
+    pub fn clear(&self) {
+        lock(&self.0).clear();
     }
 
     /// Removes and returns the newest program that still runs.

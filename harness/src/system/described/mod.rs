@@ -20,7 +20,8 @@ pub use mistake::Mistake;
 pub(crate) use verdict::MESSAGES;
 
 use super::{
-    Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile, System,
+    Action, BoxFuture, Change, CommandRules, Joining, LogRules, Membership, NodeSpec, NodeStatus, Profile,
+    StatusPoller, System,
 };
 use crate::{
     assertions::Outlet,
@@ -40,7 +41,7 @@ use crate::{
 use command::CommandLine;
 use description::{Access, Protocol};
 use log::Log;
-use node::{LeaderSource, Node};
+use node::{LeaderPoller, LeaderSource, Node};
 use start::{Start, command_of};
 use std::{
     collections::BTreeSet,
@@ -187,7 +188,10 @@ impl System for DescribedSystem {
         let all: BTreeSet<_> = peers.chain([(&spec.name, spec.client)]).map(|node| (node.0.len(), node)).collect();
         let client_log = ClientLog(RunDir::of_node_data(&spec.data).client_log());
         // A library may use one system for several runs.
-        let former = self.node(|known| known.name == spec.name && known.client_log.0 == client_log.0);
+        let former = self.node(|known| known.name == spec.name && known.client_log.0 == client_log.0).ok();
+        let idle_programs = former.as_ref().map(|former| Arc::clone(&former.idle_programs)).unwrap_or_default();
+        // Their connections have ended with the last process.
+        idle_programs.clear();
         let node = Node {
             name: spec.name.clone(),
             address: spec.client,
@@ -204,7 +208,7 @@ impl System for DescribedSystem {
             log: Log::of(&spec.data),
             setup_mark: self.setup_mark(test, spec),
             client_log,
-            idle_programs: Arc::default(),
+            idle_programs,
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,
             questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
@@ -250,16 +254,13 @@ impl System for DescribedSystem {
         let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
         Box::pin(async move {
             let (leader, node) = node?;
-            node.status(leader, limit).await
+            node.status(leader.as_ref(), limit).await
         })
     }
 
-    fn role(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        let node = self.node(|node| node.control == client).map(|node| (self.leader_source(&node), node));
-        Box::pin(async move {
-            let (leader, node) = node?;
-            node.role(leader, limit).await
-        })
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        let node = self.node(|node| node.control == client).ok()?;
+        Some(Box::new(LeaderPoller { source: self.leader_source(&node)?, node, has_named_leader: false }))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

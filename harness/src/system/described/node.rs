@@ -16,10 +16,10 @@ use crate::{
         ClientSpec, DataType, Endpoint, HostNames, ReadConsistency, http,
         program::{ClientLog, IdlePrograms, ProgramClient, ProgramCommand},
     },
-    future::within,
+    future::{BoxFuture, within},
     launch::FailedStarts,
     span::Span,
-    system::NodeStatus,
+    system::{NodeStatus, StatusPoller},
 };
 use std::{
     io,
@@ -72,8 +72,6 @@ pub struct Node {
 #[derive(Default)]
 pub struct Questions {
     is_ready: AtomicBool,
-    /// Whether the last answer to `leader` named a node.
-    has_named_leader: AtomicBool,
     /// When the command `ready` first ran after the set-up.
     asked_since: OnceLock<Instant>,
     ready: Probe,
@@ -97,6 +95,26 @@ pub enum LeaderSource {
     Command(CommandLine),
     Client(CommandLine),
     Http(Arc<Api>),
+}
+
+/// Leaves out the check `ready` while the node names a leader, because that check needs a new connection.
+pub struct LeaderPoller {
+    pub node: Arc<Node>,
+    pub source: LeaderSource,
+    pub has_named_leader: bool,
+}
+
+impl StatusPoller for LeaderPoller {
+    fn poll(&mut self, limit: Duration) -> BoxFuture<'_, io::Result<NodeStatus>> {
+        Box::pin(async move {
+            let status = match self.has_named_leader {
+                true => self.node.ask_leader(Some(&self.source), Instant::now() + limit, limit).await?,
+                false => self.node.status(Some(&self.source), limit).await?,
+            };
+            self.has_named_leader = status.leader.is_some();
+            Ok(status)
+        })
+    }
 }
 
 impl Node {
@@ -130,30 +148,20 @@ impl Node {
         self.all.iter().filter(|node| spec.nodes.iter().all(|used| used.name != node.name)).cloned().collect()
     }
 
-    pub async fn status(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
+    pub async fn status(&self, leader: Option<&LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
         let (deadline, ready) = (Instant::now() + limit, &self.description.ready);
         let checked = within(limit, self.check_ready()).await;
         checked.map_err(|error| io::Error::new(error.kind(), format!("`ready` is {ready}: {error}")))?;
         self.ask_leader(leader, deadline, limit).await
     }
 
-    /// Returns the status, but leaves out the check `ready` while the node names a leader. That check needs a new connection.
-    pub async fn role(&self, leader: Option<LeaderSource>, limit: Duration) -> io::Result<NodeStatus> {
-        let status = match self.questions.has_named_leader.swap(false, Relaxed) {
-            true => self.ask_leader(leader, Instant::now() + limit, limit).await?,
-            false => self.status(leader, limit).await?,
-        };
-        self.questions.has_named_leader.store(status.leader.is_some(), Relaxed);
-        Ok(status)
-    }
-
     async fn ask_leader(
         &self,
-        leader: Option<LeaderSource>,
+        leader: Option<&LeaderSource>,
         deadline: Instant,
         limit: Duration,
     ) -> io::Result<NodeStatus> {
-        let (asked, what) = match &leader {
+        let (asked, what) = match leader {
             None => return Ok(NodeStatus::default()),
             Some(LeaderSource::Command(command)) => (timeout_at(deadline, self.run_leader(command)).await, "command"),
             Some(LeaderSource::Http(api)) => (timeout_at(deadline, self.ask_api(api, deadline)).await, "request"),

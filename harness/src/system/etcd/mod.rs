@@ -11,7 +11,9 @@ mod wire;
 
 pub use wire::EtcdWireSystem;
 
-use super::{Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, System};
+use super::{
+    Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, StatusPoller, System,
+};
 use crate::{
     client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
     future::within,
@@ -100,7 +102,11 @@ impl System for EtcdSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(within(limit, status::ask(client)))
+        Box::pin(async move { status::Poller::new(client).poll(limit).await })
+    }
+
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        Some(Box::new(status::Poller::new(client)))
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

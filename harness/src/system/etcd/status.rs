@@ -1,13 +1,39 @@
 //! The status of a member.
 
 use super::message::Message;
-use crate::{client::grpc::Channel, system::NodeStatus};
-use std::{io, net::SocketAddr};
+use crate::{
+    client::grpc::Channel,
+    future::{BoxFuture, within},
+    system::{NodeStatus, StatusPoller},
+};
+use std::{io, net::SocketAddr, time::Duration};
 
-pub(super) async fn ask(client: SocketAddr) -> io::Result<NodeStatus> {
-    let mut channel = Channel::open(client).await?;
-    let answer = channel.call("/etcdserverpb.Maintenance/Status", b"").await.map_err(io::Error::other)?;
-    status(&answer).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer to Status is no message"))
+/// Asks a member over one connection.
+pub(super) struct Poller {
+    client: SocketAddr,
+    channel: Option<Channel>,
+}
+
+impl Poller {
+    pub fn new(client: SocketAddr) -> Poller {
+        Poller { client, channel: None }
+    }
+
+    async fn ask(&mut self) -> io::Result<NodeStatus> {
+        let mut channel = match self.channel.take().filter(Channel::is_open) {
+            Some(channel) => channel,
+            None => Channel::open(self.client).await?,
+        };
+        let answer = channel.call("/etcdserverpb.Maintenance/Status", b"").await.map_err(io::Error::other)?;
+        self.channel = Some(channel);
+        status(&answer).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer to Status is no message"))
+    }
+}
+
+impl StatusPoller for Poller {
+    fn poll(&mut self, limit: Duration) -> BoxFuture<'_, io::Result<NodeStatus>> {
+        Box::pin(within(limit, self.ask()))
+    }
 }
 
 /// Parses a `StatusResponse`. Returns `None` if it is not well-formed. The field numbers are those in etcd's

@@ -5,7 +5,7 @@ use super::EtcdSystem;
 use crate::{
     client::{Client, ClientSpec, resp::RespMapping},
     future::BoxFuture,
-    system::{Action, Membership, NodeSpec, NodeStatus, Profile, Program, System},
+    system::{Action, Membership, NodeSpec, NodeStatus, Profile, Program, StatusPoller, System},
     test::{MessageSource, PEER_PORT, RaftSettings, Test},
 };
 use std::{io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -38,6 +38,10 @@ impl System for EtcdWireSystem {
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
         EtcdSystem.status(client, limit)
+    }
+
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        EtcdSystem.status_poller(client)
     }
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

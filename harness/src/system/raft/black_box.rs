@@ -5,7 +5,7 @@ use super::{RaftSystem, of_server};
 use crate::{
     checker::raft_messages::decode::Protocol,
     client::{Client, ClientSpec, DataType, resp::RespMapping},
-    system::{BoxFuture, DataFiles, Membership, NodeSpec, NodeStatus, Profile, System},
+    system::{BoxFuture, DataFiles, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System},
     test::{MessageSource, PEER_PORT, RaftSettings, Test},
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, process::Command, sync::Arc, time::Duration};
@@ -18,6 +18,10 @@ macro_rules! as_any_program {
 
         fn status(&self, client: SocketAddr, timeout: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
             RaftSystem.status(client, timeout)
+        }
+
+        fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+            RaftSystem.status_poller(client)
         }
 
         fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {

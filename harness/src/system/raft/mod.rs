@@ -12,7 +12,9 @@ pub use black_box::{BlackBoxSystem, WireSystem};
 pub use crash_point::CRASH_POINTS;
 pub(crate) use crash_point::DRAWN_POINTS;
 
-use super::{BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, Profile, System};
+use super::{
+    BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System,
+};
 use crate::{
     client::{
         Client, ClientSpec, Command, DataType, Reply,
@@ -126,7 +128,11 @@ impl System for RaftSystem {
     }
 
     fn status(&self, client: SocketAddr, limit: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {
-        Box::pin(async move { status(&ask(client, Command::new(["RAFT", "STATUS"]), limit).await?) })
+        Box::pin(async move { Poller { client, connection: None }.poll(limit).await })
+    }
+
+    fn status_poller(&self, client: SocketAddr) -> Option<Box<dyn StatusPoller>> {
+        Some(Box::new(Poller { client, connection: None }))
     }
 
     fn membership(&self) -> Option<&dyn Membership> {
@@ -156,9 +162,34 @@ impl Membership for RaftSystem {
     }
 }
 
-/// Sends a command to a node, and returns the elements of its answer as text. There are none if the answer is `OK`.
+/// Asks a node for its status over one connection.
+struct Poller {
+    client: SocketAddr,
+    connection: Option<RespConnection>,
+}
+
+impl StatusPoller for Poller {
+    fn poll(&mut self, limit: Duration) -> BoxFuture<'_, io::Result<NodeStatus>> {
+        Box::pin(within(limit, async {
+            let mut connection = match self.connection.take().filter(RespConnection::is_quiet) {
+                Some(connection) => connection,
+                None => RespConnection::open(self.client, None).await?,
+            };
+            let reply = connection.ask(&Command::new(["RAFT", "STATUS"])).await?;
+            self.connection = Some(connection);
+            status(&fields(reply)?)
+        }))
+    }
+}
+
+/// Sends a command to a node, and returns the [`fields`] of its answer.
 async fn ask(client: SocketAddr, command: Command, limit: Duration) -> io::Result<Vec<String>> {
     let exchange = async { RespConnection::open(client, None).await?.ask(&command).await };
+    fields(within(limit, exchange).await?)
+}
+
+/// Returns the elements of an answer as text. There are none if the answer is `OK`.
+fn fields(reply: Reply) -> io::Result<Vec<String>> {
     let text = |field| match field {
         Reply::Bulk(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
         Reply::Simple(text) => Ok(text),
@@ -166,7 +197,7 @@ async fn ask(client: SocketAddr, command: Command, limit: Duration) -> io::Resul
         Reply::Nil => Ok(String::new()),
         other => Err(invalid(format!("a field is {other:?}"))),
     };
-    match within(limit, exchange).await? {
+    match reply {
         Reply::Array(fields) => fields.into_iter().map(text).collect(),
         Reply::Simple(word) if word == "OK" => Ok(Vec::new()),
         other => Err(invalid(format!("it is {other:?}"))),
