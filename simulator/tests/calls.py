@@ -23,6 +23,8 @@ import time
 libc = ctypes.CDLL(None, use_errno=True)
 libc.syscall.restype = ctypes.c_long
 LONG = 60
+UNSHARE = 272
+CLONE_NEWUSER = 0x10000000
 MILLISECOND = struct.pack("qq", 0, 1_000_000)
 
 
@@ -520,6 +522,9 @@ def files():
     show(os.write, os.open("a", os.O_RDONLY), b"a")
     show(os.open, "a", os.O_CREAT | os.O_EXCL | os.O_TRUNC)
     show(os.fsync, os.pipe()[0])
+    show(os.fstat, 999)
+    # A new user namespace knows no owner of a file.
+    os.waitpid(child(lambda: (show(call, UNSHARE, CLONE_NEWUSER), print(os.fstat(file).st_uid))), 0)
     for _ in range(2):
         show(os.mkdir, "d/")
         show(os.link, "a", "d/b")

@@ -126,8 +126,11 @@ impl Kernel {
         self.files.are_streams_touched = true;
         let duplicate = descriptor::borrow(&self.process().handle, opened.0)?;
         descriptor::set_flags(&duplicate, flags.bits());
-        self.note_input(&duplicate);
-        if may_wait && is_read_only(flags) && duplicate.metadata()?.file_type().is_fifo() {
+        let status = duplicate.metadata()?;
+        if !flags.contains(OFlag::O_PATH) {
+            self.note_input(&duplicate, &status);
+        }
+        if may_wait && is_read_only(flags) && status.file_type().is_fifo() {
             self.call.progress = Progress::OpenedPipe(opened);
             return self.await_writer(opened);
         }

@@ -1,10 +1,10 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, input::hash_of, linux::descriptor};
+use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, input::hash_of};
 use bytes::Bytes;
 use nix::{
-    libc::{O_PATH, S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
+    libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
     sys::memfd::{MFdFlags, memfd_create},
     time::ClockId,
 };
@@ -242,15 +242,12 @@ impl Kernel {
     }
 
     /// Adds a file to the inputs, if it is one of the machine.
-    pub fn note_input(&mut self, file: &File) {
-        let Ok(status) = file.metadata() else { return };
-        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec()))
-            || descriptor::flags(file) & O_PATH != 0
-        {
+    pub fn note_input(&mut self, file: &File, status: &fs::Metadata) {
+        if !self.inodes.is_of_machine(status.dev(), status.mode(), (status.ctime(), status.ctime_nsec())) {
             return;
         }
-        self.note_code(file, Inode::from(&status));
-        if self.inodes.inputs.insert(Inode::from(&status))
+        self.note_code(file, Inode::from(status));
+        if self.inodes.inputs.insert(Inode::from(status))
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
             if let Some(used) = &mut self.used {

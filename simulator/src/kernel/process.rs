@@ -151,8 +151,10 @@ impl Kernel {
         self.process().threads = vec![pid];
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
-        if let Ok(program) = File::open(format!("/proc/{pid}/exe")) {
-            self.note_input(&program);
+        if let Ok(program) = File::open(format!("/proc/{pid}/exe"))
+            && let Ok(status) = program.metadata()
+        {
+            self.note_input(&program, &status);
             self.trap_random_instructions();
         }
         if self.install_clock().is_none() {

@@ -5,7 +5,7 @@
 
 use super::Plain;
 use iced_x86::{Decoder, DecoderOptions, Mnemonic};
-use nix::libc::{Elf64_Ehdr, Elf64_Phdr, PF_X, PT_GNU_EH_FRAME, PT_LOAD};
+use nix::libc::{Elf64_Ehdr, Elf64_Phdr, PF_X, PT_GNU_EH_FRAME, PT_LOAD, memmem};
 use std::{fs::File, ops::Range, os::unix::fs::FileExt};
 
 /// Both instructions have these bytes after their prefixes. The next byte tells them from others.
@@ -57,6 +57,12 @@ fn matches(code: &[u8]) -> Vec<usize> {
     let tested = code.len().saturating_sub(1) / 8 * 8;
     let positions = blocks.into_iter().flat_map(|block| 8 * block..8 * block + 8).chain(tested..code.len());
     positions.filter(|at| code[*at..].starts_with(&OPCODE) && code.get(at + 2) >= Some(&OPERAND_BYTE_MIN)).collect()
+}
+
+/// The C library searches quickly, also in a build without optimization.
+fn contains(bytes: &[u8], text: &[u8]) -> bool {
+    // SAFETY: the function reads only the two slices.
+    !unsafe { memmem(bytes.as_ptr().cast(), bytes.len(), text.as_ptr().cast(), text.len()) }.is_null()
 }
 
 /// Returns whether one of the instructions begins at or before a position of a function, and covers it.
@@ -138,7 +144,7 @@ impl Elf<'_> {
 
     fn tests_itself(&self) -> bool {
         let mut contents = self.loaded().filter_map(|segment| self.bytes(segment.p_offset, segment.p_filesz));
-        contents.any(|bytes| bytes.windows(SELF_TEST.len()).any(|text| text[0] == SELF_TEST[0] && text == SELF_TEST))
+        contents.any(|bytes| contains(&bytes, SELF_TEST))
     }
 }
 
