@@ -66,9 +66,7 @@ impl Search<'_> {
             let time = halving.time()?;
             let mut trial = saved::trial(test, &Round { faults: beginning(&round.faults, time), ..*round }, 1);
             trial.test.later_seed = Some((time, self.next_seed()));
-            // The first finding is the one that the user reads.
-            let is_first = self.state.findings.iter().find(|it| !it.is_accepted).is_some_and(|it| it.number == *number);
-            (self.cost(test) <= self.left() && (is_first || !self.is_share_spent())).then_some((*number, trial))
+            (self.cost(test) <= self.share_left()).then_some((*number, trial))
         })?;
         self.halvings.get_mut(&number)?.is_running = true;
         Some((number, trial))

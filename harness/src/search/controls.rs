@@ -49,7 +49,7 @@ impl Search<'_> {
     /// Begins the next control that fits into the rest of the budget. Without a finding, the verdict depends on the
     /// controls, so they may exceed their share. It depends on a drawn trial even more, so one comes first.
     pub(super) fn next_control(&mut self) -> Result<Option<(Proposal, Control)>, Failure> {
-        if self.has_finding() && self.is_share_spent() || self.drawn + self.state.account.passed == 0 {
+        if self.has_finding() && self.share_left().is_zero() || self.drawn + self.state.account.passed == 0 {
             return Ok(None);
         }
         for (index, position, control) in Vec::from_iter(self.state.due_controls()) {

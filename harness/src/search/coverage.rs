@@ -93,13 +93,20 @@ impl Coverage {
         self.faults.get(&kind.full_name()).is_none_or(|tally| tally.worked == 0 && tally.tried < FIRST_TRIES)
     }
 
+    /// Returns the faults by their nemesis.
+    pub(super) fn nemeses(&self) -> BTreeMap<&str, Tally> {
+        let mut nemeses = BTreeMap::<&str, Tally>::new();
+        for (kind, tally) in &self.faults {
+            let sum = nemeses.entry(kind.split(' ').next().unwrap_or(kind)).or_default();
+            sum.tried += tally.tried;
+            sum.worked += tally.worked;
+        }
+        nemeses
+    }
+
     /// Returns the nemeses of which no fault took effect.
     pub(super) fn untested_nemeses(&self) -> Vec<&str> {
-        let mut worked = BTreeMap::<&str, u64>::new();
-        for (kind, tally) in &self.faults {
-            *worked.entry(kind.split(' ').next().unwrap_or(kind)).or_default() += tally.worked;
-        }
-        worked.into_iter().filter(|(_, count)| *count == 0).map(|(name, _)| name).collect()
+        self.nemeses().into_iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name).collect()
     }
 
     /// Returns the kinds of faults that never took effect, the workloads that never ran, and the situations that never arose.

@@ -7,11 +7,11 @@ use super::{
     saved::{self, trial},
 };
 use crate::{
-    checker::{AvailabilityRule, Checker},
+    checker::{AvailabilityRule, Checker, Results},
     exit::Failure,
-    nemesis::Round,
+    nemesis::{PlannedFault, Round},
     series::Proposal,
-    store::{RunDir, Subject},
+    store::{RunDir, Subject, read_json},
     test::Test,
     verdict::save_subject,
 };
@@ -21,9 +21,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// The share of the machine's time for shrinking, and for replays of missed limits.
-const SHARE: f64 = 0.35;
-/// A candidate is tried only if so many trials of its length fit into the rest of the budget, one after the other.
+/// A candidate is tried only if so many trials of its length fit into the rest of the share, one after the other.
 const LAST_TRIALS: f64 = 2.5;
 
 /// Each finding keeps a run. So of the lines and messages in one trial, only so many become findings: of those that are
@@ -35,6 +33,15 @@ pub(super) const ACCEPTED_MAX: usize = 3;
 pub(super) struct Shrinking {
     test: Test,
     reduction: Reduction,
+}
+
+/// Returns the positions of the faults that never began in the run that is kept in this folder.
+fn never_begun(round: &Round, folder: &Path) -> Vec<usize> {
+    let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
+    let is_skipped = |planned: &PlannedFault| {
+        results.faults.iter().any(|it| it.id == planned.id && it.kind == planned.kind.name && it.started.is_none())
+    };
+    (0..round.faults.len()).filter(|position| is_skipped(&round.faults[*position])).collect()
 }
 
 impl Search<'_> {
@@ -100,7 +107,8 @@ impl Search<'_> {
             return self.save_test((number, position), &test, (&round, 1));
         }
         // The time of an outage is its start, and it needs the time after that.
-        let mut reduction = Reduction::new(&round, observed.time.filter(|_| observed.symptom.is_safety()));
+        let seen_ns = observed.time.filter(|_| observed.symptom.is_safety());
+        let mut reduction = Reduction::without(&round, seen_ns, &never_begun(&round, &folder));
         reduction.is_exact = test.deterministic;
         self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
         if position == 0 {
@@ -133,27 +141,23 @@ impl Search<'_> {
         self.write_test(&folder, &head, test, (round, rounds))
     }
 
-    /// Returns whether shrinking and replays have used up their share of the budget.
-    pub(super) fn is_share_spent(&self) -> bool {
-        self.refining >= self.budget.mul_f64(SHARE)
-    }
-
-    /// Returns the next trial of a finding, if one fits into the rest of the budget.
+    /// Returns the next trial of a finding, if one fits into the rest of the share.
     pub(super) fn next_attempt(&mut self) -> Option<(u32, Attempt, Proposal)> {
+        let left = self.share_left();
         let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
         let attempts = open.filter_map(|finding| {
             let Shrinking { test, reduction } = self.shrinking.get(&finding.number)?;
             // The replays need their time after the last candidate.
             let has_time =
-                |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= self.left();
-            let attempt = reduction.next(self.is_share_spent() && (reduction.is_shrunk() || !reduction.is_exact))?;
+                |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= left;
+            let attempt = reduction.next(false)?;
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let mut trial = trial(test, &attempt.round, attempt.rounds);
             // With the same seed, a simulation stays the same up to the first fault that it lacks.
             if !reduction.is_exact {
                 trial.test.seed = self.next_seed();
             }
-            (self.cost(&trial.test) <= self.left()).then_some((finding.number, attempt, trial))
+            (self.cost(&trial.test) <= left).then_some((finding.number, attempt, trial))
         });
         let (number, attempt, trial) = attempts.min_by_key(|(number, ..)| self.shrinking[number].reduction.begun())?;
         self.shrinking.get_mut(&number)?.reduction.begin(&attempt);

@@ -55,7 +55,7 @@ impl Search<'_> {
         self.count_gaps(&evidence, outcome);
         // The last lines of a node that has crashed would lead later trials to the same crash.
         if !has_crash {
-            self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty());
+            self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty() && !is_cut_short);
         }
         self.add_findings(&violations, &mut shown);
         let late = late_service(&proposal.test, outcome);
@@ -89,6 +89,11 @@ impl Search<'_> {
                 self.state.controls.extend(shown.obstacle.is_none().then_some(*control));
                 self.note(violations, run)?;
                 self.save()?;
+            }
+            // The share has run out. An interrupted trial neither rules out its faults nor can be repeated exactly.
+            Task::Attempt(number, _) if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) => {
+                self.shrinking.remove(&number);
+                self.note(violations, run)?;
             }
             Task::Attempt(number, attempt) if !self.is_ended() => {
                 let first = self.state.findings.iter().find(|it| it.number == number).map(|it| it.first());

@@ -11,11 +11,11 @@ const BUSY_SHARE: f64 = 0.25;
 const CHEAP_RATE: f64 = 100.0;
 const QUIET_RATE: f64 = 10.0;
 
-/// The share of the simulations with a lower load, and the fail-over beyond which their rate falls.
-const LOWERED: f64 = 0.85;
+/// The share of the cheap simulations that keep their drawn load, and the fail-over beyond which the rate of the others falls.
+const UNLOWERED: f64 = 0.15;
 const FAST_FAIL_OVER: Duration = Duration::from_millis(500);
 /// One client stays at each node. Each further one looks for the leader, with a new program for each node that it tries.
-const MOVING_CLIENTS: usize = 2;
+pub(super) const MOVING_CLIENTS: usize = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Load {
@@ -59,11 +59,11 @@ impl Load {
     }
 
     /// Lowers most loads for a simulation, whose real time goes into operations and into starts of programs. `homes` is the
-    /// number of nodes if the clients are programs.
-    pub(super) fn simulated(self, rng: &mut Rng, fail_over: Duration, homes: Option<usize>) -> Load {
-        let rate = (self.rate * FAST_FAIL_OVER.div_duration_f64(fail_over).sqrt().min(1.0)).ceil();
+    /// number of nodes if the clients are programs. `share` is the part of the load that the search can afford.
+    pub(super) fn simulated(self, rng: &mut Rng, fail_over: Duration, homes: Option<usize>, share: f64) -> Load {
+        let rate = (self.rate * share * FAST_FAIL_OVER.div_duration_f64(fail_over).sqrt().min(1.0)).ceil();
         let clients = homes.map_or(self.clients, |homes| self.clients.min(homes + MOVING_CLIENTS));
-        if rng.random_bool(LOWERED) {
+        if rng.random_bool(1.0 - UNLOWERED * share) {
             Load { clients, rate: rate.max(self.rate.min(QUIET_RATE)), ..self }
         } else {
             self

@@ -14,6 +14,7 @@ mod comparison;
 mod controls;
 mod coverage;
 mod earlier;
+mod effort;
 mod episodes;
 mod finding;
 mod findings;
@@ -32,6 +33,8 @@ mod reveal;
 mod run;
 #[allow(clippy::disallowed_methods)]
 mod saved;
+#[allow(clippy::disallowed_methods)]
+mod share;
 mod signature;
 mod space;
 mod state;

@@ -149,19 +149,20 @@ impl Search<'_> {
     /// Returns the next replay that fits into the rest of the budget. Without a finding, the verdict depends on the
     /// replays, so they may exceed their share.
     pub(super) fn next_replay(&self) -> Option<Replay> {
+        let left = if self.has_finding() { self.share_left() } else { self.left() };
         let waiting = self.replays.iter().filter(|(_, replays)| !replays.is_running);
         let replays = waiting.filter_map(|(number, Replays { test, rounds, shown, is_exact, .. })| {
             let mut trial = trial(test, rounds.last()?, 1);
             if !is_exact {
                 trial.test.seed = self.next_seed();
             }
-            (self.cost(&trial.test) <= self.left()).then_some(Replay {
+            (self.cost(&trial.test) <= left).then_some(Replay {
                 number: *number,
                 trial,
                 is_alone: *shown > 0 && !test.deterministic,
             })
         });
-        replays.min_by_key(|replay| !replay.is_alone).filter(|_| !(self.has_finding() && self.is_share_spent()))
+        replays.min_by_key(|replay| !replay.is_alone)
     }
 
     pub(super) fn begin_replay(&mut self, number: u32) {

@@ -6,11 +6,12 @@ use super::{
     certainty::Halving,
     comparison::Comparison,
     controls::Control,
+    effort::Price,
     findings::Shrinking,
     learning::Measured,
     outages::Replays,
     saved,
-    trials::{self, Task},
+    trials::{self, Running, Task},
     variants::whole_seconds,
 };
 use crate::{
@@ -56,21 +57,24 @@ pub struct Search<'a> {
     pub state: State,
     pub folder: PathBuf,
     _lock: File,
-    start: Instant,
+    pub(super) start: Instant,
     pub(super) budget: Duration,
     /// The time for real trials, which the budget lacks while the trials are deterministic.
     pub(super) reserved: Duration,
     /// The time of the searches that this one continues, in seconds.
     earlier_s: f64,
-    /// The time that replays and shrinking have taken of the whole machine.
+    /// The time that trials for findings have taken of the whole machine.
     pub(super) refining: Duration,
     /// The share of the jobs that run trials at present. It falls while the machine is too busy.
     pub(super) width: f64,
     pub(super) headroom: Headroom,
     /// The real time that the last simulations took for a second of their workloads.
     pub(super) slowness: f64,
-    /// The trials that run, by their folder, each with the time of its start.
-    pub(super) running: BTreeMap<PathBuf, (Instant, Task)>,
+    /// The CPU time of the simulation that has measured the system, for a second of its workload.
+    pub(super) first_cpu: f64,
+    pub(super) price: Price,
+    /// The trials that run, by their folder.
+    pub(super) running: BTreeMap<PathBuf, Running>,
     /// The next trial that measures the system, and the result of the last one.
     pub(super) planned: Option<(Proposal, Task)>,
     pub(super) measured: Option<Measured>,
@@ -127,6 +131,8 @@ impl<'a> Search<'a> {
             width: 1.0,
             headroom: Headroom::default(),
             slowness: 1.0,
+            first_cpu: 0.0,
+            price: Price::default(),
             running: BTreeMap::new(),
             planned: None,
             measured: None,
@@ -171,7 +177,7 @@ impl<'a> Search<'a> {
     }
 
     /// Lists the faults, the workloads and the variants, so that the report can name those that were never tested.
-    fn list_choices(&mut self) {
+    pub(super) fn list_choices(&mut self) {
         let state = &mut self.state;
         for space in &self.variants.spaces {
             space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
@@ -203,6 +209,7 @@ impl<'a> Search<'a> {
         let learning = self.start.elapsed();
         if let Some(profile) = &self.state.profile {
             self.say(&profile.to_string());
+            self.price = Price::of_first(self.first_cpu, self.variants.first().length(profile));
             self.headroom = Headroom::default();
             self.save()?;
             series.jobs = Some(self.jobs_max());

@@ -129,8 +129,8 @@ impl Search<'_> {
         test: &Test,
         rounds: (&Round, u32),
     ) -> Result<(), Failure> {
-        let test = Test { fail_fast: true, ..trial(test, rounds.0, rounds.1).test };
         let space = self.variants.first();
+        let test = Test { fail_fast: true, keep_data: space.usual.keep_data, ..trial(test, rounds.0, rounds.1).test };
         let round = Round { faults: for_schedule(&rounds.0.faults, &*space.system), length: rounds.0.length };
         let text = space.planner.test_file(head, &test, (&round, rounds.1)).map_err(Failure::trouble)?;
         fs::create_dir_all(folder).and_then(|()| fs::write(folder.join(TEST), text)).map_err(trouble(folder))

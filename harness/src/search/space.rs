@@ -2,7 +2,8 @@
 //! variant sets.
 
 use super::{
-    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, branches::Point, cause, multiple, saved,
+    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, branches::Point, cause, effort::Effort,
+    load::MOVING_CLIENTS, multiple, saved,
 };
 use crate::{
     disk,
@@ -13,7 +14,7 @@ use crate::{
     series::Proposal,
     shrink::cut::beginning_before,
     system::{NodePart, Profile, System},
-    test::{ANY_READS, Equipment, Test, VALUE_BYTES},
+    test::{ANY_READS, Equipment, KeepData, Test, VALUE_BYTES},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::{fs::OpenOptions, sync::Arc, time::Duration};
@@ -36,6 +37,9 @@ const LONG: Duration = Duration::from_secs(12);
 /// The share of a time limit that the user has chosen in which episodes begin. The rest is for the last faults.
 const EPISODES_SHARE: f64 = 0.7;
 pub(super) const SIMULATED_RATE_MAX: f64 = 200.0;
+/// The rate of the simulation that measures a system, which is about the mean of the drawn rates.
+const MEASURING_RATE: f64 = 50.0;
+const MEASURING_NODES: usize = 3;
 /// The length of a deterministic trial in fail-overs, and the share of that for which a branch goes on after its moment.
 const SIMULATED_FAIL_OVERS: u32 = 8;
 const BRANCH_SHARE: f64 = 0.3;
@@ -89,7 +93,12 @@ impl Space {
     fn small(&self, seed: u64, length: Duration, rate: Option<f64>) -> Result<Proposal, Failure> {
         let workload = self.workloads.first().cloned();
         let time_limit = Some(self.at_least(length));
-        let settings = Settings { seed, workload, time_limit, nodes: Some(3), rate, ..Settings::default() };
+        // Each start of a client program is costly in a simulation.
+        let has_few_clients = self.usual.deterministic && self.profile.conventions.has_client_programs;
+        let nodes = if self.is_free("nodes") { MEASURING_NODES } else { self.usual.nodes };
+        let clients = has_few_clients.then(|| self.usual.concurrency.min(nodes + MOVING_CLIENTS));
+        let settings =
+            Settings { seed, workload, time_limit, nodes: Some(nodes), clients, rate, ..Settings::default() };
         let (test, _) = self.planner.plan(settings).map_err(Failure::bad_input)?;
         // These trials only measure. They may be too short for each function, and no verdict rests on them.
         Ok(Proposal::new(
@@ -137,7 +146,7 @@ impl Space {
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
         let Some(kind) = self.measuring_kind() else { return self.small(seed, LEARNING * 2, None) };
         let limit = self.usual.fail_over();
-        let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(SIMULATED_RATE_MAX / 2.0));
+        let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(MEASURING_RATE));
         let test = self.small(seed, LEARNING / 2 + limit, rate)?.test;
         let kill = PlannedFault::drawn(kind, kind.aims.leader(), seed::derive(test.seed, "schedule/1"), &test);
         let start_ns = (LEARNING / 2).as_nanos() as u64;
@@ -173,7 +182,7 @@ impl Space {
         avoided: &[String],
         moments: &mut Moments,
     ) -> Result<(Proposal, bool), String> {
-        self.draw_first(&mut Vec::new(), trial, longest, profile, avoided, moments)
+        self.draw_first(&mut Vec::new(), trial, (longest, Effort::FULL), profile, avoided, moments)
     }
 
     /// As [`Space::draw`]. The `untried` kinds come first, and leave that list.
@@ -181,7 +190,7 @@ impl Space {
         &self,
         untried: &mut Vec<&'static FaultKind>,
         (seed, slice, age): (u64, usize, Duration),
-        longest: Duration,
+        (longest, effort): (Duration, Effort),
         profile: &Measurements,
         avoided: &[String],
         moments: &mut Moments,
@@ -201,14 +210,16 @@ impl Space {
         let mut load = Load::draw(rng, usual, profile.greatest_rate, fail_over, has_programs);
         if self.usual.deterministic {
             let nodes = drawn.nodes.filter(|_| self.is_free("nodes")).unwrap_or(self.usual.nodes);
-            load = load.simulated(rng, profile.fail_over.0, has_programs.then_some(nodes));
+            load = load.simulated(rng, profile.fail_over.0, has_programs.then_some(nodes), effort.load);
         }
-        (drawn.clients, drawn.rate) = (Some(load.clients), Some(self.limited(load.rate)));
+        drawn.clients = Some(load.clients);
+        drawn.rate = Some(if load.rate > 0.0 { load.rate } else { (self.limited(0.0) * effort.load).ceil() });
         let value_bytes = drawn.value_bytes;
         if let Some(most) = value_bytes.map(|bytes| (VALUE_BYTES_PER_SECOND / bytes as f64).ceil()) {
             drawn.rate = drawn.rate.filter(|rate| *rate > 0.0 && *rate < most).or(Some(most.min(usual.rate)));
         }
-        let mut length = self.length(profile).min(longest).max(LENGTH_MIN).max(Duration::from_millis(timeouts.0 + 1));
+        let length = self.length(profile).min(longest).max(LENGTH_MIN).mul_f64(effort.length);
+        let mut length = length.max(Duration::from_millis(timeouts.0 + 1));
 
         let is_drawn_so = rng.random_bool(INDEPENDENT) && self.usual.elections_max.is_none() && untried.is_empty();
         let is_independent = !kinds.is_empty() && (is_drawn_so || !OWN_RULES.iter().all(|it| self.is_free(it)));
@@ -242,13 +253,18 @@ impl Space {
             let chosen = (!self.is_free("time_limit")).then(|| Duration::from_millis(test.time_limit_ms));
             test.time_limit_ms = chosen.map_or(test.time_limit_ms, |it| it.mul_f64(EPISODES_SHARE).as_millis() as u64);
             let has_crash_points = self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Steps));
-            let episodes = Episodes { slice, age, ..self.episodes(&test, kinds, profile, is_bearable) };
+            let tests_availability = is_bearable && (chosen.is_some() || effort.has_long_faults(rng));
+            let episodes = Episodes { slice, age, ..self.episodes(&test, kinds, profile, tests_availability) };
             let (all, end) = episodes.draw_for(has_crash_points, rng, moments, untried);
             let end = chosen.unwrap_or(end);
             faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
         test.awaits_files = can_serve_disks(&test) && rng.random_bool(WATCHED);
+        // A clean trial is deleted, so a simulation need not copy the data of its nodes.
+        if test.deterministic && test.keep_data == KeepData::Always && self.is_free("keep_data") {
+            test.keep_data = KeepData::Failed;
+        }
         // A simulation would spend more time on these checks than it saves.
         test.fail_fast = !test.deterministic && (test.fail_fast || Duration::from_millis(test.time_limit_ms) > LONG);
         Ok((Proposal::new("trial", (test, faults)), is_bearable))
@@ -267,15 +283,26 @@ impl Space {
     }
 
     /// Draws a trial that is the same as an earlier one up to a moment.
-    pub(super) fn branch(&self, rng: &mut Rng, point: &Point, profile: &Measurements, avoided: &[String]) -> Proposal {
+    pub(super) fn branch(
+        &self,
+        rng: &mut Rng,
+        (point, effort): (&Point, Effort),
+        profile: &Measurements,
+        avoided: &[String],
+    ) -> Proposal {
         let (Proposal { test, faults, .. }, is_bearable) = &*point.origin;
         let mut kinds = self.kinds_without(avoided);
         // Other equipment would make another run.
         kinds.retain(|kind| kind.needs.equipment().is_none_or(|needed| test.has(needed)));
-        let last_start = Duration::from_nanos(point.sighting.time) + self.length(profile).mul_f64(BRANCH_SHARE);
+        let last_start =
+            Duration::from_nanos(point.sighting.time) + self.length(profile).mul_f64(BRANCH_SHARE * effort.length);
         let test = Test { time_limit_ms: last_start.as_millis() as u64, ..test.clone() };
-        let (faults, end) =
-            self.episodes(&test, &kinds, profile, *is_bearable).branch(rng, faults, (&point.sighting, point.tried));
+        let tests_availability = *is_bearable && effort.has_long_faults(rng);
+        let (faults, end) = self.episodes(&test, &kinds, profile, tests_availability).branch(
+            rng,
+            faults,
+            (&point.sighting, point.tried),
+        );
         saved::trial(&test, &Round { faults: beginning_before(&faults, end), length: end }, 1)
     }
 
@@ -299,7 +326,7 @@ impl Space {
         test: &'a Test,
         kinds: &'a [&'static FaultKind],
         profile: &Measurements,
-        is_bearable: bool,
+        tests_availability: bool,
     ) -> Episodes<'a> {
         let [drawn, usual] =
             [test, &self.usual].map(|it| first_timeout((it.election_timeout_ms_min, it.election_timeout_ms_max)));
@@ -310,7 +337,7 @@ impl Space {
             // Beside other trials, a node starts more slowly.
             start: profile.restart.map_or(profile.overhead.0 / 2, |restart| 2 * restart.0),
             // With longer election timeouts, such faults would take too much of the budget.
-            tests_availability: is_bearable && test.fail_over() <= self.usual.fail_over(),
+            tests_availability: tests_availability && test.fail_over() <= self.usual.fail_over(),
             slice: 0,
             age: Duration::ZERO,
             names_leader: self.profile.names_leader || profile.shows_leader,

@@ -4,6 +4,8 @@ use super::{
     Case, Coverage, Finding, Measurements, Observed, Tally,
     account::{Account, End, Group, Undecided},
     controls::Control,
+    effort::CUT_SHORT,
+    variants::whole_seconds,
 };
 use crate::{
     checker::assertions,
@@ -19,6 +21,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     io,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 pub const FILE: &str = "search.json";
@@ -362,6 +365,21 @@ impl State {
         checks().count() > 0 && checks().all(|(_, first)| first.is_none())
     }
 
+    /// Returns a sentence with the budget that the search needs, if it had no time to try most of its nemeses.
+    fn lack_of_time(&self) -> Option<String> {
+        let nemeses = self.coverage.nemeses();
+        let all = nemeses.len();
+        let tried = nemeses.values().filter(|tally| tally.tried > 0).count();
+        // Each trial begins with a kind of fault that has had no try. After a trial for each kind, time is not the cause.
+        let has_had_time = self.account.passed >= self.coverage.faults.len() as u64;
+        if 2 * tried >= all || has_had_time {
+            return None;
+        }
+        let needed = whole_seconds(Duration::from_secs_f64(self.spent_s.max(1.0) * all as f64 / tried.max(1) as f64));
+        let untried = all - tried;
+        Some(format!("the budget is too short: {untried} of {all} nemeses were never tried; give it {needed} or more"))
+    }
+
     /// Returns the exit code, with its reason.
     pub fn verdict(&self) -> (Exit, String) {
         let groups = self.groups();
@@ -387,11 +405,14 @@ impl State {
             let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
             (kind.exit_of_search(), format!("{trials} {}; {found}", kind.phrase()))
         }));
-        let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind));
+        let cut_short = self.unchecked.get(CUT_SHORT).unwrap_or(&0);
+        let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
         let faults = || self.coverage.faults.values();
+        let lack_of_time = self.lack_of_time();
         let lack = match self.needed.filter(|_| self.account.passed == 0) {
             Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
             None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
+            None if lack_of_time.is_some() => lack_of_time,
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
                 Some("no fault took effect".to_owned())
             }

@@ -1,5 +1,6 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
+mod budget;
 mod made_up;
 mod whole;
 

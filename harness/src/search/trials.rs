@@ -1,6 +1,13 @@
 //! The strategy of a search: which trial comes next, and how many run at a time.
 
-use super::{Attempt, Search, Space, branches::Point, controls::Control, learning::Measured, outages::Replay};
+use super::{
+    Attempt, Search, Space,
+    branches::Point,
+    controls::Control,
+    effort::{self, CUT_SHORT, Effort},
+    learning::Measured,
+    outages::Replay,
+};
 use crate::{
     exit::Failure,
     nemesis::{self, PlannedFault},
@@ -38,6 +45,19 @@ const PARTS_MIN: u32 = 4;
 const BRANCHES: f64 = 0.5;
 /// A simulation that outlasts the budget by this time is interrupted.
 const OVERTIME: Duration = Duration::from_secs(15);
+
+pub(super) struct Running {
+    pub task: Task,
+    pub start: Instant,
+    /// The wall time that the trial should take.
+    pub expected: Duration,
+    effort: Effort,
+}
+
+/// Returns the CPU seconds of a simulation for each second of its workload.
+pub(super) fn cpu_per_second(proposal: &Proposal, cpu: Duration) -> f64 {
+    cpu.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)))
+}
 
 /// The purpose of a trial.
 pub(super) enum Task {
@@ -82,7 +102,8 @@ impl Task {
         matches!(self, Task::Explore { .. } | Task::Branch(_))
     }
 
-    fn is_refining(&self) -> bool {
+    /// Returns whether the trial examines the result of an earlier one.
+    pub fn is_refining(&self) -> bool {
         !self.is_drawn() && !matches!(self, Task::Measure { .. } | Task::Longer)
     }
 }
@@ -93,7 +114,7 @@ impl Search<'_> {
         self.jobs.or(self.state.profile.as_ref().map(|profile| profile.jobs)).unwrap_or(1)
     }
 
-    fn jobs(&self) -> f64 {
+    pub(super) fn jobs(&self) -> f64 {
         self.jobs_max() as f64 * self.width
     }
 
@@ -130,6 +151,14 @@ impl Search<'_> {
         avoided.collect()
     }
 
+    fn cpu_budget(&self) -> Duration {
+        self.budget.mul_f64(self.jobs())
+    }
+
+    fn effort(&self) -> Effort {
+        if self.is_simulating() { self.price.effort(self.cpu_budget()) } else { Effort::FULL }
+    }
+
     /// Draws a trial that fits into the rest of the budget. Returns `None` if there is none.
     fn draw(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
         let Some(profile) = self.state.profile.clone() else { return Ok(None) };
@@ -145,8 +174,8 @@ impl Search<'_> {
                 Some(branch) => branch,
                 None => {
                     let (which, avoided) = ((seed, slice, Duration::from_secs_f64(self.now_s())), self.avoided(seed));
-                    let drawn =
-                        space.draw_first(&mut untried, which, left / PARTS_MIN, &profile, &avoided, &mut moments);
+                    let size = (left / PARTS_MIN, self.effort());
+                    let drawn = space.draw_first(&mut untried, which, size, &profile, &avoided, &mut moments);
                     drawn
                         .map(|(trial, is_bearable)| (trial, Task::Explore { is_bearable }))
                         .map_err(Failure::bad_input)?
@@ -170,7 +199,7 @@ impl Search<'_> {
         let is_due = space.can_branch() && self.untried.is_empty() && rng.random_bool(BRANCHES);
         let profile = self.state.profile.as_ref().filter(|_| is_due)?;
         let point = self.branches.take(&space.usual, &self.state.coverage.moments, space.length(profile), rng)?;
-        Some((space.branch(rng, &point, profile, &self.avoided(seed)), Task::Branch(Box::new(point))))
+        Some((space.branch(rng, (&point, self.effort()), profile, &self.avoided(seed)), Task::Branch(Box::new(point))))
     }
 
     /// Returns a trial that measures the rate again, if one is due.
@@ -191,7 +220,7 @@ impl Search<'_> {
         if self.state.profile.is_none() {
             return Ok(self.planned.take());
         }
-        let (jobs, tasks) = (self.jobs(), || self.running.values().map(|(_, task)| task));
+        let (jobs, tasks) = (self.jobs(), || self.running.values().map(|trial| &trial.task));
         let replay = self.next_replay();
         let is_due_alone = replay.as_ref().is_some_and(|replay| replay.is_alone);
         let is_one_alone = tasks().any(|task| matches!(task, Task::Replay { is_alone: true, .. }));
@@ -258,12 +287,22 @@ impl Strategy for Search<'_> {
         self.state.deterministic_trials += u64::from(trial.test.deterministic);
         self.state.branches += u64::from(matches!(task, Task::Branch(_)));
         self.prepare(&mut trial);
-        self.running.insert(trial.test.out.clone(), (Instant::now(), task));
+        let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), effort: self.effort() };
+        self.running.insert(trial.test.out.clone(), running);
         Ok(Some(trial))
     }
 
+    fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
+        let trial = &self.running[&proposal.test.out];
+        match trial.task {
+            Task::Measure { .. } => self.first_cpu = cpu_per_second(proposal, cpu),
+            Task::Explore { .. } => self.price.note(trial.effort, cpu),
+            _ => {}
+        }
+    }
+
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
-        let (start, task) = self.running.remove(&proposal.test.out).expect("it was proposed");
+        let Running { task, start, .. } = self.running.remove(&proposal.test.out).expect("it was proposed");
         let took = start.elapsed();
         self.state.trials_s += took.as_secs_f64();
         self.adapt_width(outcome, took);
@@ -271,11 +310,10 @@ impl Strategy for Search<'_> {
             let slowness = took.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)));
             self.slowness = slowness.midpoint(self.slowness);
         }
-        self.refining += match task {
-            Task::Replay { is_alone: true, .. } => took,
-            _ if task.is_refining() => took.div_f64(self.jobs().max(1.0)),
-            _ => Duration::ZERO,
-        };
+        self.spend_share(&task, took);
+        if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.left().is_zero() {
+            *self.state.unchecked.entry(CUT_SHORT.to_owned()).or_default() += 1;
+        }
         let outcome = &self.excused(proposal, outcome)?;
         // The end of a trial deletes its history.
         self.measured = self.state.profile.is_none().then(|| Measured::of(outcome, took));
@@ -294,7 +332,19 @@ impl Strategy for Search<'_> {
     }
 
     fn deadline(&self, proposal: &Proposal) -> Option<Instant> {
-        proposal.test.deterministic.then(|| Instant::now() + self.left() + OVERTIME)
+        let trial = self.running.get(&proposal.test.out).filter(|_| proposal.test.deterministic)?;
+        Some(match trial.task {
+            // The share has the expected time of the trial in reserve.
+            Task::Attempt(..) | Task::Continuation(_) => trial.start + trial.expected + self.share_left(),
+            _ => trial.start + self.left() + OVERTIME,
+        })
+    }
+
+    fn cpu_limit(&self, proposal: &Proposal) -> Option<Duration> {
+        let trial =
+            self.running.get(&proposal.test.out).filter(|it| proposal.test.deterministic && it.task.is_drawn())?;
+        // A busy machine raises the expected time, so it cuts no trial short.
+        Some(effort::cpu_limit(trial.expected, self.cpu_budget()))
     }
 
     fn is_done(&self) -> bool {

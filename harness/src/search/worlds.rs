@@ -1,7 +1,13 @@
 //! The choice between real and deterministic trials. Deterministic ones can branch, and their findings repeat exactly. Only
 //! real ones have threads that run at the same time, and the real TCP.
 
-use super::{Search, Variants, comparison::Comparison, learning::Measured, trials::Task, variants::whole_seconds};
+use super::{
+    Search, Variants,
+    comparison::Comparison,
+    learning::Measured,
+    trials::{Task, cpu_per_second},
+    variants::whole_seconds,
+};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series, Strategy},
@@ -13,7 +19,7 @@ use std::time::{Duration, Instant};
 
 /// A shorter search has no time to find out whether its system can be simulated.
 pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
-/// A system is too slow in a simulation if a short one takes more than this part of the budget, or more than this time.
+/// A system is too slow in a simulation if the CPU time of a short one is more than this part of the budget, or than this time.
 const PROBE_PARTS: u32 = 8;
 const PROBE_MAX: Duration = Duration::from_secs(40);
 /// From this budget on, the last of so many parts has real trials.
@@ -23,8 +29,12 @@ const PARTS: u32 = 5;
 /// Two simulations of one trial.
 struct Probe {
     waiting: Vec<Proposal>,
-    limit: Duration,
+    cpu_limit: Duration,
+    /// The CPU time of the simulations that have ended, for each second of one workload.
+    cpu_per_second: f64,
     start: Instant,
+    /// The end of the budget.
+    deadline: Instant,
     ended: Vec<(Outcome, Duration)>,
     violated: Option<(Proposal, Outcome)>,
 }
@@ -33,7 +43,11 @@ impl Strategy for Probe {
     type Error = Failure;
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
-        Ok(self.waiting.pop())
+        Ok(self.waiting.pop().filter(|_| !self.is_done()))
+    }
+
+    fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
+        self.cpu_per_second += cpu_per_second(proposal, cpu);
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
@@ -45,17 +59,40 @@ impl Strategy for Probe {
     }
 
     fn deadline(&self, _: &Proposal) -> Option<Instant> {
-        Some(self.start + self.limit)
+        Some(self.deadline)
+    }
+
+    fn cpu_limit(&self, _: &Proposal) -> Option<Duration> {
+        Some(self.cpu_limit)
+    }
+
+    fn is_done(&self) -> bool {
+        self.ended.iter().any(|(outcome, _)| outcome.is_interrupted())
     }
 }
 
 impl Probe {
+    fn new(waiting: Vec<Proposal>, budget: Duration, left: Duration) -> Probe {
+        Probe {
+            waiting,
+            cpu_limit: PROBE_MAX.min(budget / PROBE_PARTS),
+            cpu_per_second: 0.0,
+            start: Instant::now(),
+            deadline: Instant::now() + left,
+            ended: Vec::new(),
+            violated: None,
+        }
+    }
+
     /// Returns why the system cannot be simulated, if there is a reason. A violation is none: the first trial repeats it.
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
         for (outcome, _) in &self.ended {
-            if outcome.exit == Exit::Interrupted || outcome.results.iter().any(|it| it.obstacles.interrupted) {
-                return Some(format!("a short simulation took more than {}", whole_seconds(self.limit)));
+            if outcome.is_interrupted() {
+                return Some(format!(
+                    "a short simulation took more than {} of CPU time",
+                    whole_seconds(self.cpu_limit)
+                ));
             } else if outcome.operations == 0 || outcome.exit == Exit::Trouble {
                 // Only a real trial can show whether the simulator is the cause.
                 return Some(format!("a short simulation ended like this: {}", outcome.reason));
@@ -111,16 +148,18 @@ impl<'a> Search<'a> {
             trial.test.out = self.trials_folder().join(name);
             trial.clone()
         }));
-        let limit = PROBE_MAX.min(self.budget / PROBE_PARTS);
-        let mut probe = Probe { waiting, limit, start: Instant::now(), ended: Vec::new(), violated: None };
+        let mut probe = Probe::new(waiting, self.budget, self.left());
         series.jobs = Some(self.jobs.unwrap_or(2));
         series.run(&mut probe)?;
+        self.first_cpu = probe.cpu_per_second / probe.ended.len().max(1) as f64;
+        let is_over = self.left().is_zero() || self.is_ended();
         let obstacle = match probe.obstacle() {
+            _ if is_over => None,
             None => self.compare_first(&trial.test)?,
             obstacle => obstacle,
         };
         // No later trial would repeat it.
-        if let Some((trial, outcome)) = probe.violated.filter(|_| obstacle.is_some()) {
+        if let Some((trial, outcome)) = probe.violated.filter(|_| obstacle.is_some() || is_over) {
             let outcome = self.excused(&trial, &outcome)?;
             self.state.trials += 1;
             self.state.deterministic_trials += 1;
@@ -164,5 +203,21 @@ impl<'a> Search<'a> {
             self.state.real_because = self.state.real_because.take().or(failure).or(inexact);
         }
         Ok(outcome)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test::Test;
+
+    #[test]
+    fn only_cpu_time_and_the_end_of_the_budget_limit_the_first_simulations() {
+        let budget = Duration::from_secs(80);
+        let before = Instant::now();
+        let probe = Probe::new(Vec::new(), budget, budget);
+        let proposal = Proposal::new("", (Test::example(), Vec::new()));
+        assert_eq!(probe.cpu_limit(&proposal), Some(Duration::from_secs(10)));
+        assert!(probe.deadline(&proposal) >= Some(before + budget));
     }
 }

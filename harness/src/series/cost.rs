@@ -1,10 +1,8 @@
 //! Chooses how many tests run at the same time, by what one of them costs.
 
+use super::cpu;
 use crate::{memory::free_bytes, parallel::threads};
-use nix::sys::{
-    resource::{UsageWho, getrusage},
-    time::TimeValLike,
-};
+use nix::sys::resource::{UsageWho, getrusage};
 use std::time::{Duration, Instant};
 
 /// The greatest default number of parallel tests. More would help only on a machine without other work.
@@ -77,9 +75,7 @@ fn machine_ticks() -> Option<(u64, u64)> {
 
 /// Returns the processor time of this process, and of those of its children that have ended.
 fn processor_time() -> Duration {
-    let usages = [UsageWho::RUSAGE_SELF, UsageWho::RUSAGE_CHILDREN].into_iter().filter_map(|who| getrusage(who).ok());
-    let micros = usages.map(|usage| (usage.user_time() + usage.system_time()).num_microseconds());
-    Duration::from_micros(micros.sum::<i64>().unsigned_abs())
+    cpu::used_by(UsageWho::RUSAGE_SELF) + cpu::used_by(UsageWho::RUSAGE_CHILDREN)
 }
 
 /// Returns the number of tests that fit, given the shares of the processors and of the memory that one needs.

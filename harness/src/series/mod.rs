@@ -2,6 +2,7 @@
 //! run at a time and when no more begin, reports the progress, and keeps or deletes their folders.
 
 mod cost;
+mod cpu;
 mod keep;
 mod outcome;
 mod slice;
@@ -19,6 +20,7 @@ use crate::{
     test::Test,
 };
 use cost::Meter;
+use futures_util::future::OptionFuture;
 use std::{
     io, panic,
     sync::Arc,
@@ -122,14 +124,20 @@ impl Series {
                 let position = outcomes.len() + running.len();
                 let (stop, is_stopped) = watch::channel(false);
                 let run = self.host.run(proposal.test.clone(), proposal.faults.clone(), is_stopped);
-                let signals = Signals { interrupt: self.interrupt.clone(), is_done: is_done.clone(), stop };
+                let signals = Signals {
+                    interrupt: self.interrupt.clone(),
+                    is_done: is_done.clone(),
+                    deadline: strategy.deadline(&proposal),
+                    cpu_limit: strategy.cpu_limit(&proposal),
+                    stop,
+                };
                 let workers = threads().div_ceil(self.jobs.unwrap_or(1));
-                let deadline = strategy.deadline(&proposal);
-                let run = move || (position, proposal, run_apart(run, workers, signals, deadline));
+                let run = move || (position, proposal, run_apart(run, workers, signals), cpu::claim_ended());
                 running.spawn_blocking_on(run, self.runtime.handle());
             }
             let Some(ended) = self.runtime.block_on(running.join_next()) else { break };
-            let (position, proposal, ended) = ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
+            let (position, proposal, ended, cpu) =
+                ended.unwrap_or_else(|error| panic::resume_unwind(error.into_panic()));
             if self.jobs.is_none() {
                 let fitting = meter.jobs(proposal.test.nodes, self.processor_share, self.jobs_max);
                 // A simulation keeps one processor busy, and other work does not disturb it.
@@ -150,6 +158,9 @@ impl Series {
                     outcome.phrase(),
                     place.collect::<String>()
                 ));
+            }
+            if proposal.test.deterministic {
+                strategy.observe_cpu(&proposal, cpu);
             }
             strategy.observe(&proposal, &outcome)?;
             if strategy.is_done() {
@@ -180,17 +191,20 @@ struct Signals {
     interrupt: watch::Receiver<bool>,
     /// Whether the strategy is done. Its sender is dropped when the series has ended.
     is_done: watch::Receiver<bool>,
+    deadline: Option<Instant>,
+    cpu_limit: Option<Duration>,
     /// Interrupts the test.
     stop: watch::Sender<bool>,
 }
 
 impl Signals {
-    /// Interrupts the test if the user or the strategy asks for that, or at its deadline. Returns when the series has ended.
-    async fn pass_on(mut self, deadline: Option<Instant>) {
+    /// Interrupts the test if the user or the strategy asks for that, or at its limits. Returns when the series has ended.
+    async fn pass_on(mut self) {
         tokio::select! {
             Ok(_) = self.interrupt.wait_for(|is_set| *is_set) => {}
             _ = self.is_done.wait_for(|is_set| *is_set) => {}
-            () = until(deadline) => {}
+            () = until(self.deadline) => {}
+            Some(()) = OptionFuture::from(self.cpu_limit.map(cpu::until_used)) => {}
         }
         self.stop.send_replace(true);
         while self.is_done.changed().await.is_ok() {}
@@ -206,7 +220,8 @@ async fn until(time: Option<Instant>) {
 
 /// Runs a test with threads of its own, until the series has ended. A test blocks its thread while it starts a process or a
 /// sandbox, which would delay the clients and the faults of the others.
-fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals, deadline: Option<Instant>) -> Ended {
+fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals) -> Ended {
+    let deadline = signals.deadline;
     let runtime = match workers {
         1 => Builder::new_current_thread().enable_all().build(),
         _ => Builder::new_multi_thread().worker_threads(workers).enable_all().build(),
@@ -217,7 +232,7 @@ fn run_apart(run: BoxFuture<'static, Ended>, workers: usize, signals: Signals, d
             () = until(deadline.map(|deadline| deadline + LAST_CHANCE)) => {
                 Err((Exit::Interrupted, "it took too much real time".to_owned()))
             }
-            () = signals.pass_on(deadline) => Err((Exit::Interrupted, "the series has ended".to_owned())),
+            () = signals.pass_on() => Err((Exit::Interrupted, "the series has ended".to_owned())),
         }
     })
 }

@@ -78,6 +78,10 @@ impl Outcome {
         self.results.as_deref().ok_or_else(|| Failure { exit: self.exit, text: self.reason.clone() })
     }
 
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.exit == Exit::Interrupted || self.results.as_ref().is_some_and(|results| results.obstacles.interrupted)
+    }
+
     /// Returns a short text, such as `raft-safety: Durability after 0.9 s` or `nothing found`.
     pub fn phrase(&self) -> String {
         match (&self.symptom, self.time_s) {

@@ -2,7 +2,7 @@
 
 use super::Outcome;
 use crate::{nemesis::PlannedFault, test::Test};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 pub trait Strategy {
     type Error;
@@ -29,6 +29,16 @@ pub trait Strategy {
     fn deadline(&self, _proposal: &Proposal) -> Option<Instant> {
         None
     }
+
+    /// Returns the CPU time after which a simulation is interrupted.
+    #[doc(hidden)]
+    fn cpu_limit(&self, _proposal: &Proposal) -> Option<Duration> {
+        None
+    }
+
+    /// Receives the CPU time of a simulation, right before its outcome.
+    #[doc(hidden)]
+    fn observe_cpu(&mut self, _proposal: &Proposal, _cpu: Duration) {}
 
     /// Returns the number of all tests, if it is known.
     fn planned(&self) -> Option<usize> {

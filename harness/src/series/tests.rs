@@ -154,3 +154,51 @@ fn a_strategy_that_is_done_interrupts_its_tests_and_still_observes_them() {
     assert_eq!(series.run(&mut strategy).map(|outcomes| outcomes.len()), Ok(2));
     assert!(strategy.1 == 2 && start.elapsed() < Duration::from_secs(120));
 }
+
+/// Runs a program until it ends or the test is interrupted.
+struct Program(&'static str);
+
+impl Host for Program {
+    fn run(&self, _: Test, _: Vec<PlannedFault>, mut stop: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
+        let mut command = tokio::process::Command::new("sh");
+        command.args(["-c", self.0]);
+        Box::pin(async move {
+            let mut child = command.spawn().unwrap();
+            let exit = tokio::select! {
+                _ = child.wait() => Exit::Valid,
+                _ = stop.wait_for(|is_set| *is_set) => Exit::Interrupted,
+            };
+            let _has_ended = child.kill().await;
+            Err((exit, String::new()))
+        })
+    }
+
+    fn say(&self, _: &str) {}
+
+    fn render(&self, _: &RunDir) {}
+}
+
+#[test]
+fn a_limit_of_cpu_time_ends_a_test_that_computes_and_not_one_that_waits() {
+    struct Limited(Option<Proposal>);
+    impl Strategy for Limited {
+        type Error = Infallible;
+
+        fn propose(&mut self) -> Result<Option<Proposal>, Infallible> {
+            Ok(self.0.take())
+        }
+        fn observe(&mut self, _: &Proposal, _: &Outcome) -> Result<(), Infallible> {
+            Ok(())
+        }
+        fn cpu_limit(&self, _: &Proposal) -> Option<Duration> {
+            Some(Duration::from_millis(300))
+        }
+    }
+    let exit = |script| {
+        let mut series = Series::new(Arc::new(Program(script)), watch::channel(false).1, Keep::All).unwrap();
+        series.run(&mut Limited(Some(proposal(0)))).unwrap()[0].exit
+    };
+    assert_eq!(exit("sleep 1"), Exit::Valid);
+    // Only a descendant computes. It ends with its parent, or after 20 s of CPU time.
+    assert_eq!(exit("ulimit -t 20; (while kill -0 $$; do :; done 2>/dev/null); true"), Exit::Interrupted);
+}

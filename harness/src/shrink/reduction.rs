@@ -5,7 +5,7 @@
 //! signature, so the parts that leave some of them out get a second and longer try.
 
 use super::{
-    cut::{cause_of, causes, keeping, only, without_one},
+    cut::{cause_of, causes, keeping, only, retained, without_one},
     reducer::Reducer,
 };
 use crate::{
@@ -69,6 +69,13 @@ impl Reduction {
             replays_begun: 0,
             is_exact: false,
         }
+    }
+
+    /// As [`Reduction::new`], without the faults at these positions. They never began, so no trial has to rule them out.
+    pub(crate) fn without(trial: &Round, seen_ns: Option<u64>, never_begun: &[usize]) -> Reduction {
+        let begun = Round { faults: retained(&trial.faults, |it| !never_begun.contains(&it)), length: trial.length };
+        let shown_by = Attempt { round: trial.clone(), rounds: 1, is_replay: false };
+        Reduction { shown_by, ..Reduction::new(&begun, seen_ns) }
     }
 
     /// Returns the next attempt, or `None` if there is none at present. With `is_late`, no more parts are tried.

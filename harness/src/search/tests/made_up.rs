@@ -18,18 +18,24 @@ use crate::{
 };
 use std::{cell::Cell, collections::BTreeMap, fs, path::Path, rc::Rc, sync::Arc, time::Duration};
 
-/// A planner for which the user has chosen only the nemeses. It counts its tests.
-struct Plain(Rc<Cell<u64>>);
+struct Plain {
+    usual: Test,
+    /// The settings that the user has chosen, besides the nemeses.
+    chosen: &'static [&'static str],
+    /// The number of its tests so far.
+    planned: Rc<Cell<u64>>,
+}
 
 impl Planner for Plain {
     fn is_free(&self, setting: &str) -> bool {
-        setting != "nemesis"
+        setting != "nemesis" && !self.chosen.contains(&setting)
     }
 
     fn plan(&self, settings: Settings) -> Result<(Test, Vec<PlannedFault>), String> {
-        self.0.set(self.0.get() + 1);
-        let time_limit_ms = settings.time_limit.expect("a length").as_millis() as u64;
-        let test = Test { seed: settings.seed, nemesis: settings.nemeses, time_limit_ms, ..Test::example() };
+        self.planned.set(self.planned.get() + 1);
+        let time_limit_ms = settings.time_limit.map_or(self.usual.time_limit_ms, |time| time.as_millis() as u64);
+        let rate = settings.rate.filter(|rate| *rate > 0.0 && self.is_free("rate")).or(self.usual.rate);
+        let test = Test { seed: settings.seed, nemesis: settings.nemeses, time_limit_ms, rate, ..self.usual.clone() };
         Ok((test.clone(), nemesis::plan(&test)))
     }
 
@@ -51,10 +57,15 @@ impl Planner for Plain {
 
 /// Returns one variant with these nemeses, and the number of tests that were planned for it.
 pub fn variants(nemeses: &[&str]) -> (Variants, Rc<Cell<u64>>) {
+    variants_of(Test { nemesis: nemeses.iter().map(ToString::to_string).collect(), ..Test::example() }, &[])
+}
+
+/// The same for any test, of which the user has also chosen these settings.
+pub fn variants_of(usual: Test, chosen: &'static [&'static str]) -> (Variants, Rc<Cell<u64>>) {
     let planned = Rc::default();
-    let usual = Test { nemesis: nemeses.iter().map(ToString::to_string).collect(), ..Test::example() };
+    let planner = Plain { usual: usual.clone(), chosen, planned: Rc::clone(&planned) };
     let workloads = vec![usual.workload.clone()];
-    let space = Space::new(Box::new(Plain(Rc::clone(&planned))), usual, Arc::new(RaftSystem), workloads);
+    let space = Space::new(Box::new(planner), usual, Arc::new(RaftSystem), workloads);
     (Variants { spaces: vec![space.unwrap()], left_out: Vec::new() }, planned)
 }
 
@@ -88,6 +99,8 @@ pub struct Made {
     pub variant: Option<&'static str>,
     pub is_unbearable: bool,
     pub warnings: Vec<String>,
+    /// The nemeses whose faults do not begin.
+    pub never_begun: &'static [&'static str],
     /// The exit code of a trial that could not be run.
     pub error: Option<Exit>,
 }
@@ -97,14 +110,19 @@ pub fn with(violations: &[Said]) -> Made {
 }
 
 impl Made {
-    /// Writes the files of a run in which a fault of each nemesis of the test took effect.
+    /// Writes the files of a run with these faults. Without any, it has one for each nemesis of the test.
     pub fn run(&self, test: &Test, faults: &[PlannedFault]) -> (Results, RunDir) {
         let (obstacles, aftermath) = (self.obstacles.clone(), Some(Aftermath::default()));
         let mut results = Results { obstacles, aftermath, warnings: self.warnings.clone(), ..Results::default() };
         results.stats.operations.entry("write".into()).or_default().insert("ok".into(), 9);
-        for nemesis in &test.nemesis {
-            let mut fault = Fault { nemesis: nemesis.clone(), started: Some(1), ..Fault::default() };
-            fault.evidence.effect = Effect::Installed;
+        let planned = faults.iter().map(|fault| (fault.id, fault.kind.family().name, fault.kind.name));
+        let named = test.nemesis.iter().filter(|_| faults.is_empty()).map(|name| (0, name.as_str(), ""));
+        for (id, nemesis, kind) in Vec::from_iter(named).into_iter().chain(Vec::from_iter(planned)) {
+            let mut fault = Fault { id, nemesis: nemesis.to_owned(), kind: kind.to_owned(), ..Fault::default() };
+            if !self.never_begun.contains(&nemesis) {
+                fault.started = Some(1);
+                fault.evidence.effect = Effect::Installed;
+            }
             results.faults.push(fault);
         }
         for &(checker, property, text) in &self.violations {

@@ -27,7 +27,17 @@ use tokio::sync::watch;
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// A system whose tests end as this function says. It counts them.
-struct Cluster(fn(&Test) -> Made, AtomicU64);
+pub struct Cluster(fn(&Test) -> Made, AtomicU64);
+
+impl Cluster {
+    pub fn new(system: fn(&Test) -> Made) -> Arc<Cluster> {
+        Arc::new(Cluster(system, AtomicU64::new(0)))
+    }
+
+    pub fn series(self: Arc<Cluster>) -> Series {
+        Series::new(self, watch::channel(false).1, Keep::All).unwrap()
+    }
+}
 
 impl Host for Cluster {
     fn run(&self, test: Test, faults: Vec<PlannedFault>, _: watch::Receiver<bool>) -> BoxFuture<'static, Ended> {
@@ -47,11 +57,11 @@ impl Host for Cluster {
 fn search(budget: Duration, trials: u64, system: fn(&Test) -> Made) -> Result<(Stored, u64), Failure> {
     let stored = Stored(tempfile::tempdir().unwrap());
     let (variants, planned) = variants(&["kill", "partition", "pause"]);
-    let cluster = Arc::new(Cluster(system, AtomicU64::new(0)));
+    let cluster = Cluster::new(system);
     let user = User(|| cluster.1.load(Relaxed) >= trials);
     let state = (State::new("raft".to_owned(), 1), stored.path().to_owned());
     let mut search = Search::new(&variants, Accepted::default(), state, (budget, Some(1)), &user)?;
-    search.run(&mut Series::new(cluster.clone(), watch::channel(false).1, Keep::All).unwrap())?;
+    search.run(&mut cluster.clone().series())?;
     search.result().map(|_| (stored, planned.get()))
 }
 
