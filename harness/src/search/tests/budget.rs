@@ -197,9 +197,9 @@ fn the_verdict_counts_the_trials_that_were_cut_short_and_needs_most_others() {
         Made { obstacles: Obstacles { interrupted: is_cut, ..Obstacles::default() }, ..Made::default() }
     }
     let verdict = |system| Scene { system, cost: |_| 0.5, ..CHEAP }.search().0.state().verdict();
-    let (exit, reason) = verdict(|test| cut_if(test.seed % 4 == 0));
+    let (exit, reason) = verdict(|test| cut_if(test.seed.is_multiple_of(4)));
     assert!(exit == Exit::Valid && reason.contains("too much CPU time"), "{reason}");
-    let (exit, reason) = verdict(|test| cut_if(test.seed % 4 != 0));
+    let (exit, reason) = verdict(|test| cut_if(!test.seed.is_multiple_of(4)));
     assert!(exit == Exit::Nothing && reason.contains("gave no verdict"), "{reason}");
 }
 
