@@ -42,9 +42,12 @@ fn the_own_store_repeats_with_and_without_a_bug() {
 #[ignore = "needs a sandbox"]
 fn faults_of_packets_clocks_and_disks_have_their_evidence_in_a_simulation() {
     // Together, `disk` and `file-crash` can leave no majority during any crash, and then the run proves nothing.
-    for nemeses in ["loss,delay,duplicate,reorder", "corrupt,reset,rate,clients", "clock,disk", "file-crash"] {
+    for nemeses in ["loss,delay,duplicate,reorder", "clock,disk", "file-crash"] {
         repeats(&format!("test --system raft-black-box --nodes 3 --nemesis {nemeses} --time-limit 12s --rate 40"), 0);
     }
+    // No operation succeeds while `clients` hits the leader, and all six such faults of a shorter run may do so.
+    let nemeses = "corrupt,reset,rate,clients";
+    repeats(&format!("test --system raft-black-box --nodes 3 --nemesis {nemeses} --time-limit 24s --rate 40"), 0);
 }
 
 #[test]
