@@ -40,6 +40,33 @@ fn the_own_store_repeats_with_and_without_a_bug() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_simulation_keeps_the_messages_of_healthy_links_and_lets_none_pass_a_cut() {
+    let out = folder();
+    let schedule = out.path().join("cut.toml");
+    let cut = "nemesis = 'partition', nodes = ['n1'], episode = 'a', start = '1s', duration = '10s'";
+    fs::write(&schedule, format!("version = 1\nfaults = [{{ {cut} }}]")).expect("a file");
+    let options = "--nodes 3 --bug stale-read --time-limit 4s --deterministic --seed 7 --schedule";
+    let output =
+        run_once(&format!("test {options} {}", harness::shell::quote(schedule.display().to_string())), out.path());
+    assert_eq!(output.status.code(), Some(1), "{}{}", stderr(&output), stdout(&output));
+    let run = latest(out.path());
+    let fault = &results(&run)["faults"][0];
+    let lines = fs::read_to_string(run.join("messages.jsonl")).expect("the messages");
+    let messages = lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
+    let in_cut = messages.filter(|message| message["time"].as_u64() > fault["started"].as_u64());
+    let is_cut = |message: &serde_json::Value| {
+        let links = fault["links_cut"].as_array().expect("links");
+        links.iter().any(|link| link["from"] == message["from"] && link["to"] == message["to"])
+    };
+    let (cut, healthy): (Vec<_>, Vec<_>) = in_cut.partition(is_cut);
+    assert!(!cut.is_empty() && cut.iter().all(|message| message["passage"] == "dropped"), "{cut:?}");
+    // The proxies themselves forward only the first message of a connection.
+    assert!(healthy.len() > 10 && healthy.iter().all(|message| message["passage"] == "forwarded"), "{healthy:?}");
+    assert!(healthy.iter().any(|message| message["message"].to_string().contains("in term")), "{healthy:?}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn faults_of_packets_clocks_and_disks_have_their_evidence_in_a_simulation() {
     // Together, `disk` and `file-crash` can leave no majority during any crash, and then the run proves nothing.
     for nemeses in ["loss,delay,duplicate,reorder", "clock,disk", "file-crash"] {

@@ -314,7 +314,9 @@ impl PhaseContext {
     /// Returns the end of a short pause that begins now.
     fn next_retry(&self) -> Instant {
         let mut last = lock(&self.last_retry);
-        *last = (*last + RETRY_INTERVAL).max(Instant::now() + PAUSE_AFTER_REFUSAL);
+        let now = Instant::now();
+        // Without the upper limit, a thousand clients would need seconds to come back, and would delay the end of the phase.
+        *last = (*last + RETRY_INTERVAL).clamp(now + PAUSE_AFTER_REFUSAL, now + PAUSE_AFTER_REFUSALS);
         *last
     }
 
