@@ -48,7 +48,7 @@ pub struct Fingerprint {
     pub hides_rdrand: bool,
     /// The reason why the run cannot be repeated, if the simulator knows one.
     pub inexact: Option<String>,
-    /// The first thread that the simulator has slowed down by a second or more, with the reason.
+    /// The first thread that the simulator has slowed down notably, with the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slowed: Option<String>,
 }

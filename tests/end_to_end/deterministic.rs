@@ -166,6 +166,15 @@ fn a_call_that_the_simulator_lacks_accuses_no_node() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_node_that_counts_its_brief_sleeps_is_named_if_it_misses_a_limit() {
+    let delayed = "[ctypes.CDLL(None).usleep(10) for _ in range(3000)] and answer(request)";
+    let system = SmallSystem::new(&format!("import ctypes\nanswer = in_memory()\nserve(lambda request: {delayed})"));
+    let said = system.test("--deterministic --nemesis none --time-limit 2s --recovery 3s", 3);
+    assert!(said.contains("slept briefly 64 times in a row, so the simulator slowed it down"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_stopped_replay_shows_the_files_of_that_moment_and_ends_with_its_command() {
     let system = SmallSystem::new("serve(on_disk())").faults(&[POWER]);
     system.test(UNDER_POWER, 0);

@@ -48,6 +48,17 @@ fn a_client_that_never_answers_is_started_only_until_the_limit() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn the_final_reads_start_a_new_program_and_so_miss_what_only_the_old_one_has() {
+    let never_commits = "body.update(execute(uncommitted, request), node=message['dest'])";
+    let system =
+        SmallSystem::new("serve(in_memory())").replace("client.py", "body.update(ask(request))", never_commits);
+    let store = "import sys\n\nsys.argv += ['', '']\nfrom store import execute\n\nuncommitted = {}\n";
+    let system = system.replace("client.py", "import sys\n", store);
+    system.test("--workload set --nemesis none --concurrency 1 --time-limit 1s", 1);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_daemon_is_not_accused_whether_it_detaches_before_or_after_it_is_ready() {
     for delay in ["0", "0.5"] {
         let server = format!("if os.fork():\n    time.sleep({delay})\n    os._exit(0)\nserve(in_memory())");

@@ -216,7 +216,10 @@ impl<'a> Search<'a> {
             series.run(self)?;
         }
         let has_run_out = self.drawn == 0 && !self.is_ended();
-        let needed = learning + self.cheapest.unwrap_or(self.variants.shortest_trial() + learning / 2);
+        let trial = self.cheapest.unwrap_or(self.variants.shortest_trial() + learning / 2);
+        // A search has to try half of its nemeses, and a trial brings at least two new ones.
+        let trials = self.state.coverage.nemeses().len().div_ceil(4).max(1);
+        let needed = learning + trial * trials as u32;
         self.state.needed = has_run_out.then(|| whole_seconds(needed.max(self.budget + Duration::from_secs(1))));
         (self.state.profile, self.measured) = (self.state.profile.take().or(of_other_world), None);
         Ok(())

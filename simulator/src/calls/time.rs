@@ -98,7 +98,7 @@ impl Kernel {
             if is_absolute {
                 self.set_deadline((clock, time));
             } else {
-                let pause = self.thread().pace.count_sleep(time);
+                let pause = self.pause_after_sleep(time);
                 self.set_timeout(Some(time + pause));
             }
         }

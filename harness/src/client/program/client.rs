@@ -1,31 +1,24 @@
 //! A client that passes operations on to a program.
 
 use super::{
-    ClientLog, IdlePrograms,
+    ClientLog,
     message::Reply,
     operation::{completion, fields_with_kind, request_type},
     running::Program,
 };
 use crate::{
-    client::{Answer, Client, ClientSpec, DataType, Endpoint, HostNames},
+    client::{Answer, Client, ClientSpec, Endpoint, HostNames},
     future::BoxFuture,
-    history::{Invocation, Outcome},
+    history::Invocation,
     launch::{FailedStarts, Launch},
     outcome::{CallError, Completion},
 };
 use serde_json::{Value, json};
-use std::{
-    io,
-    path::PathBuf,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{io, path::PathBuf, sync::Arc, time::Duration};
 use tokio::process::Command;
 
 /// The least time that a program gets to answer its first message.
 const START_LIMIT_MIN: Duration = Duration::from_secs(10);
-/// How long the program of an earlier client may refuse all requests. It may have a connection that it never repairs.
-const REFUSING_MAX: Duration = Duration::from_secs(2);
 /// How long a program may take to answer `leader` over a connection from before the restart of its node.
 const RECONNECT_LIMIT: Duration = Duration::from_millis(500);
 
@@ -47,12 +40,6 @@ pub struct ProgramClient {
     host_names: HostNames,
     /// The running program. There is none before the first operation, and after an unknown outcome.
     program: Option<Program>,
-    /// The source of its first program, and the place for its last one.
-    idle: Option<Arc<IdlePrograms>>,
-    /// Whether the last answer of the program was definite, and came from the home node.
-    is_reusable: bool,
-    /// When the program of an earlier client was taken, until a request is executed.
-    taken: Option<Instant>,
     /// The reason why the program did not start, until an operation has reported it.
     start_error: Option<String>,
     start_limit: Duration,
@@ -70,9 +57,6 @@ impl ProgramClient {
             others: Vec::new(),
             host_names: HostNames::default(),
             program: None,
-            idle: None,
-            is_reusable: false,
-            taken: None,
             start_error: None,
             start_limit: START_LIMIT_MIN,
             answered_by: None,
@@ -82,48 +66,27 @@ impl ProgramClient {
     }
 
     /// Notes there if the program cannot start.
-    pub(crate) fn with_failed_starts(mut self, failed_starts: &Arc<FailedStarts>) -> ProgramClient {
-        self.failed_starts = Arc::clone(failed_starts);
-        self
+    pub(crate) fn with_failed_starts(self, failed_starts: &Arc<FailedStarts>) -> ProgramClient {
+        ProgramClient { failed_starts: Arc::clone(failed_starts), ..self }
     }
 
     /// Allows the program more time to start.
-    pub fn with_start_limit(mut self, limit: Duration) -> ProgramClient {
-        self.start_limit = limit.max(START_LIMIT_MIN);
-        self
+    pub fn with_start_limit(self, limit: Duration) -> ProgramClient {
+        ProgramClient { start_limit: limit.max(START_LIMIT_MIN), ..self }
     }
 
     /// Names the nodes to which the program may be redirected, although clients do not begin with them.
-    pub(crate) fn with_others(mut self, others: Vec<Endpoint>) -> ProgramClient {
-        self.others = others;
-        self
+    pub(crate) fn with_others(self, others: Vec<Endpoint>) -> ProgramClient {
+        ProgramClient { others, ..self }
     }
 
-    pub(crate) fn with_host_names(mut self, host_names: HostNames) -> ProgramClient {
-        self.host_names = host_names;
-        self
+    pub(crate) fn with_host_names(self, host_names: HostNames) -> ProgramClient {
+        ProgramClient { host_names, ..self }
     }
 
     /// Keeps the standard error of the programs.
-    pub fn with_log(mut self, log: ClientLog) -> ProgramClient {
-        self.log = Some(log);
-        self
-    }
-
-    /// Takes one of the idle programs of the home node, and adds its own to them in the end.
-    pub(crate) fn with_idle_programs(mut self, idle: &Arc<IdlePrograms>) -> ProgramClient {
-        // An idle consumer may hold messages that the server gives to others only after its end.
-        if matches!(self.spec.data, DataType::Queue | DataType::Log) {
-            return self;
-        }
-        if let Some(program) = idle.take() {
-            program.rename(self.name());
-            self.program = Some(program);
-            self.is_reusable = true;
-            self.taken = Some(Instant::now());
-        }
-        self.idle = Some(Arc::clone(idle));
-        self
+    pub fn with_log(self, log: ClientLog) -> ProgramClient {
+        ProgramClient { log: Some(log), ..self }
     }
 
     async fn perform(&mut self, operation: &Invocation, limit: Duration) -> Result<Completion, CallError> {
@@ -181,8 +144,9 @@ impl ProgramClient {
         command.args(arguments).current_dir(folder);
         crate::view::choose(command.as_std_mut(), crate::view::Viewer::Client);
         crate::view::enter(self.spec.nodes[self.spec.home()].address.ip(), command.as_std_mut());
+        let log = self.log.clone().map(|log| (log, format!("c{} at {}", self.spec.process, self.home())));
         let launch = Launch::of("the client program".to_owned(), command.as_std());
-        let mut running = Program::start(command, self.log.clone(), self.name())
+        let mut running = Program::start(command, log)
             .inspect_err(|error| _ = self.failed_starts.note_error(&launch, error))
             .map_err(|error| format!("the client program {program} does not start: {error}"))?;
         let nodes: Vec<&str> = self.spec.nodes.iter().map(|node| node.name.as_str()).collect();
@@ -205,25 +169,9 @@ impl ProgramClient {
         &self.spec.nodes[self.spec.home()].name
     }
 
-    /// Returns the name of this client in the log.
-    fn name(&self) -> String {
-        format!("c{} at {}", self.spec.process, self.home())
-    }
-
     fn message(&self, kind: &str, mut body: Value) -> Value {
         body["type"] = json!(kind);
         json!({"src": format!("c{}", self.spec.process), "dest": self.home(), "body": body})
-    }
-}
-
-impl Drop for ProgramClient {
-    fn drop(&mut self) {
-        if self.is_reusable
-            && let Some(idle) = &self.idle
-            && let Some(program) = self.program.take()
-        {
-            idle.add(program);
-        }
     }
 }
 
@@ -231,28 +179,14 @@ impl Client for ProgramClient {
     fn call<'a>(&'a mut self, operation: &'a Invocation, timeout: Duration) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
             let result = self.perform(operation, timeout).await;
-            let node = self.answered_by.clone().unwrap_or_else(|| self.home().to_owned());
-            let answer = Answer::of(result, operation, node);
-            // After an unknown outcome, a late reply of the system may still arrive on the program's connection. And a
-            // program that uses other nodes may keep to a former leader.
-            let is_definite = answer.completion.outcome != Outcome::Info;
-            self.is_reusable = is_definite && self.answered_by.as_deref() == Some(self.home());
-            if !answer.is_unavailable {
-                self.taken = None;
-            }
-            answer
+            Answer::of(result, operation, self.answered_by.clone().unwrap_or_else(|| self.home().to_owned()))
         })
     }
 
     fn prepare(&mut self) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            if self.taken.take_if(|taken| taken.elapsed() > REFUSING_MAX).is_some() {
-                self.program = None;
-            }
             self.program = self.program.take().and_then(Program::if_running);
             if self.program.is_none() && self.start_error.is_none() {
-                self.is_reusable = false;
-                self.taken = None;
                 match self.start().await {
                     Ok(program) => self.program = Some(program),
                     Err(error) => self.start_error = Some(error),
@@ -275,7 +209,11 @@ impl Client for ProgramClient {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::ReadConsistency;
+    use crate::{
+        client::{DataType, ReadConsistency},
+        history::Outcome,
+    };
+    use std::time::Instant;
 
     const LONG: Duration = Duration::from_secs(30);
     /// Answers the first message.
@@ -384,63 +322,13 @@ mod tests {
         }
     }
 
-    /// Returns a client whose program gives the same answer to each request, with the number of that request as its value.
-    fn repeating(fields: &str) -> ProgramClient {
-        let answer = format!(r#"'{{"body": {{"in_reply_to": '$id', "value": '$id', {fields}}}}}'"#);
-        client(&format!("{INIT}id=1; while read line; do id=$((id + 1)); echo {answer}; done"))
-    }
-
-    const AT_HOME: &str = r#""type": "read_ok", "node": "n2""#;
-    const REFUSED_AT_HOME: &str = r#""type": "error", "code": 11, "node": "n2""#;
-
     #[tokio::test]
-    async fn a_later_client_gets_a_program_only_after_a_definite_answer_from_its_own_node() {
-        for (fields, data, is_reused) in [
-            (AT_HOME, DataType::Register, true),
-            (REFUSED_AT_HOME, DataType::Register, true),
-            (r#""type": "error", "code": 13, "node": "n2""#, DataType::Register, false),
-            (r#""type": "read_ok", "node": "n1""#, DataType::Register, false),
-            (r#""type": "read_ok""#, DataType::Register, false),
-            (REFUSED_AT_HOME, DataType::Queue, false),
-        ] {
-            let idle = Arc::default();
-            let mut first = repeating(fields);
-            first.spec.data = data;
-            read(&mut first.with_idle_programs(&idle), LONG).await;
-            assert_eq!(idle.take().is_some(), is_reused, "{fields}");
+    async fn a_program_has_reconnected_only_if_it_answers_without_an_error() {
+        for (fields, has_reconnected) in [(r#""type": "error", "code": 11"#, false), (r#""type": "leader_ok""#, true)] {
+            let answer = format!(r#"'{{"body": {{"in_reply_to": '$id', {fields}}}}}'"#);
+            let mut client = client(&format!("{INIT}id=1; while read line; do id=$((id + 1)); echo {answer}; done"));
+            assert_eq!(client.reconnects().await, has_reconnected, "{fields}");
         }
-    }
-
-    #[tokio::test]
-    async fn a_program_that_is_passed_on_continues_its_numbers_and_one_with_an_open_request_is_not_passed_on() {
-        let idle = Arc::default();
-        for expected in [2, 3] {
-            let answer = read(&mut repeating(AT_HOME).with_idle_programs(&idle), LONG).await;
-            assert_eq!(answer.completion, Completion::ok(json!(["k", expected])));
-        }
-        let idle = Arc::default();
-        let answer = format!(r#"echo '{{"body": {{"in_reply_to": 2, "value": 1, {AT_HOME}}}}}'"#);
-        let mut hanging = client(&format!("{INIT}read line; {answer}; sleep 60")).with_idle_programs(&idle);
-        assert_eq!(read(&mut hanging, LONG).await.completion.outcome, Outcome::Ok);
-        assert_eq!(read(&mut hanging, Duration::from_millis(10)).await.completion.outcome, Outcome::Info);
-        drop(hanging);
-        assert!(idle.take().is_none());
-    }
-
-    #[tokio::test]
-    async fn a_program_of_an_earlier_client_is_replaced_if_it_only_refuses() {
-        let idle = Arc::default();
-        read(&mut repeating(REFUSED_AT_HOME).with_idle_programs(&idle), LONG).await;
-        let mut later = repeating(AT_HOME).with_idle_programs(&idle);
-        later.taken = later.taken.map(|taken| taken + LONG);
-        assert!(read(&mut later, LONG).await.is_unavailable);
-        later.taken = later.taken.map(|taken| taken - LONG - REFUSING_MAX);
-        assert_eq!(read(&mut later, LONG).await.completion, Completion::ok(json!(["k", 2])));
-    }
-
-    #[tokio::test]
-    async fn a_program_that_gives_only_errors_has_not_reconnected() {
-        assert!(!repeating(REFUSED_AT_HOME).reconnects().await);
     }
 
     #[tokio::test]

@@ -3,11 +3,10 @@
 //! (<https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md>).
 //!
 //! Each process has a program of its own. After an unknown outcome, the program is replaced, because it may still be
-//! waiting for the system, and its late answer must not be taken for that to another request. Other programs may serve a
-//! later process at the same node.
+//! waiting for the system, and its late answer must not be taken for that to another request. No program serves a second
+//! process: its old connection could hide that a node accepts no new ones, or show the final reads an open transaction.
 
 mod client;
-mod idle;
 mod log;
 mod message;
 mod operation;
@@ -15,7 +14,6 @@ mod piped;
 mod running;
 
 pub use client::{ProgramClient, ProgramCommand};
-pub(crate) use idle::IdlePrograms;
 pub use log::ClientLog;
 pub(crate) use message::{ErrorReply, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, Reply};
 pub(crate) use operation::{KINDS, completion, element, field_names, fields_with_kind};

@@ -34,8 +34,6 @@ pub(super) struct Program {
     answers: BufReader<ChildStdout>,
     /// The end of what the program has written to standard error.
     last_output: Arc<Mutex<Vec<u8>>>,
-    /// The name of its client in the log.
-    name: Arc<Mutex<String>>,
     /// The task that reads standard error until the program closes it.
     listener: JoinHandle<()>,
     /// The number of the last request.
@@ -43,23 +41,15 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// `log` is the file for its standard error, in which each line begins with `name`.
-    pub fn start(mut command: Command, log: Option<ClientLog>, name: String) -> io::Result<Program> {
+    /// `log` is the file for its standard error, and its name there.
+    pub fn start(mut command: Command, log: Option<(ClientLog, String)>) -> io::Result<Program> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
         let requests = child.stdin.take().expect("a pipe");
         let answers = BufReader::new(child.stdout.take().expect("a pipe"));
         let last_output = Arc::default();
-        let name = Arc::new(Mutex::new(name));
-        let log = log.map(|log| (log, Arc::clone(&name)));
         let listener = tokio::spawn(listen(child.stderr.take().expect("a pipe"), Arc::clone(&last_output), log));
-        Ok(Program { child, requests, answers, last_output, name, listener, msg_id: 0 })
-    }
-
-    /// Passes the program on to the client with this name.
-    pub fn rename(&self, name: String) {
-        *lock(&self.name) = name;
-        lock(&self.last_output).clear();
+        Ok(Program { child, requests, answers, last_output, listener, msg_id: 0 })
     }
 
     /// Returns this program if it has not ended.
@@ -133,13 +123,9 @@ impl Drop for Program {
 }
 
 /// Reads the output of a program, so that the program is never blocked by a full pipe, and keeps the end of it.
-async fn listen(mut output: ChildStderr, last: Arc<Mutex<Vec<u8>>>, log: Option<(ClientLog, Arc<Mutex<String>>)>) {
+async fn listen(mut output: ChildStderr, last: Arc<Mutex<Vec<u8>>>, log: Option<(ClientLog, String)>) {
     let (mut bytes, mut unlogged) = ([0; 4096], Vec::new());
-    let keep = |lines: &[u8]| {
-        if let Some((log, name)) = log.as_ref().filter(|_| !lines.is_empty()) {
-            log.append(&lock(name), lines);
-        }
-    };
+    let keep = |lines: &[u8]| log.iter().filter(|_| !lines.is_empty()).for_each(|(log, name)| log.append(name, lines));
     while let Ok(count @ 1..) = output.read(&mut bytes).await {
         let mut last = lock(&last);
         last.extend_from_slice(&bytes[..count]);

@@ -189,9 +189,6 @@ impl System for DescribedSystem {
         let client_log = ClientLog(RunDir::of_node_data(&spec.data).client_log());
         // A library may use one system for several runs.
         let former = self.node(|known| known.name == spec.name && known.client_log.0 == client_log.0).ok();
-        let idle_programs = former.as_ref().map(|former| Arc::clone(&former.idle_programs)).unwrap_or_default();
-        // Their connections have ended with the last process.
-        idle_programs.clear();
         let node = Node {
             name: spec.name.clone(),
             address: spec.client,
@@ -208,7 +205,6 @@ impl System for DescribedSystem {
             log: Log::of(&spec.data),
             setup_mark: self.setup_mark(test, spec),
             client_log,
-            idle_programs,
             client_start_limit: Duration::from_millis(test.recovery_ms).max(2 * profile.fail_over),
             command_limit: profile.start_limit,
             questions: former.map(|former| former.questions.after_restart()).unwrap_or_default(),
@@ -268,7 +264,7 @@ impl System for DescribedSystem {
         match &self.description.client.access {
             Access::Program(command) => {
                 let node = home.expect("clients use nodes that were started");
-                Box::new(node.client(command, &node.values, spec).with_idle_programs(&node.idle_programs))
+                Box::new(node.client(command, &node.values, spec))
             }
             Access::Http(api) => {
                 let node = home.expect("clients use nodes that were started");

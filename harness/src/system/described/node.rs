@@ -14,7 +14,7 @@ use crate::{
     assertions::Outlet,
     client::{
         ClientSpec, DataType, Endpoint, HostNames, ReadConsistency, http,
-        program::{ClientLog, IdlePrograms, ProgramClient, ProgramCommand},
+        program::{ClientLog, ProgramClient, ProgramCommand},
     },
     future::{BoxFuture, within},
     launch::FailedStarts,
@@ -60,7 +60,6 @@ pub struct Node {
     pub assertions: Outlet,
     pub failed_starts: Arc<FailedStarts>,
     pub client_log: ClientLog,
-    pub idle_programs: Arc<IdlePrograms>,
     /// How long a client of the node may take to start.
     pub client_start_limit: Duration,
     /// How long a command that concerns the node may take.
