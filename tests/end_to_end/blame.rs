@@ -107,7 +107,8 @@ fn a_long_backtrace_does_not_hide_which_bug_a_command_has_met() {
 fn one_message_from_a_driver_and_from_a_check_is_one_finding() {
     let damaged = "echo \"page $$ of the store is damaged\"; exit 1";
     let system = machine("", &[IDLE, ("parallel_driver_write", damaged), ("anytime_read", damaged)]);
-    system.run("search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis kill --fail-fast", 1);
+    // With `--fail-fast`, the trial may end before both commands were drawn.
+    system.run("search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis kill --budget 15s", 1);
     let findings = &json(&system.folder().join("runs/search/search.json"))["findings"];
     assert_eq!((findings.as_array().map(Vec::len), findings[0]["cases"].as_array().map(Vec::len)), (Some(1), Some(2)));
 }
