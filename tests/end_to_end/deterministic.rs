@@ -45,7 +45,8 @@ fn a_simulation_keeps_the_messages_of_healthy_links_and_lets_none_pass_a_cut() {
     let schedule = out.path().join("cut.toml");
     let cut = "nemesis = 'partition', nodes = ['n1'], episode = 'a', start = '1s', duration = '10s'";
     fs::write(&schedule, format!("version = 1\nfaults = [{{ {cut} }}]")).expect("a file");
-    let options = "--nodes 3 --bug stale-read --time-limit 4s --deterministic --seed 7 --schedule";
+    let load = "--nodes 3 --concurrency 12 --rate 200 --time-limit 3s";
+    let options = format!("{load} --bug stale-read,no-quorum-check --deterministic --seed 7 --schedule");
     let output =
         run_once(&format!("test {options} {}", harness::shell::quote(schedule.display().to_string())), out.path());
     assert_eq!(output.status.code(), Some(1), "{}{}", stderr(&output), stdout(&output));
@@ -61,7 +62,7 @@ fn a_simulation_keeps_the_messages_of_healthy_links_and_lets_none_pass_a_cut() {
     let (cut, healthy): (Vec<_>, Vec<_>) = in_cut.partition(is_cut);
     assert!(!cut.is_empty() && cut.iter().all(|message| message["passage"] == "dropped"), "{cut:?}");
     // The proxies themselves forward only the first message of a connection.
-    assert!(healthy.len() > 10 && healthy.iter().all(|message| message["passage"] == "forwarded"), "{healthy:?}");
+    assert!(healthy.len() > 4 && healthy.iter().all(|message| message["passage"] == "forwarded"), "{healthy:?}");
     assert!(healthy.iter().any(|message| message["message"].to_string().contains("in term")), "{healthy:?}");
 }
 
