@@ -39,8 +39,8 @@ impl Openings {
 pub(super) enum Keeper {
     FileSystem(Arc<Openings>),
     Simulator,
-    /// The files are plain ones.
-    Nobody,
+    /// Programs write to the disk directly, so the harness does not see their writes.
+    PlainFiles,
 }
 
 impl Keeper {
@@ -49,7 +49,7 @@ impl Keeper {
         match self {
             Keeper::FileSystem(openings) => Ok(Some(openings.unflushed(file.metadata()?.ino()))),
             Keeper::Simulator => guest::unflushed(file).map(Some),
-            Keeper::Nobody => Ok(None),
+            Keeper::PlainFiles => Ok(None),
         }
     }
 }

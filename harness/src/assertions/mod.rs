@@ -98,7 +98,7 @@ impl Collector {
         let error = Arc::default();
         let mount = || appending::mount(&folder, &folder.join(MOUNT), Arc::clone(&openings), Arc::clone(&error)).ok();
         let mount = may_mount.then(mount).flatten();
-        let keeper = if mount.is_some() { Keeper::FileSystem(openings) } else { Keeper::Nobody };
+        let keeper = if mount.is_some() { Keeper::FileSystem(openings) } else { Keeper::PlainFiles };
         Collector::with(keeper, mount, error, run, nodes)
     }
 
@@ -177,7 +177,7 @@ impl Collector {
     /// Returns whether a process can overwrite the lines of another one.
     pub fn may_lose_lines(&self) -> bool {
         let has_sdk = || entries(&self.folder).any(|path| path.is_file());
-        matches!(self.reader.keeper, Keeper::Nobody) && has_sdk()
+        matches!(self.reader.keeper, Keeper::PlainFiles) && has_sdk()
     }
 
     /// Returns what was read until a moment ago.

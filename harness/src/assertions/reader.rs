@@ -108,7 +108,7 @@ impl Reader {
         drop(files);
         for (position, file) in due.iter().enumerate() {
             let ended = file.ended.get().copied().filter(|_| position < count);
-            if let Keeper::Nobody = self.keeper {
+            if let Keeper::PlainFiles = self.keeper {
                 file.find_holder();
             }
             let read = file.read(&self.assertions, ended, is_last);
