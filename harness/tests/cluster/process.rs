@@ -80,8 +80,9 @@ async fn a_killed_node_is_gone_and_comes_back_where_it_was() {
     assert_eq!(cluster.client_address("n2"), address);
     assert!(matches!(cluster.restart("n2"), Err(WorldError::State { state: ProcessState::Running, .. })));
     assert_eq!(cluster.unexpected_exits(), [], "it was asked to");
-    let stderr = fs::read_to_string(RunDir::new(directory.path()).node_stderr("n2")).expect("its standard error");
-    assert_eq!(stderr.matches("n2 begins").count(), 2, "both starts are in one file");
+    // A thread copies the output of a running node to its file.
+    let stderr = || fs::read_to_string(RunDir::new(directory.path()).node_stderr("n2")).expect("its standard error");
+    eventually("both starts are in one file", || stderr().matches("n2 begins").count() == 2).await;
 }
 
 #[tokio::test]
