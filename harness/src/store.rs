@@ -54,6 +54,11 @@ impl RunDir {
     pub fn simulation(&self) -> PathBuf {
         self.0.join("simulation.json")
     }
+    /// The stacks of the file operations of a deterministic run.
+    #[doc(hidden)]
+    pub fn stacks(&self) -> PathBuf {
+        self.0.join("stacks.json")
+    }
     /// Returns the file to which nodes print their messages of Raft.
     pub fn raft_messages(&self) -> PathBuf {
         self.0.join("raft-messages.jsonl")

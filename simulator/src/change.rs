@@ -22,6 +22,10 @@ pub struct Report {
     pub thread: u32,
     pub moment: Moment,
     pub subject: Subject,
+    /// A hash of the stack of the call, after [`Watch::ask_for_stacks`](crate::guest::Watch::ask_for_stacks). It is the same
+    /// in each run and process with the same programs and libraries. It is 0 if it is not known, as for each write through
+    /// a map and each [`Change::Close`].
+    pub stack: u64,
 }
 
 #[doc(hidden)]

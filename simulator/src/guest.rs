@@ -34,6 +34,7 @@ pub(crate) enum Request {
     ReadDeviation { host: Ipv4Addr, is_wall: bool },
     Answer { ticket: u32, error: Option<i32> },
     AskBeforeWrites { watch: RawFd },
+    AskForStacks { watch: RawFd },
     EndWatch { watch: RawFd },
     GrownAt { file: RawFd, length: u64 },
     KeepAsLog { file: RawFd },
@@ -241,6 +242,12 @@ impl Watch {
     /// Reports writes before they happen, too, which takes more time.
     pub fn ask_before_writes(&self) -> io::Result<()> {
         Request::AskBeforeWrites { watch: self.0.as_raw_fd() }.send().map(drop)
+    }
+
+    /// Gives each further report the [stack](Report::stack) of its call.
+    #[doc(hidden)]
+    pub fn ask_for_stacks(&self) -> io::Result<()> {
+        Request::AskForStacks { watch: self.0.as_raw_fd() }.send().map(drop)
     }
 
     /// Ends the watch after the notices of all changes so far.

@@ -29,6 +29,7 @@ mod linux;
 mod net;
 mod opening;
 mod simulation;
+mod stacks;
 
 pub use change::{Change, Moment, Name, Notice, Report, Subject};
 pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
@@ -36,3 +37,4 @@ pub use fingerprint::{Fingerprint, IO_URING, TIME_ONLY, digest};
 pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
+pub use stacks::{CodeFile, CodePlace, Stacks};

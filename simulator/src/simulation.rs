@@ -1,6 +1,6 @@
 //! The settings and the outcome of a simulation.
 
-use crate::{Fingerprint, UsedFiles};
+use crate::{Fingerprint, Stacks, UsedFiles};
 use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
 
 /// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
@@ -83,8 +83,14 @@ impl Simulation {
     ///
     /// # Errors
     /// If this machine cannot run simulations, or if this process has several threads.
-    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
     pub fn run_noting(&self, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
+        self.run_with_stacks(used).map(|(outcome, _)| outcome)
+    }
+
+    /// As [`run_noting`](Simulation::run_noting), and also returns the stacks that watchers have asked for.
+    #[doc(hidden)]
+    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
+    pub fn run_with_stacks(&self, used: Option<&mut UsedFiles>) -> io::Result<(Outcome, Stacks)> {
         #[cfg(target_arch = "x86_64")]
         return crate::kernel::run(self, used);
         #[cfg(not(target_arch = "x86_64"))]

@@ -52,10 +52,14 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
     sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
-    let outcome = simulation.run_noting(used.as_mut()).map_err(|error| Obstacle::of_simulation(error).to_string())?;
+    let (outcome, stacks) =
+        simulation.run_with_stacks(used.as_mut()).map_err(|error| Obstacle::of_simulation(error).to_string())?;
     record.fingerprint = Some(outcome.fingerprint);
     record.is_stopped = outcome.end == End::Stopped;
     save_json(&reachable.simulation(), &record).map_err(unsaved)?;
+    if !stacks.frames.is_empty() {
+        save_json(&reachable.stacks(), &stacks).map_err(unsaved)?;
+    }
     if record.is_stopped {
         Message::Stopped.send();
         pause();

@@ -24,6 +24,7 @@ pub struct Disk {
     reports: Vec<u8>,
     pub has_ended: bool,
     pub asks_before_writes: bool,
+    pub asks_for_stacks: bool,
     /// The hosts that have changed a file.
     pub users: BTreeSet<HostId>,
     /// The files that were written since they were last closed.
@@ -86,8 +87,26 @@ impl Kernel {
         Asker { ticket: self.current as u32, thread: self.current }
     }
 
-    /// Sends a report to the watcher of a device, if there is one.
+    /// Returns the stack of the current call if the watcher of a device asks for stacks, and otherwise 0.
+    pub(super) fn stack_for(&mut self, device: u64) -> u64 {
+        let is_wanted = self.disks.0.get(&device).is_some_and(|disk| disk.asks_for_stacks && !disk.has_ended);
+        if is_wanted { self.stack_of_call() } else { 0 }
+    }
+
+    /// Reports a change of the current call to the watcher of a device, if there is one.
     pub(super) fn report(&mut self, device: u64, asker: Asker, moment: Moment, subject: Subject) {
+        let stack = self.stack_for(device);
+        self.report_with_stack(device, asker, moment, subject, stack);
+    }
+
+    pub(super) fn report_with_stack(
+        &mut self,
+        device: u64,
+        asker: Asker,
+        moment: Moment,
+        subject: Subject,
+        stack: u64,
+    ) {
         let Some(disk) = self.disks.0.get_mut(&device).filter(|disk| !disk.has_ended) else { return };
         if let Subject::Change(Change::Write { file, .. }) = subject {
             disk.written.insert(file);
@@ -95,7 +114,7 @@ impl Kernel {
         if let Subject::Change(change) = &subject {
             self.storage.count(moment, change);
         }
-        let report = Report { ticket: asker.ticket, thread: asker.thread as u32, moment, subject };
+        let report = Report { ticket: asker.ticket, thread: asker.thread as u32, moment, subject, stack };
         let report = postcard::to_stdvec(&report).expect("a report has only plain data");
         disk.reports.extend_from_slice(&(report.len() as u64).to_le_bytes());
         disk.reports.extend_from_slice(&report);
@@ -103,10 +122,15 @@ impl Kernel {
         self.notify(watch, POLLIN);
     }
 
-    /// Reports a change that needs no answer.
+    /// Reports a change of the current call that needs no answer.
     pub(super) fn tell(&mut self, device: u64, moment: Moment, subject: impl Into<Subject>) {
         assert!(matches!(moment, Moment::Past | Moment::Never));
         self.report(device, self.current_asker(), moment, subject.into());
+    }
+
+    /// Reports a change that may have happened outside of the current call, so its stack is not known.
+    pub(super) fn tell_past(&mut self, device: u64, change: Change) {
+        self.report_with_stack(device, self.current_asker(), Moment::Past, change.into(), 0);
     }
 
     /// Parks the thread until [`Kernel::answer`]. If the call has a result, the answer ends it.
@@ -207,7 +231,7 @@ impl Kernel {
 
     pub fn note_close(&mut self, Inode { device, number: file }: Inode) {
         if self.disks.0.get_mut(&device).is_some_and(|disk| disk.written.remove(&file)) {
-            self.tell(device, Moment::Past, Change::Close(file));
+            self.tell_past(device, Change::Close(file));
         }
     }
 }

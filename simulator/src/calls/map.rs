@@ -4,7 +4,7 @@
 use super::argument::flags;
 use super::sync::Scope;
 use crate::{
-    Change, Moment,
+    Change,
     clock::SECOND,
     kernel::{Alarm, Descriptor, Inode, Kernel, Kind, Reply, Stop},
     linux::{Pointer, Tid, descriptor},
@@ -231,7 +231,7 @@ impl Kernel {
                 bytes,
             })
         });
-        Vec::from_iter(writes).into_iter().for_each(|write| self.tell(device, Moment::Past, write));
+        Vec::from_iter(writes).into_iter().for_each(|write| self.tell_past(device, write));
     }
 
     /// Reports the writes through all maps of a watch, now and from now on.

@@ -43,6 +43,8 @@ pub struct PendingSync {
     asker: Asker,
     /// The watch of the device when the sync began.
     watch: Option<FileId>,
+    /// The stack of the call. Its thread may end before the sync does.
+    stack: u64,
 }
 
 impl Kernel {
@@ -93,15 +95,16 @@ impl Kernel {
     pub(super) fn begin_sync(&mut self, scope: Scope, asker: Asker) {
         let end = self.now + self.rng.random_range(SYNC_TIME);
         let watch = self.disks.watch(scope.device);
-        self.set_alarm(end, Alarm::Sync(PendingSync { scope, asker, watch }));
+        let stack = self.stack_for(scope.device);
+        self.set_alarm(end, Alarm::Sync(PendingSync { scope, asker, watch, stack }));
     }
 
-    pub fn end_sync(&mut self, PendingSync { scope, asker, watch }: PendingSync) {
+    pub fn end_sync(&mut self, PendingSync { scope, asker, watch, stack }: PendingSync) {
         let Scope { device, file, mapped, is_data_only } = scope;
         if watch.is_none() || watch != self.disks.watch(device) {
             return self.answer(asker.ticket, Ok(()));
         }
         self.write_back(device, file, mapped);
-        self.report(device, asker, Moment::Before, Change::Sync { file, is_data_only }.into());
+        self.report_with_stack(device, asker, Moment::Before, Change::Sync { file, is_data_only }.into(), stack);
     }
 }

@@ -62,10 +62,11 @@ const OTHERS: Calls = calls!(
     SYS_remap_file_pages SYS_restart_syscall SYS_ustat SYS_sysfs SYS_uselib
 );
 
-/// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do.
+/// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do, and so
+/// do those that map code.
 pub fn unseen() -> Vec<Unseen> {
-    let maps = [(SYS_mmap, Some((3, MAP_SHARED))), (SYS_mprotect, Some((2, PROT_WRITE)))];
-    let calls = UNSEEN.iter().map(|(number, _)| (*number, None)).chain(maps);
+    let maps = [(SYS_mmap, vec![(3, MAP_SHARED), (2, PROT_EXEC)]), (SYS_mprotect, vec![(2, PROT_WRITE)])];
+    let calls = UNSEEN.iter().map(|(number, _)| (*number, Vec::new())).chain(maps);
     calls.map(|(number, unless)| Unseen { number, unless }).collect()
 }
 

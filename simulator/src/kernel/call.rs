@@ -18,6 +18,8 @@ pub struct Call {
     /// The file of the call. It stays open even if another thread closes its descriptor.
     pub file: Option<FileId>,
     pub question: Question,
+    /// The number of its stack, once a report has needed it.
+    pub stack: Option<u64>,
     /// Whether the turn ends after the call.
     pub ends_turn: bool,
     /// Whether the thread makes its next call before any other one does, so that their lines do not mix.

@@ -91,6 +91,8 @@ pub struct Inodes {
     /// The files that have lost their last name, but may still be open.
     deleted: Vec<Inode>,
     inputs: FxHashSet<Inode>,
+    /// The hashes of the inputs that all users may read.
+    hashes: FxHashMap<Inode, u64>,
 }
 
 impl Inodes {
@@ -118,6 +120,7 @@ impl Inodes {
             attributes: FxHashMap::default(),
             deleted: Vec::new(),
             inputs: FxHashSet::default(),
+            hashes: FxHashMap::default(),
         })
     }
 
@@ -137,6 +140,10 @@ impl Inodes {
     /// Returns whether this is a file of the machine that a program has opened.
     pub fn is_input(&self, inode: Inode) -> bool {
         self.inputs.contains(&inode)
+    }
+
+    pub(super) fn hash_of_input(&self, inode: Inode) -> Option<u64> {
+        self.hashes.get(&inode).copied()
     }
 
     pub fn attributes(&self, inode: Inode) -> Option<&BTreeMap<Bytes, Bytes>> {
@@ -256,7 +263,9 @@ impl Kernel {
             // The hash of a private file would help to guess the password in it.
             let is_public = status.mode() & S_IROTH != 0;
             let hash = if is_public {
-                format!("{:016x}", hash_of(file, status.len()))
+                let hash = hash_of(file, status.len());
+                self.inodes.hashes.insert(Inode::from(status), hash);
+                format!("{hash:016x}")
             } else {
                 format!("{TIME_ONLY}{:016x}", mix(status.mtime() as u64, status.mtime_nsec() as u64))
             };

@@ -16,6 +16,7 @@ pub mod processor;
 mod rdrand;
 mod schedule;
 mod spin;
+mod stack;
 mod step;
 pub mod storage;
 pub mod sysfs;
@@ -30,7 +31,7 @@ pub use schedule::{Alarm, AlarmKey};
 pub use thread::{Reply, Restart, Stop};
 
 use crate::{
-    DEFAULT_START_S, End, Outcome, START_NS, Simulation, UsedFiles,
+    DEFAULT_START_S, End, Outcome, START_NS, Simulation, Stacks, UsedFiles,
     calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
     fingerprint::Recorder,
@@ -97,6 +98,7 @@ pub struct Kernel {
     /// The answers to `cpuid` so far.
     processor: FxHashMap<[u32; 2], [u32; 4]>,
     random_code: rdrand::RandomCode,
+    unwinder: stack::Unwinder,
     ticks: u64,
     end: Option<End>,
 }
@@ -107,7 +109,7 @@ pub struct Host {
     namespace: (u64, File),
 }
 
-pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<Outcome> {
+pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<(Outcome, Stacks)> {
     linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
@@ -147,6 +149,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
         processor: FxHashMap::default(),
         random_code: rdrand::RandomCode::default(),
+        unwinder: stack::Unwinder::default(),
         ticks: 0,
         end: None,
     };
@@ -167,7 +170,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
     }
     kernel.missing_for.retain(|_, processes| processes.is_empty());
     kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
-    Ok(Outcome { end, fingerprint: kernel.recorder.finish() })
+    Ok((Outcome { end, fingerprint: kernel.recorder.finish() }, kernel.unwinder.so_far))
 }
 
 impl Kernel {

@@ -30,6 +30,10 @@ impl Mapping {
     pub fn address_of(&self, offset: u64) -> Option<u64> {
         Some(self.addresses.start + offset.checked_sub(self.offset)?).filter(|address| self.addresses.contains(address))
     }
+
+    pub fn offset_of(&self, address: u64) -> Option<u64> {
+        self.addresses.contains(&address).then(|| self.offset + (address - self.addresses.start))
+    }
 }
 
 pub fn mappings(tid: Tid) -> Vec<Mapping> {
@@ -46,10 +50,8 @@ impl Kernel {
     /// Names the next instruction of the current thread, which has to be stopped.
     pub(super) fn describe_place(&mut self) -> String {
         let address = self.thread().tracee.read_registers().rip;
-        match mappings(self.current).into_iter().find(|mapping| mapping.addresses.contains(&address)) {
-            Some(Mapping { addresses, offset, path, .. }) => {
-                format!("at offset {:#x} of {path}", offset + address - addresses.start)
-            }
+        match mappings(self.current).into_iter().find_map(|mapping| Some((mapping.offset_of(address)?, mapping.path))) {
+            Some((offset, path)) => format!("at offset {offset:#x} of {path}"),
             None => format!("in generated code at {address:#x}"),
         }
     }

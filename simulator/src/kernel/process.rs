@@ -1,6 +1,6 @@
 //! The beginning and the end of processes and threads.
 
-use super::{FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, turn::CALL_TIME};
+use super::{FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, stack::Code, turn::CALL_TIME};
 use crate::{
     End,
     calls::{Limits, argument::registers},
@@ -41,6 +41,8 @@ pub struct Process {
     /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
     pub may_have_own_users: bool,
     pub(super) inspection: Option<Inspection>,
+    /// The files that it can execute, if a stack has needed them since it last mapped code.
+    pub(super) code: Option<Vec<Code>>,
 }
 
 /// The last file or call of the machine that a process has missed.
@@ -98,6 +100,7 @@ impl Kernel {
             limits: Limits::default(),
             may_have_own_users: false,
             inspection: None,
+            code: None,
         };
         self.keep_spare_descriptors(&process.handle);
         if creator.is_some() {
@@ -149,6 +152,7 @@ impl Kernel {
         self.current = pid;
         self.memory = Memory(pid);
         self.process().threads = vec![pid];
+        self.process().code = None;
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe"))

@@ -10,7 +10,7 @@ use super::{
     step,
     turn::{CALL_TIME, Entry},
 };
-use crate::linux::{Tid, elf};
+use crate::linux::{Tid, rdrand};
 use iced_x86::{Decoder, DecoderOptions};
 use rand::RngExt;
 use rustc_hash::FxHashMap;
@@ -42,7 +42,7 @@ impl Kernel {
             return;
         }
         let RandomCode { searched, offsets, loading } = &mut self.random_code;
-        let found = searched.entry(inode).or_insert_with(|| elf::random_instructions(file));
+        let found = searched.entry(inode).or_insert_with(|| rdrand::random_instructions(file));
         if !found.is_empty()
             && let Ok(path) = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))
         {
@@ -71,10 +71,10 @@ impl Kernel {
     pub(super) fn emulate_random_instruction(&mut self) -> Option<Option<i64>> {
         let mut registers = self.thread().tracee.read_registers();
         let mut code = step::read_code(self.memory, registers.rip)?;
-        let opcode = code.windows(2).position(|bytes| bytes == [HLT, elf::OPCODE[1]])?;
-        code[opcode] = elf::OPCODE[0];
+        let opcode = code.windows(2).position(|bytes| bytes == [HLT, rdrand::OPCODE[1]])?;
+        code[opcode] = rdrand::OPCODE[0];
         let instruction = Decoder::with_ip(64, &code, registers.rip, DecoderOptions::NONE).decode();
-        elf::is_random(instruction.mnemonic()).then_some(())?;
+        rdrand::is_random(instruction.mnemonic()).then_some(())?;
         let register = instruction.op0_register();
         let random: u64 = self.entropy.random();
         let target = &mut *step::general(&mut registers)[register.full_register().number()];

@@ -10,7 +10,9 @@ use crate::{
         vdso::{self, READING_TIME, Reading},
     },
 };
-use nix::libc::{SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mprotect};
+use nix::libc::{
+    MAP_SHARED, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap, SYS_mprotect,
+};
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
 
@@ -119,6 +121,11 @@ impl Kernel {
         if number == SYS_mprotect {
             // This leaves no trace, so that a run does not depend on when a heap grows.
             self.note_writable(arguments[0]..arguments[0].saturating_add(arguments[1]));
+            return None;
+        }
+        if number == SYS_mmap && arguments[3] & MAP_SHARED as u64 == 0 {
+            // A private map causes a stop only if it has code. That leaves no trace either.
+            self.process().code = None;
             return None;
         }
         thread.call = Some(Call { number, arguments, ..Call::default() });

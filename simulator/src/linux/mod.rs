@@ -5,15 +5,17 @@
 pub mod aio;
 mod call;
 pub mod descriptor;
-pub mod elf;
+mod elf;
 pub mod limit;
 mod memory;
 mod plain;
 mod pointer;
 pub mod process;
 pub mod processor;
+pub mod rdrand;
 mod request;
 mod tracee;
+pub mod unwind;
 pub mod vdso;
 
 pub use call::Invocation;

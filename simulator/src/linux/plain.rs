@@ -116,6 +116,7 @@ layouts!(Unpadded:
 layouts!(Plain:
     Elf64_Ehdr = 64,
     Elf64_Phdr = 56,
+    Elf64_Shdr = 64,
     siginfo_t = 128,
     super::request::CallInfo = 80,
     super::request::SignalInfo = 128,

@@ -122,14 +122,14 @@ pub fn set_host_name(name: &str) -> Result<(), Errno> {
 /// A call that the filter lets pass, unless one of its arguments has certain bits.
 pub struct Unseen {
     pub number: i64,
-    /// The position of the argument, and the bits.
-    pub unless: Option<(usize, i32)>,
+    /// The positions of such arguments, each with the bits.
+    pub unless: Vec<(usize, i32)>,
 }
 
 fn filter(unseen: &[Unseen]) -> Filter {
     let mut rules = Vec::new();
-    for &Unseen { number, unless } in unseen {
-        if let Some((argument, bits)) = unless {
+    for &Unseen { number, ref unless } in unseen {
+        for &(argument, bits) in unless {
             let conditions = vec![Condition::HasAny { argument, bits: bits as u32 }];
             rules.push(Rule { call: number, conditions, action: Action::Trace });
         }

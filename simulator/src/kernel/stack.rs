@@ -1,0 +1,127 @@
+//! Takes the stack of a system call. That only reads the thread's registers and memory, so it does not change the run.
+
+use super::{
+    Inode, Kernel,
+    place::{Mapping, mappings},
+};
+use crate::{
+    CodeFile, CodePlace, Stacks,
+    fingerprint::mix,
+    input::hash_of,
+    linux::{
+        Tid,
+        unwind::{Registers, StackMemory, UnwindTable},
+    },
+};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    os::unix::fs::MetadataExt,
+    path::Path,
+};
+
+/// More frames would mostly tell apart the depths of a recursion.
+const FRAMES_MAX: usize = 24;
+
+#[derive(Default)]
+pub struct Unwinder {
+    pub so_far: Stacks,
+    /// The table of each file in `so_far`.
+    tables: Vec<UnwindTable>,
+    /// The positions of these files.
+    positions: BTreeMap<Version, usize>,
+}
+
+/// A file with the real time of its last change, because a program may overwrite another one.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Version {
+    inode: Inode,
+    changed_s: i64,
+    changed_ns: i64,
+}
+
+/// A part of a file that a process can execute.
+pub struct Code {
+    mapping: Mapping,
+    /// The position of the file in the [`Unwinder`], once it was in a stack.
+    file: Option<usize>,
+}
+
+impl Kernel {
+    /// Returns the number for the stack of the current call, or 0 if no frame is known. It depends only on the content of
+    /// the files and on the offsets in them: addresses differ between processes, and some libraries get random names.
+    pub fn stack_of_call(&mut self) -> u64 {
+        if let Some(number) = self.call.stack {
+            return number;
+        }
+        let frames = self.unwind();
+        let Stacks { files, frames: known } = &mut self.unwinder.so_far;
+        let number = frames.iter().fold(0, |hash, place| mix(mix(hash, files[place.file].hash), place.offset));
+        if number != 0 {
+            known.entry(number).or_insert(frames);
+        }
+        self.call.stack = Some(number);
+        number
+    }
+
+    /// Returns the frames up to the first one that is in no file, such as one in generated code.
+    fn unwind(&mut self) -> Vec<CodePlace> {
+        let all = self.thread().tracee.read_registers();
+        let mut next = Some(Registers { rip: all.rip, rsp: all.rsp, rbp: all.rbp });
+        let mut stack = StackMemory::new(self.memory);
+        let mut frames = Vec::with_capacity(FRAMES_MAX);
+        // The address after a call may belong to the next line, or to the next function.
+        while let Some(registers) = next.filter(|_| frames.len() < FRAMES_MAX)
+            && let Some(place) = self.place_of(registers.rip.wrapping_sub(1))
+        {
+            frames.push(place);
+            let layout = self.unwinder.tables[place.file].layout_at(place.offset);
+            next = layout.and_then(|layout| layout.caller(registers, &mut stack));
+        }
+        frames
+    }
+
+    fn place_of(&mut self, address: u64) -> Option<CodePlace> {
+        let tid = self.current;
+        let pid = self.thread().pid;
+        let all = self.processes.get_mut(&pid)?.code.get_or_insert_with(|| code_of(tid));
+        let (offset, code) = all.iter_mut().find_map(|code| Some((code.mapping.offset_of(address)?, code)))?;
+        if code.file.is_none() {
+            code.file = self.unwinder.add_file(tid, &code.mapping, |inode| self.inodes.hash_of_input(inode));
+        }
+        Some(CodePlace { file: code.file?, offset })
+    }
+}
+
+fn code_of(tid: Tid) -> Vec<Code> {
+    let executable = mappings(tid).into_iter().filter(|mapping| mapping.is_private_code);
+    executable.map(|mapping| Code { mapping, file: None }).collect()
+}
+
+impl Unwinder {
+    /// Returns the position of a file that a thread has mapped, or `None` if it was deleted or cannot be read.
+    fn add_file(&mut self, tid: Tid, mapping: &Mapping, known_hash: impl Fn(Inode) -> Option<u64>) -> Option<usize> {
+        // The thread may have its own mounts. After chroot(2), the path of a mapping begins with that of its root.
+        let root = format!("/proc/{tid}/root");
+        let path = Path::new(&mapping.path);
+        let below_root = path.strip_prefix(fs::read_link(&root).ok()?).ok();
+        let file = File::open(below_root.map_or(path.to_owned(), |rest| Path::new(&root).join(rest))).ok()?;
+        let status = file.metadata().ok()?;
+        let version =
+            Version { inode: Inode::from(&status), changed_s: status.ctime(), changed_ns: status.ctime_nsec() };
+        if let Some(position) = self.positions.get(&version) {
+            return Some(*position);
+        }
+
+        let length = status.len();
+        let hash = known_hash(version.inode).unwrap_or_else(|| hash_of(&file, length));
+        let files = &mut self.so_far.files;
+        let position = files.iter().position(|known| known.hash == hash).unwrap_or(files.len());
+        if position == files.len() {
+            self.tables.push(UnwindTable::read(&file)?);
+            files.push(CodeFile { path: Path::new("/").join(below_root.unwrap_or(path)), length, hash });
+        }
+        self.positions.insert(version, position);
+        Some(position)
+    }
+}
