@@ -10,6 +10,7 @@ use harness::shell::from_here;
 use harness::{
     nearest,
     nemesis::{PlannedFault, Round, Schedule, ScheduledFault, Targets},
+    seed,
     store::read_text,
     test::{StartTime, Test, User},
 };
@@ -102,7 +103,8 @@ pub fn with_settings(comment: &str, test: &Test, (round, rounds): (&Round, u32))
 pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedFault>, String> {
     let repeat = value.get(REPEAT).map(|repeat| fields(repeat.clone(), &["rounds", "every"]).and_then(typed));
     let repeat: Option<Repeat> = repeat.transpose().map_err(|error| format!("`{REPEAT}`: {error}"))?;
-    let faults = schedule(value)?.plan(test, targets)?;
+    let schedule = schedule(value)?;
+    let faults = schedule.plan(test, targets)?;
     let Some(Repeat { rounds, every: Span(length) }) = repeat else { return Ok(faults) };
     let limit = Duration::from_millis(test.time_limit_ms);
     if length.is_zero() || length > limit {
@@ -117,7 +119,13 @@ pub fn parse(value: Value, test: &Test, targets: Targets) -> Result<Vec<PlannedF
     if faults.len().max(1).saturating_mul(rounds as usize) > FAULTS_MAX {
         return Err(format!("`{REPEAT}`: {rounds} rounds would have more than {FAULTS_MAX} faults"));
     }
-    let mut plan = Round { faults, length }.repeated(rounds);
+    // The seed decides all choices of a fault without `random`.
+    let draw = |round| {
+        let seed = seed::derive(test.seed, &format!("round/{round}"));
+        schedule.plan(&Test { seed, ..test.clone() }, targets)
+    };
+    let later: Vec<_> = (1..rounds).map(draw).collect::<Result<_, _>>()?;
+    let mut plan = Round { faults, length }.followed_by(later);
     plan.retain(|fault| u128::from(fault.start_ns) < limit.as_nanos());
     Ok(PlannedFault::number(plan))
 }
@@ -219,6 +227,27 @@ mod tests {
         assert_eq!(error, "fault 1: `start`: `soon` is not a duration; write it as 30s, 500ms or 2m");
         let error = fault(r#""nemesis": "kill", "start": 1, "duration": 1, "links": [{"from": "n1"}]"#);
         assert_eq!(error, "fault 1: `links[0]`: missing field `to`");
+    }
+
+    #[test]
+    fn each_round_draws_anew_unless_the_fault_has_a_random_number() {
+        let test = crate::recipe::recipes()[0].plan(true, 1, Path::new("runs")).expect("a plan").0;
+        let plan = |fault: &Value, rounds: u32| {
+            let repeat = serde_json::json!({"rounds": rounds, "every": "10ms"});
+            let schedule = serde_json::json!({"version": 1, "faults": [fault], "repeat": repeat});
+            parse(schedule, &test, Targets::Written).expect("a plan")
+        };
+        let mut fault = serde_json::json!({"nemesis": "delay", "shape": "halves", "start": 0, "duration": "1ms"});
+        let drawn = plan(&fault, 3);
+        assert_eq!(drawn[..1], plan(&fault, 1));
+        for (one, other) in [(0, 1), (0, 2), (1, 2)] {
+            assert_ne!(drawn[one].random, drawn[other].random);
+            assert_ne!(drawn[one].parameters, drawn[other].parameters);
+        }
+        fault["random"] = 7.into();
+        let fixed = plan(&fault, 3);
+        assert_eq!(Vec::from_iter(fixed.iter().map(|fault| fault.random)), [7; 3]);
+        assert_eq!(fixed[2].parameters, fixed[0].parameters);
     }
 
     #[test]

@@ -13,21 +13,31 @@ pub struct Round {
 impl Round {
     /// Returns the plan for so many rounds. The episodes of each have their own leader.
     pub fn repeated(&self, rounds: u32) -> Vec<PlannedFault> {
-        let again = |round: u32, fault: &PlannedFault| {
-            let (mut fault, before) = (fault.clone(), u64::from(round) * self.faults.len() as u64);
-            fault.id += before;
-            for wait in &mut fault.when {
-                *wait = wait.about(wait.fault().unwrap_or_default() + before);
-            }
-            if let Some(episode) =
-                fault.parameters.name(EPISODE.name).map(|name| format!("{name} in round {}", round + 1))
-            {
-                fault.parameters.set_name(EPISODE.name, &episode);
-            }
-            fault.moved(|time| time + self.length * round)
-        };
-        let later = (1..rounds).flat_map(|round| self.faults.iter().map(move |fault| again(round, fault)));
-        PlannedFault::sorted(self.faults.iter().cloned().chain(later).collect())
+        self.followed_by((1..rounds).map(|_| self.faults.clone()))
+    }
+
+    /// Returns the plan for this round and later ones, which have the same faults with other random choices.
+    #[doc(hidden)]
+    pub fn followed_by(&self, later: impl IntoIterator<Item = Vec<PlannedFault>>) -> Vec<PlannedFault> {
+        let mut plan = self.faults.clone();
+        for (round, faults) in (1..).zip(later) {
+            plan.extend(faults.into_iter().map(|fault| self.in_round(round, fault)));
+        }
+        PlannedFault::sorted(plan)
+    }
+
+    /// Moves a fault from the first round to the one with this number, counted from 0.
+    fn in_round(&self, round: u32, mut fault: PlannedFault) -> PlannedFault {
+        let before = u64::from(round) * self.faults.len() as u64;
+        fault.id += before;
+        for wait in &mut fault.when {
+            *wait = wait.about(wait.fault().unwrap_or_default() + before);
+        }
+        if let Some(episode) = fault.parameters.name(EPISODE.name).map(|name| format!("{name} in round {}", round + 1))
+        {
+            fault.parameters.set_name(EPISODE.name, &episode);
+        }
+        fault.moved(|time| time + self.length * round)
     }
 }
 
