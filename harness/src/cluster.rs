@@ -9,6 +9,7 @@ mod members;
 mod pipes;
 mod polling;
 pub(crate) mod reservation;
+pub(crate) mod restarts;
 pub(crate) mod stop;
 mod tail;
 
@@ -388,6 +389,9 @@ impl Cluster {
             }
         }
         self.begin_setup(spec);
+        if self.state(&spec.name) != ProcessState::NotStarted {
+            self.activity.restarts.begin(&spec.name);
+        }
         let pid = self.world.start(&spec.name, commands, may_end)?;
         self.adopt_clock(&spec.name);
         Ok(pid)
@@ -401,6 +405,7 @@ impl Cluster {
             self.commands(&self.current_spec(node), has_main)
         })?;
         if is_started.get() {
+            self.activity.restarts.begin(node);
             self.forget_poller(node);
             self.adopt_clock(node);
         }
@@ -453,6 +458,7 @@ impl Cluster {
                 Ok(_) if self.is_due(node) => io::Error::other("it has stopped"),
                 Ok(status) => {
                     self.note_answer(node);
+                    self.activity.restarts.advance(node, restarts::Stage::Ready);
                     return Ok(status);
                 }
                 Err(error) => error,

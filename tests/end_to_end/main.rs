@@ -55,6 +55,8 @@ mod promises;
 mod quoting;
 #[cfg(target_arch = "x86_64")]
 mod raft_messages;
+#[cfg(target_arch = "x86_64")]
+mod restarts;
 mod rolling;
 mod runs;
 mod rust_library;

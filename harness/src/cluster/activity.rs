@@ -1,6 +1,6 @@
 //! The workload and the faults share this state. Commands pause the faults, and faults wait for a command or raise the load.
 
-use super::Cluster;
+use super::{Cluster, restarts::Restarts};
 use std::{
     io,
     process::{Child, Command},
@@ -26,6 +26,7 @@ pub(crate) struct Activity {
     /// The seed of [`Test::later_seed`](crate::test::Test::later_seed), once its time has come.
     pub later_seed: OnceLock<u64>,
     pub extra_operations: Arc<ExtraOperations>,
+    pub restarts: Arc<Restarts>,
 }
 
 /// Passes operations beyond the rate to clients that wait for their turn.

@@ -78,8 +78,7 @@ impl Actors for ClientActors<'_> {
 
     fn work<'a>(&'a self, work: Work<'a>) -> BoxFuture<'a, io::Result<(Box<dyn Generator>, ProcessId)>> {
         let first = mem::take(&mut *lock(&self.first));
-        let extra = Arc::clone(&self.setting.cluster.activity.extra_operations);
-        Box::pin(work.clients.run_with(first, (work.generator, extra), 0, work.stop))
+        Box::pin(work.clients.run_with(first, work.generator, &self.setting.cluster.activity, 0, work.stop))
     }
 
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>> {

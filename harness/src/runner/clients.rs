@@ -2,11 +2,15 @@
 //!
 //! A client leaves a node after an unknown outcome, and when the node is unavailable. So that no node is left without
 //! clients, one client stays at each node, if there are enough of them and the system does not redirect them anyway.
+//! The clients that began at a node return to it after each restart, because mistakes in a recovery show only there.
 
 use super::{Clock, long_values};
 use crate::{
     client::{Answer, Client, ClientSpec, Endpoint, ReadConsistency, home},
-    cluster::activity::ExtraOperations,
+    cluster::{
+        activity::{Activity, ExtraOperations},
+        restarts::{Restarts, Stage},
+    },
     generator::{Generator, Invocation, Next},
     history::{Event, EventType, MISMATCH, Outcome, Process, ProcessId},
     lock,
@@ -29,7 +33,7 @@ use std::{
 use tokio::{
     sync::watch,
     task::JoinSet,
-    time::{sleep, sleep_until},
+    time::{self, sleep_until},
 };
 
 /// The pause of a client after a node has refused a request. A refusal takes almost no time, so without a pause the
@@ -123,21 +127,23 @@ impl Clients {
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let clients = (first..first + self.concurrency).map(|process| self.client(process)).collect();
-        self.run_with(clients, (generator, Arc::default()), first, stop).await
+        self.run_with(clients, generator, &Activity::default(), first, stop).await
     }
 
     /// Runs processes as [`Clients::run`] does, given the clients of the first ones.
     pub(super) async fn run_with(
         self: &Arc<Self>,
         clients: Vec<Box<dyn Client>>,
-        (generator, extra): (Box<dyn Generator>, Arc<ExtraOperations>),
+        generator: Box<dyn Generator>,
+        activity: &Activity,
         first: ProcessId,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<(Box<dyn Generator>, ProcessId)> {
         let shift = Arc::new(PhaseContext {
             generator: Mutex::new(generator),
             turn: tokio::sync::Mutex::new(()),
-            extra,
+            extra: Arc::clone(&activity.extra_operations),
+            restarts: Arc::clone(&activity.restarts),
             stop: stop.clone(),
             last_retry: Mutex::new(Instant::now()),
             servers: Mutex::default(),
@@ -175,16 +181,47 @@ impl Clients {
         let mut refused: Option<(String, Instant, u64)> = None;
         // While no node serves, the clients that stay and one more look for one. The others would start programs in vain.
         let waits_for_others = !redirects && process % self.concurrency > homes;
+        let first_home = home(process, self.concurrency, self.homes);
+        let mut restart = shift.restarts.follow(&self.nodes[first_home].name);
+        // With fewer clients than nodes, a return could take the last client from the only node that serves.
+        let returns = !stays && homes <= self.concurrency;
+        let mut has_left = false;
         loop {
             tokio::select! {
                 biased;
                 () = self.prepare(&mut *client) => {}
                 () = told(&shift.stop) => break,
             }
+            // Only one idle process at a time waits for the generator. The others queue for the lock in the order of their
+            // arrival, which distributes the operations evenly.
+            let turn = shift.turn.lock().await;
+            if let Some(stage) = take_news(&mut restart) {
+                refused.take_if(|_| stays);
+                // A program takes long to start, so it returns only to a node that is known to serve.
+                let is_due = stage >= if client.moves_on() { Stage::Ready } else { Stage::Serving };
+                let steps = self.steps_back(first_home, process);
+                if returns && is_due && has_left && (client.moves_on() || steps < homes) {
+                    // A new connection cannot continue the session of a process, such as one that holds a lock.
+                    process += step * steps;
+                    client = self.client(process);
+                    refused = None;
+                    has_left = false;
+                    if !client.moves_on() {
+                        continue;
+                    }
+                    self.prepare(&mut *client).await;
+                }
+            }
             let Some(invocation) = self.begin(&shift, process).await? else { break };
+            drop(turn);
             let timeout = self.timeouts[usize::from(!process.is_multiple_of(2))];
             let (event, is_unavailable) = self.call(&mut *client, process, &invocation, timeout).await?;
             shift.generator().complete(&event);
+            if let Some(node) = event.node.as_deref().filter(|_| event.kind == EventType::Ok) {
+                shift.restarts.advance(node, Stage::Serving);
+            }
+            let is_at_home = event.node.as_deref() == Some(&self.nodes[first_home].name);
+            has_left = !is_at_home || is_unavailable || event.kind == EventType::Info;
             if event.kind == EventType::Ok && !client.moves_on() {
                 lock(&shift.servers).insert(event.f.clone(), home(process, self.concurrency, self.homes));
             }
@@ -208,7 +245,7 @@ impl Clients {
                 client = self.client(process);
             }
             if is_stuck && stays {
-                sleep(PAUSE_AFTER_REFUSALS).await;
+                let _no_restart = time::timeout(PAUSE_AFTER_REFUSALS, restart.clone().changed()).await;
             } else if is_unavailable {
                 sleep_until(shift.next_retry().into()).await;
             }
@@ -220,6 +257,12 @@ impl Clients {
     fn steps_to(&self, wanted: Option<usize>, process: ProcessId) -> u64 {
         let own = home(process, self.concurrency, self.homes);
         wanted.map_or(0, |wanted| (wanted + self.homes - own) % self.homes).max(1) as u64
+    }
+
+    /// Returns the number of successors, at least 1, after which a process has this home.
+    fn steps_back(&self, wanted: usize, process: ProcessId) -> u64 {
+        let own = home(process, self.concurrency, self.homes);
+        (self.homes - (own + self.homes - wanted) % self.homes) as u64
     }
 
     pub(super) async fn prepare(&self, client: &mut dyn Client) {
@@ -274,9 +317,6 @@ impl Clients {
     /// Waits for the next operation of a process and records its invocation. Returns `None` when the process should
     /// stop.
     async fn begin(&self, shift: &PhaseContext, process: ProcessId) -> io::Result<Option<Invocation>> {
-        // Only one idle process at a time waits for the generator. The others queue for the lock in the order of their
-        // arrival, which distributes the operations evenly.
-        let _turn = shift.turn.lock().await;
         loop {
             if *shift.stop.borrow() {
                 return Ok(None);
@@ -303,6 +343,7 @@ struct PhaseContext {
     generator: Mutex<Box<dyn Generator>>,
     turn: tokio::sync::Mutex<()>,
     extra: Arc<ExtraOperations>,
+    restarts: Arc<Restarts>,
     stop: watch::Receiver<bool>,
     /// The end of the last short pause after a refusal.
     last_retry: Mutex<Instant>,
@@ -323,6 +364,12 @@ impl PhaseContext {
     fn generator(&self) -> MutexGuard<'_, Box<dyn Generator>> {
         self.generator.lock().expect("a generator that panics ends the run")
     }
+}
+
+/// Returns the stage of a node if it has changed since the last call.
+fn take_news(restart: &mut watch::Receiver<Stage>) -> Option<Stage> {
+    let stage = restart.borrow_and_update();
+    stage.has_changed().then_some(*stage)
 }
 
 /// Waits until the flag is true. If its sender is dropped before that, it waits forever.
