@@ -47,7 +47,7 @@ const HARNESS: &[(&str, &str)] = &[
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
 const MACHINE_HELPERS: &str =
-    "copy future history launch lock machine mounts output own_failure pattern program seed threads view";
+    "copy future history launch lock machine mounts output own_failure pattern power program seed threads view";
 
 /// The other modules of the machine, each with those that it may import.
 const MACHINE: &[(&str, &str)] = &[("clock", ""), ("disk", ""), ("net", ""), ("world", "clock disk net")];

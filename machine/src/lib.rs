@@ -23,6 +23,7 @@ pub mod net;
 pub mod output;
 pub mod own_failure;
 pub mod pattern;
+mod power;
 pub mod program;
 pub mod threads;
 pub mod view;

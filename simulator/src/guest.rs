@@ -31,6 +31,7 @@ pub(crate) enum Request {
     AddAlias { from: Ipv4Addr, to: Ipv4Addr, from_alias: Ipv4Addr, to_alias: Ipv4Addr },
     ChecksumErrors { host: Ipv4Addr },
     SetClocks { host: Ipv4Addr, wall: [i64; 5], monotonic_rate: i64 },
+    SetBootId { host: Ipv4Addr, text: String },
     ReadDeviation { host: Ipv4Addr, is_wall: bool },
     Answer { ticket: u32, error: Option<i32> },
     AskBeforeWrites { watch: RawFd },
@@ -130,6 +131,12 @@ pub fn peers(pid: u32) -> Vec<SocketAddr> {
 /// Changes the clocks of a host. Its sleeps and timers follow them.
 pub fn set_clocks(host: Ipv4Addr, wall: Relation, monotonic_rate: i64) -> io::Result<()> {
     Request::SetClocks { host, wall: wall.encode(), monotonic_rate }.send().map(drop)
+}
+
+/// Changes the text of `/proc/sys/kernel/random/boot_id` on a host.
+#[doc(hidden)]
+pub fn set_boot_id(host: Ipv4Addr, text: &str) -> io::Result<()> {
+    Request::SetBootId { host, text: text.to_owned() }.send().map(drop)
 }
 
 /// Returns by how many ns a clock of a host is ahead of a right one.

@@ -56,6 +56,8 @@ mod quoting;
 #[cfg(target_arch = "x86_64")]
 mod raft_messages;
 #[cfg(target_arch = "x86_64")]
+mod reboots;
+#[cfg(target_arch = "x86_64")]
 mod restarts;
 mod rolling;
 mod runs;

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     own_failure::{OwnFailure, Part},
+    power::Supply,
     threads::kill_together,
 };
 use fuser::BackgroundSession;
@@ -44,6 +45,8 @@ pub struct NodeDisk {
 
 /// Returns the processes of the node.
 type Processes = Box<dyn Fn() -> Vec<u32> + Send + Sync>;
+/// Passes a change of the power on to the rest of the node's machine.
+type PowerListener = Box<dyn Fn(Supply) -> io::Result<()> + Send + Sync>;
 
 struct Parts {
     volume: Arc<Volume>,
@@ -57,6 +60,7 @@ struct Parts {
     unsynced: Mutex<Option<Result<Unsynced, String>>>,
     /// Why the calls of `sync` and `syncfs` cannot be seen.
     blindness: OnceLock<String>,
+    power_listener: OnceLock<PowerListener>,
 }
 
 enum Mount {
@@ -128,6 +132,7 @@ impl NodeDisk {
             mount: Mutex::default(),
             unsynced: Mutex::default(),
             blindness: OnceLock::new(),
+            power_listener: OnceLock::new(),
         });
         let supplied = Arc::clone(&parts);
         let supply = thread::Builder::new().name("power supply".to_owned()).spawn(move || {
@@ -136,6 +141,11 @@ impl NodeDisk {
             }
         })?;
         Ok(NodeDisk { parts, supply: Some(supply) })
+    }
+
+    /// Reports each power failure and each boot to a function. A start after a failed sync is a boot, too.
+    pub(crate) fn report_power(&self, listener: PowerListener) {
+        self.parts.power_listener.get_or_init(|| listener);
     }
 
     /// Prepares the disk for a start of its node: ends all faults, and mounts the file system if it is not mounted. If a sync
@@ -163,6 +173,7 @@ impl NodeDisk {
             self.parts.remove_unsynced(&mut mount, Loss::Whole)?;
         }
         if mount.is_none() {
+            self.parts.report(Supply::On);
             *mount = Some(Mount::begin(&self.parts.volume, &self.parts.path)?);
         }
         self.parts.volume.faults.reset();
@@ -315,6 +326,12 @@ impl NodeDisk {
 }
 
 impl Parts {
+    fn report(&self, supply: Supply) {
+        if let Some(Err(error)) = self.power_listener.get().map(|listener| listener(supply)) {
+            self.volume.error.note(&error);
+        }
+    }
+
     /// Returns the result of a call, or `None` to leave it to the kernel.
     fn answer(&self, call: Call) -> Option<Result<(), Errno>> {
         // The disk cannot be unmounted while this thread uses it.
@@ -357,6 +374,7 @@ impl Parts {
     fn lose_power(&self, loss: Option<Loss>) {
         let mut mount = lock(&self.mount);
         thread::sleep(LAST_SYNC);
+        loss.inspect(|_| self.report(Supply::Failing));
         loop {
             let pids = kill_together(&self.processes);
             // A process can only end when its sync does.
@@ -366,6 +384,7 @@ impl Parts {
             }
             thread::sleep(STEP);
         }
+        loss.inspect(|_| self.report(Supply::Off));
         let unsynced = loss.map_or(Ok(Unsynced::default()), |loss| self.remove_unsynced(&mut mount, loss));
         let unsynced = unsynced.inspect_err(|error| self.volume.error.note(error));
         *lock(&self.unsynced) = Some(unsynced.map_err(|error| format!("{}: {error}", self.path.display())));

@@ -7,7 +7,7 @@ use super::{
     rule::{ActiveRule, Rule, RuleId},
     seen::{Passage, SeenMessage, SeenMessages},
 };
-use crate::{history::Link, lock, seed};
+use crate::{history::Link, lock, power::Supply, seed};
 use simulator::guest::{Direct, Splicer};
 use std::{
     collections::BTreeMap,
@@ -53,7 +53,7 @@ impl SharedLink {
         self.follow();
     }
 
-    fn change(&self, change: impl FnOnce(&mut LinkState)) {
+    pub fn change(&self, change: impl FnOnce(&mut LinkState)) {
         self.state.send_modify(change);
         // If this fails, the counters show that the fault had no effect.
         let _still_joined = self.splicer.get().map(Splicer::part_all);
@@ -108,13 +108,20 @@ pub(super) struct LinkState {
     pub rules_removed: u64,
     /// How often the connections of the link were reset by a fault.
     pub resets: u64,
+    /// The power of the machines at both ends. Only a switch obeys it.
+    pub sender: Supply,
+    pub receiver: Supply,
 }
 
 impl LinkState {
     /// Returns whether no fault can affect the next message. A reset hits each connection when it sends something, which
     /// may be much later.
     fn is_healthy(&self) -> bool {
-        self.cuts == 0 && self.rules.is_empty() && self.resets == 0
+        self.cuts == 0 && self.rules.is_empty() && self.resets == 0 && self.has_power()
+    }
+
+    pub fn has_power(&self) -> bool {
+        self.sender == Supply::On && self.receiver == Supply::On
     }
 }
 

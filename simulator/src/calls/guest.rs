@@ -57,6 +57,10 @@ impl Kernel {
                 self.hosts[host].clocks.change(Relation::decode(wall), monotonic_rate, self.now);
                 self.follow_clocks(host);
             }
+            Request::SetBootId { host, text } => {
+                let host = self.host_at(host)?;
+                self.hosts[host].boot_id = text;
+            }
             Request::ReadDeviation { host, is_wall } => {
                 let host = self.host_at(host)?;
                 let clock = if is_wall { Clock::Wall } else { Clock::Monotonic };

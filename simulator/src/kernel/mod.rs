@@ -105,6 +105,8 @@ pub struct Kernel {
 
 pub struct Host {
     pub clocks: Clocks,
+    /// The text of `/proc/sys/kernel/random/boot_id`.
+    pub boot_id: String,
     /// The inode of its network namespace. While the file is open, no other namespace gets this number.
     namespace: (u64, File),
 }

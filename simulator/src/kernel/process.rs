@@ -77,7 +77,8 @@ impl Kernel {
         let file = File::open(format!("/proc/{}/ns/net", self.current))?;
         let inode = file.metadata()?.ino();
         Ok(self.hosts.iter().position(|host| host.namespace.0 == inode).unwrap_or_else(|| {
-            self.hosts.push(Host { clocks: self.right_clocks, namespace: (inode, file) });
+            let boot_id = format!("00000000-0000-4000-8000-{:012x}\n", self.hosts.len());
+            self.hosts.push(Host { clocks: self.right_clocks, boot_id, namespace: (inode, file) });
             self.network.hosts.push(Default::default());
             self.hosts.len() - 1
         }))

@@ -9,12 +9,14 @@
 //! The clients of a test have a device too, whose links can only be cut. The harness itself must reach every node at any
 //! time, for example to end a fault inside of it. It uses a second address of the node, which the switch translates.
 //! Packets of such connections have no link, and meet no fault.
+//!
+//! A node without power neither sends nor receives on its links.
 
 mod packet;
 mod wire;
 
 use super::{ClientProxyCounters, LinkTable, Links, SetDirect};
-use crate::history::Link;
+use crate::{history::Link, power::Supply};
 use nix::{
     poll::{PollFd, PollFlags, ppoll},
     sys::time::TimeSpec,
@@ -26,6 +28,7 @@ use std::{
     net::Ipv4Addr,
     ops::Deref,
     os::fd::AsFd,
+    sync::{Arc, Weak},
     thread::{self, JoinHandle},
     time::Duration,
 };
@@ -112,7 +115,8 @@ impl Switch {
         let names: Vec<&str> = nodes.iter().map(String::as_str).chain([CLIENTS]).collect();
         let wire = |from: &str, to: &str| {
             let mut links = between.iter().chain(clients.iter());
-            links.find(|(link, _)| link.from == from && link.to == to).map(|(_, shared)| Wire::new(shared.clone()))
+            let (_, shared) = links.find(|(link, _)| link.from == from && link.to == to)?;
+            Some(if to == CLIENTS { Wire::to_clients(shared.clone()) } else { Wire::new(shared.clone()) })
         };
         let wires = names.iter().map(|from| names.iter().map(|to| wire(from, to)).collect()).collect();
         let (stopped, stop) = io::pipe()?;
@@ -128,6 +132,20 @@ impl Switch {
         let position = |name: &String| nodes.iter().position(|node| node == name).unwrap_or(nodes.len());
         for (link, shared) in self.nodes.iter().chain(self.clients.iter()) {
             shared.add_direct_way(create([&link.from, &link.to].map(position)));
+        }
+    }
+
+    /// Returns a function that tells the links of a node about its power. It does not keep them alive.
+    pub(crate) fn power_of(&self, node: &str) -> impl Fn(Supply) + Send + Sync + use<> {
+        let links_where = |is_meant: &dyn Fn(&Link) -> bool| {
+            let links = self.nodes.iter().chain(self.clients.iter()).filter(|(link, _)| is_meant(link));
+            Vec::from_iter(links.map(|(_, shared)| Arc::downgrade(shared)))
+        };
+        let outgoing = links_where(&|link| link.from == node);
+        let incoming = links_where(&|link| link.to == node);
+        move |supply| {
+            outgoing.iter().filter_map(Weak::upgrade).for_each(|link| link.change(|state| state.sender = supply));
+            incoming.iter().filter_map(Weak::upgrade).for_each(|link| link.change(|state| state.receiver = supply));
         }
     }
 }
@@ -244,8 +262,11 @@ impl Carrier {
     fn release(&mut self, devices: &[File]) -> Option<Duration> {
         let now = Instant::now();
         let mut next: Option<Instant> = None;
-        for wires in &mut self.wires {
+        for (from, wires) in self.wires.iter_mut().enumerate() {
             for (to, wire) in wires.iter_mut().enumerate().filter_map(|(to, wire)| Some((to, wire.as_mut()?))) {
+                for reset in wire.take_resets() {
+                    let _ = write(&devices[from], &reset);
+                }
                 while let Some(packet) = wire.take_next(now) {
                     forward(wire, &devices[to], &packet);
                 }

@@ -3,8 +3,8 @@
 
 use crate::net::fate::Flip;
 use std::net::Ipv4Addr;
-pub(super) use whitewater_linux::packet::{ACK, OFFLOAD_BYTES, SYN};
-use whitewater_linux::packet::{FIN, Ip, RST, Segment, Tcp, checksum};
+pub(super) use whitewater_linux::packet::{ACK, OFFLOAD_BYTES, RST, SYN};
+use whitewater_linux::packet::{FIN, Ip, Segment, Tcp, checksum};
 
 /// The longest packet with its header.
 pub(super) const PACKET_BYTES_MAX: usize = OFFLOAD_BYTES + u16::MAX as usize;

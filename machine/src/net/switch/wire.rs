@@ -2,15 +2,22 @@
 
 use super::{
     LOOK_AGAIN,
-    packet::{ACK, Packet, Ports, SYN},
+    packet::{ACK, Packet, Ports, RST, SYN},
 };
-use crate::net::{queue::Queue, seen::Passage, table::SharedLink};
+use crate::{
+    net::{queue::Queue, seen::Passage, table::SharedLink},
+    power::Supply,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
     sync::Arc,
+    time::Duration,
 };
 use tokio::time::Instant;
+
+/// How often to look whether the processes are gone that have lost their power. The next boot may follow at once.
+const LOOK_FOR_END: Duration = Duration::from_millis(1);
 
 /// The way in which the switch handles a packet that has just arrived.
 #[derive(Debug, PartialEq, Eq)]
@@ -26,10 +33,16 @@ pub(super) struct Wire {
     pub link: Arc<SharedLink>,
     waiting: Queue,
     connections: Connections,
-    /// The last packet of each connection that a cut has dropped, and whether it needs an acknowledgement. It is forwarded
-    /// as soon as the link is restored. Otherwise TCP would send it again only after a pause that grows with the length
-    /// of the cut, and the system under test would seem to recover slowly.
+    /// The last packet of each connection that was dropped for a cut or a receiver without power, and whether it needs an
+    /// acknowledgement. It is forwarded as soon as the link works again.
+    /// Otherwise TCP would send it again only after a pause that grows with the length of the cut, and the system under test
+    /// would seem to recover slowly.
     last_dropped: BTreeMap<Ports, (bool, Vec<u8>)>,
+    /// A reset for each socket of a sender without power. Its kernel still runs, and would repeat its FIN after the boot.
+    sender_resets: BTreeMap<Ports, Vec<u8>>,
+    /// Whether the receiver gets a reset for each old connection when the sender has booted, as if it used keep-alive.
+    /// Otherwise a client would wait for a lost reply while the node serves again, which would look like an outage.
+    has_keep_alive: bool,
 }
 
 /// The connections that a fault has to distinguish from others.
@@ -48,7 +61,18 @@ struct Connections {
 
 impl Wire {
     pub fn new(link: Arc<SharedLink>) -> Wire {
-        Wire { link, waiting: Queue::default(), connections: Connections::default(), last_dropped: BTreeMap::new() }
+        Wire {
+            link,
+            waiting: Queue::default(),
+            connections: Connections::default(),
+            last_dropped: BTreeMap::new(),
+            sender_resets: BTreeMap::new(),
+            has_keep_alive: false,
+        }
+    }
+
+    pub fn to_clients(link: Arc<SharedLink>) -> Wire {
+        Wire { has_keep_alive: true, ..Wire::new(link) }
     }
 
     /// Decides what happens to a packet that arrives now.
@@ -63,10 +87,24 @@ impl Wire {
         let now = Instant::now();
         self.follow(now);
         let (state, counters) = (self.link.state.borrow(), &self.link.counters);
-        if state.cuts > 0 {
-            counters.dropped(1, packet.len());
+        if state.sender != Supply::On {
+            if let Some((ports, [back, on])) = packet.ports().zip(packet.resets()) {
+                if packet.tcp_flags() & RST == 0 {
+                    self.sender_resets.insert(ports, back);
+                }
+                if self.has_keep_alive {
+                    self.last_dropped.insert(ports, (false, on));
+                }
+            }
+            return (Decision::Keep, Passage::Dropped);
+        }
+        let is_cut = state.cuts > 0;
+        if is_cut || !state.has_power() {
+            if is_cut {
+                counters.dropped(1, packet.len());
+            }
             if let Some(ports) = packet.ports() {
-                if self.connections.cut.insert(ports) {
+                if is_cut && self.connections.cut.insert(ports) {
                     counters.lock().connections_cut += 1;
                 }
                 // A mere acknowledgement is repeated when data arrives, but not the other way round.
@@ -108,6 +146,13 @@ impl Wire {
         (Decision::Keep, if is_held { Passage::Held } else { Passage::Lost })
     }
 
+    /// Takes out the packets that end the sockets of a sender whose power has failed, once its processes are gone.
+    pub fn take_resets(&mut self) -> impl Iterator<Item = Vec<u8>> + use<> {
+        let is_due = self.link.state.borrow().sender != Supply::Failing;
+        let resets = if is_due { mem::take(&mut self.sender_resets) } else { BTreeMap::new() };
+        resets.into_values()
+    }
+
     /// Takes out the next waiting packet that is due.
     pub fn take_next(&mut self, now: Instant) -> Option<Vec<u8>> {
         self.follow(now);
@@ -127,6 +172,7 @@ impl Wire {
     /// Returns when the next packet may be due, or `None` if none waits.
     pub fn next(&self) -> Option<Instant> {
         match self.waiting.is_empty() {
+            _ if !self.sender_resets.is_empty() => Some(Instant::now() + LOOK_FOR_END),
             false => self.waiting.next(&self.link.state.borrow().rules),
             true if self.last_dropped.is_empty() => None,
             // The cut may be over by then.
@@ -139,7 +185,7 @@ impl Wire {
         let state = self.link.state.borrow();
         let (packets, bytes) = self.waiting.follow(&state);
         self.link.counters.dropped(packets, bytes);
-        if state.cuts == 0 {
+        if state.cuts == 0 && state.has_power() {
             for (_, packet) in mem::take(&mut self.last_dropped).into_values() {
                 self.waiting.admit(&packet, now, &state.rules, &self.link.counters);
             }
@@ -167,7 +213,6 @@ mod tests {
             switch::packet::tests::{HERE, THERE, segment},
         },
     };
-    use std::time::Duration;
 
     fn wire() -> (LinkTable, Vec<Link>, Wire) {
         let link = Link { from: "n1".to_owned(), to: "n2".to_owned() };
@@ -206,6 +251,27 @@ mod tests {
         assert_eq!(wire.take_next(Instant::now()).as_ref(), Some(&sent[1]));
         assert_eq!((wire.take_next(Instant::now()), wire.next()), (None, None));
         assert_eq!(arrive(&mut wire, [1; 2], ACK), Decision::Forward);
+    }
+
+    #[test]
+    fn a_sender_without_power_is_silent_and_loses_its_sockets_after_its_processes() {
+        let (_table, _, mut to_node) = wire();
+        let mut to_clients = Wire::to_clients(Arc::clone(&to_node.link));
+        let link = Arc::clone(&to_node.link);
+        let target = |mut reset: Vec<u8>| Packet::new(&mut reset).expect("a packet").target();
+        link.change(|state| state.sender = Supply::Failing);
+        for wire in [&mut to_node, &mut to_clients] {
+            assert_eq!(arrive(wire, [1; 2], ACK), Decision::Keep);
+            assert_eq!(wire.take_resets().count(), 0);
+        }
+        link.change(|state| state.sender = Supply::Off);
+        for wire in [&mut to_node, &mut to_clients] {
+            assert_eq!(Vec::from_iter(wire.take_resets().map(target)), [HERE]);
+            assert_eq!(wire.take_next(Instant::now()), None);
+        }
+        link.change(|state| state.sender = Supply::On);
+        assert_eq!(to_node.take_next(Instant::now()), None);
+        assert_eq!(to_clients.take_next(Instant::now()).map(target), Some(THERE));
     }
 
     #[test]

@@ -66,6 +66,12 @@ pub(super) trait Kernel: Sync {
 
     fn create_disk(&self, file_system: FileSystem, path: &Path, node: &Namespace) -> io::Result<NodeDisk>;
 
+    /// Lets the views that are made from the mount namespace of this thread have a boot ID of their own.
+    fn cover_boot_id(&self) -> io::Result<()>;
+
+    /// Changes the text of `/proc/sys/kernel/random/boot_id` for the node with this address.
+    fn set_boot_id(&self, address: Ipv4Addr, text: &str) -> io::Result<()>;
+
     fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError>;
 }
 

@@ -4,10 +4,11 @@ use super::{ChecksumErrors, Kernel, Peers};
 use crate::{
     clock::NodeClock,
     disk::{FileSystem, NodeDisk},
-    mounts::cover,
+    mounts::{cover, show_text},
     net::{Network, Subnet, Switch},
     output::Output,
     own_failure::FirstError,
+    view::{self, Viewer},
     world::{
         WorldError,
         sandbox::{self, Files, Namespace, Obstacle, cables, namespaces, netlink, roots, tun},
@@ -28,6 +29,7 @@ use whitewater_linux::interface;
 /// More than the kernel's counters of all protocols need.
 const STATISTICS_BYTES_MAX: usize = 16 << 10;
 const PACKETS_AT_A_TIME: usize = 64;
+const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
 pub(super) struct Real;
 
@@ -94,6 +96,16 @@ impl Kernel for Real {
 
     fn create_disk(&self, file_system: FileSystem, path: &Path, node: &Namespace) -> io::Result<NodeDisk> {
         NodeDisk::create_with(file_system, path, node.processes())
+    }
+
+    fn cover_boot_id(&self) -> io::Result<()> {
+        show_text(&fs::read_to_string(BOOT_ID)?, Path::new(BOOT_ID))
+    }
+
+    fn set_boot_id(&self, address: Ipv4Addr, text: &str) -> io::Result<()> {
+        // All views of the node share the file. It keeps its length, so no program finds it empty.
+        let view = view::find(address.into(), Viewer::Client).ok_or(io::ErrorKind::NotFound)?;
+        view.run(|| File::options().write(true).open(BOOT_ID)?.write_all_at(text.as_bytes(), 0))
     }
 
     fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError> {

@@ -84,6 +84,15 @@ impl Kernel for Simulated {
         NodeDisk::mirrored(file_system, path, node.processes())
     }
 
+    /// The simulator serves this file.
+    fn cover_boot_id(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn set_boot_id(&self, address: Ipv4Addr, text: &str) -> io::Result<()> {
+        guest::set_boot_id(address, text)
+    }
+
     fn create_clock(&self, node: &Namespace) -> Result<Arc<NodeClock>, WorldError> {
         Ok(NodeClock::simulated(node.address))
     }

@@ -3,6 +3,7 @@
 //!
 //! A program must [`enter`] the sandbox before it has a second thread. No root privileges are needed.
 
+mod boot;
 mod bridge;
 pub(super) mod cables;
 mod files;
@@ -36,12 +37,21 @@ use crate::{
     launch::CannotStart,
     lock,
     net::{Links, Subnet, Switch},
+    power::Supply,
     view::{self, Registration},
 };
+use boot::Boots;
 use bridge::Bridge;
 use mounts::Host;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
-use std::{collections::BTreeSet, fs::File, io, net::SocketAddr, process::Command, sync::Mutex};
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io,
+    net::{Ipv4Addr, SocketAddr},
+    process::Command,
+    sync::Mutex,
+};
 
 /// The port at which every node listens to its peers.
 pub const PEER_PORT: u16 = 7000;
@@ -94,9 +104,14 @@ pub fn open(
         kernel().check_disks()?;
         for ((name, namespace), node) in network.nodes.iter().zip(&site.nodes) {
             let failed = |source| WorldError::File { node: name.clone(), path: node.data.clone(), source };
-            devices
-                .disks
-                .insert(name.clone(), kernel().create_disk(file_system, &node.data, namespace).map_err(failed)?);
+            let disk = kernel().create_disk(file_system, &node.data, namespace).map_err(failed)?;
+            let tell_links = network.switch.power_of(name);
+            let boots = Boots::new(name, network.client_ip(name), site.seed);
+            disk.report_power(Box::new(move |supply| {
+                tell_links(supply);
+                if supply == Supply::On { boots.add() } else { Ok(()) }
+            }));
+            devices.disks.insert(name.clone(), disk);
         }
     }
     if served.clocks {
@@ -186,6 +201,11 @@ impl SwitchedNetwork {
         Ok(())
     }
 
+    fn client_ip(&self, node: &str) -> Ipv4Addr {
+        let address = self.subnet.0.node(self.node(node).0);
+        if self.bridge.is_some() { Bridge::address(address) } else { address }
+    }
+
     /// Returns a node's position and its network.
     fn node(&self, name: &str) -> (usize, &Namespace) {
         let position = self.nodes.iter().position(|(node, _)| node == name);
@@ -200,9 +220,7 @@ impl NodeNetwork for SwitchedNetwork {
     }
 
     fn addresses(&self, node: &str) -> [SocketAddr; 2] {
-        let address = self.subnet.0.node(self.node(node).0);
-        let address = if self.bridge.is_some() { Bridge::address(address) } else { address };
-        [PEER_PORT, CLIENT_PORT].map(|port| (address, port).into())
+        [PEER_PORT, CLIENT_PORT].map(|port| (self.client_ip(node), port).into())
     }
 
     fn control_address(&self, node: &str) -> SocketAddr {

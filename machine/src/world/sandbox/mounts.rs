@@ -63,6 +63,9 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
             cover(LOCKS, "mode=1777", |_| false)?;
         }
         replace("/etc/hostname", |_| format!("{}\n", node.name))?;
+        if has_disks {
+            kernel().cover_boot_id()?;
+        }
         let of_node = layouts.get(&node.name).map(|layout| (Viewer::Node, node.name.as_str(), layout));
         let of_commands = layouts.get(COMMANDS).map(|layout| (Viewer::Command, COMMANDS, layout));
         let views_at = |address: fn(&Host) -> IpAddr, with_layouts: &[Option<(Viewer, &str, &Layout)>]| {

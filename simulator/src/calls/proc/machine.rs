@@ -66,7 +66,10 @@ impl Kernel {
             ["diskstats"] => format!(" 254       0 {BLOCK_DEVICE} {}", self.storage.counters()),
             ["loadavg"] => format!("0.00 0.00 0.00 1/{} {}\n", self.threads.len(), self.threads.keys().max()?),
             ["uptime"] => format!("{0:.2} {0:.2}\n", uptime as f64 / 1e9),
-            ["sys", "kernel", "random", "boot_id"] => format!("00000000-0000-4000-8000-{:012x}\n", self.thread().host),
+            ["sys", "kernel", "random", "boot_id"] => {
+                let host = self.thread().host;
+                self.hosts[host].boot_id.clone()
+            }
             ["sys", "kernel", "random", "uuid"] => {
                 let hex = String::from_iter(self.random_bytes(15).iter().map(|byte| format!("{byte:02x}")));
                 format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[12..15], &hex[15..18], &hex[18..])
