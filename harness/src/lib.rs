@@ -72,6 +72,8 @@ mod nearest;
 pub mod nemesis;
 pub mod net;
 pub mod outcome;
+#[doc(hidden)]
+pub mod points;
 pub mod runner;
 pub mod search;
 pub mod series;

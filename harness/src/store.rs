@@ -87,6 +87,14 @@ impl RunDir {
     pub fn events(&self) -> PathBuf {
         self.0.join("events.json")
     }
+    /// Returns the path of the crash points that the nodes have passed. Only the deterministic trials of a search have it.
+    pub(crate) fn points(&self) -> PathBuf {
+        self.0.join("points.json")
+    }
+    /// Returns the folder that all commands of a run share, and that no fault touches.
+    pub(crate) fn notes(&self) -> PathBuf {
+        self.commands().join("notes")
+    }
     /// Returns the path of the messages between nodes before the first violation. It exists if there is one.
     pub fn messages(&self) -> PathBuf {
         self.0.join("messages.jsonl")

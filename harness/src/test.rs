@@ -9,6 +9,7 @@ mod paths;
 mod raft;
 mod role;
 mod simulated;
+mod walk;
 
 pub use commands::{CommandKind, Commands};
 pub use conventions::Conventions;
@@ -19,6 +20,8 @@ pub use maelstrom::{Limits, Maelstrom, Printed, SERVICES, Spread, Topology, clie
 pub use raft::{MessageSource, RaftSettings};
 pub use role::{Needs, Role};
 pub use simulated::{Packing, StartTime, User};
+#[doc(hidden)]
+pub use walk::{KnownCase, Walk};
 pub use whitewater_machine::world::{MAIN_PROCESS, NodeSpec, PeerSpec, sandbox::PEER_PORT};
 
 use crate::disk::FileSystem;
@@ -216,6 +219,10 @@ pub struct Test {
     /// Whether the caller confirms an outage by replays, so that the load of the machine need not excuse it.
     #[serde(skip)]
     pub confirms_outages: bool,
+    /// The crash states that a deterministic trial of a search checks after its workload.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub walk: Option<Walk>,
     /// The part that the simulation of this test has in packing files.
     #[serde(skip)]
     pub packing: Packing,

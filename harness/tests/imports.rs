@@ -18,6 +18,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("clock", ""),
     ("disk", ""),
     ("test", "disk"),
+    ("points", "disk test"),
     ("generator", "history test"),
     ("outcome", "history"),
     ("net", "history test"),
@@ -36,13 +37,13 @@ const HARNESS: &[(&str, &str)] = &[
     ("verdict", "checker exit store symptom system test"),
     (
         "runner",
-        "assertions checker client cluster disk exit generator history nemesis net outcome store system test verdict workload world",
+        "assertions checker client cluster disk exit generator history nemesis net outcome points store system test verdict workload world",
     ),
     ("simulation", "assertions checker exit nemesis runner store system test verdict world"),
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test verdict"),
-    ("search", "checker disk exit history nemesis series shrink simulation store system test verdict"),
+    ("search", "checker disk exit history nemesis points series shrink simulation store system test verdict"),
 ];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.

@@ -29,19 +29,35 @@ pub fn copy_attributes(from: &Path, to: &Path) {
 }
 
 pub fn copy_file(from: &Path, to: &Path) -> io::Result<()> {
-    let (source, target, mut next) = (File::open(from)?, File::create(to)?, 0);
+    let (source, target) = (File::open(from)?, File::create(to)?);
     let status = source.metadata()?;
     copy_attributes(from, to);
     target.set_permissions(status.permissions())?;
+    for_each_part(&source, |offset, bytes| target.write_all_at(&bytes, offset))?;
+    target.set_len(status.len())
+}
+
+/// Returns the bytes of a file without its holes, each part after its offset.
+pub(crate) fn data_of(file: &File) -> io::Result<Vec<(u64, Vec<u8>)>> {
+    let mut parts = Vec::new();
+    for_each_part(file, |offset, bytes| {
+        parts.push((offset, bytes));
+        Ok(())
+    })?;
+    Ok(parts)
+}
+
+fn for_each_part(file: &File, mut each: impl FnMut(u64, Vec<u8>) -> io::Result<()>) -> io::Result<()> {
+    let mut next = 0;
     loop {
-        let start = match lseek(&source, next, Whence::SeekData) {
-            Err(Errno::ENXIO) => return target.set_len(status.len()),
+        let start = match lseek(file, next, Whence::SeekData) {
+            Err(Errno::ENXIO) => return Ok(()),
             start => start?,
         };
-        next = lseek(&source, start, Whence::SeekHole)?.min(start + (4 << 20));
+        next = lseek(file, start, Whence::SeekHole)?.min(start + (4 << 20));
         let mut bytes = vec![0; (next - start) as usize];
-        source.read_exact_at(&mut bytes, start as u64)?;
-        target.write_all_at(&bytes, start as u64)?;
+        file.read_exact_at(&mut bytes, start as u64)?;
+        each(start as u64, bytes)?;
     }
 }
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
+use std::{ffi::OsStr, ops::Range, os::unix::ffi::OsStrExt};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Notice {
@@ -37,6 +37,13 @@ pub enum Subject {
         file: u64,
         name: Bytes,
         value: Option<Bytes>,
+    },
+    /// A sync begins, which covers only earlier changes. Its [`Change::Sync`] follows with the same ticket.
+    SyncBegins {
+        file: Option<u64>,
+        is_data_only: bool,
+        /// The bytes that it covers, if not all.
+        range: Option<Range<u64>>,
     },
 }
 

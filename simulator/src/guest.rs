@@ -34,6 +34,7 @@ pub(crate) enum Request {
     SetBootId { host: Ipv4Addr, text: String },
     ReadDeviation { host: Ipv4Addr, is_wall: bool },
     Answer { ticket: u32, error: Option<i32> },
+    CutWrite { ticket: u32, count: u64 },
     AskBeforeWrites { watch: RawFd },
     AskForStacks { watch: RawFd },
     EndWatch { watch: RawFd },
@@ -238,12 +239,19 @@ impl Watch {
         self.read_reports(&mut |Report { ticket, moment, subject, .. }| match subject {
             Subject::Change(change) => each(Notice { thread: ticket, moment, change }),
             Subject::Attribute { .. } => self.answer(ticket, Ok(())),
+            Subject::SyncBegins { .. } => {}
         })
     }
 
     /// Lets a waiting thread or an asynchronous request go on, unless it was killed.
     pub fn answer(&self, ticket: u32, result: Result<(), Errno>) {
         let _outside = Request::Answer { ticket, error: result.err().map(|error| error as i32) }.send();
+    }
+
+    /// Lets a write that waits for its answer go on with only so many of its bytes.
+    #[doc(hidden)]
+    pub fn cut_write(&self, ticket: u32, count: u64) {
+        let _outside = Request::CutWrite { ticket, count }.send();
     }
 
     /// Reports writes before they happen, too, which takes more time.

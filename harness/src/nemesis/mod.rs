@@ -32,7 +32,7 @@ pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
-pub(crate) use plan::{cue::Cue, schedule::earliest};
+pub(crate) use plan::{call::AwaitedCall, cue::Cue, schedule::earliest};
 pub use plan::{
     draw::{PlannedFault, plan, plan_for},
     event::{Event, Sighting},
@@ -43,5 +43,5 @@ pub use plan::{
     wait::Wait,
 };
 pub use target::Target;
+pub(crate) use traits::{AtCall, Variation, Whom};
 pub use traits::{Purpose, Traits, Words};
-pub(crate) use traits::{Variation, Whom};

@@ -60,6 +60,8 @@ pub struct Traits {
     pub(crate) may_act_as: Option<&'static str>,
     /// The targets with which a search tries the fault at an event. It tries those of all kinds in the order of their numbers.
     pub(crate) strikes: &'static [(u32, Whom)],
+    /// The purpose for which a search tries the fault at each crash point.
+    pub(crate) at_call: Option<AtCall>,
     /// The parameter that a search draws in its own way.
     pub(crate) varies: Option<(&'static str, Variation)>,
     /// A parameter, and its values with which a node may not notice damage. They are beyond the contract.
@@ -84,6 +86,7 @@ impl Traits {
         cause: None,
         may_act_as: None,
         strikes: &[],
+        at_call: None,
         varies: None,
         unnoticed: None,
         words: Words::Shown("hit {nodes}"),
@@ -101,6 +104,17 @@ pub(crate) enum Whom {
     Leader,
     /// Only for a fault of nodes.
     All,
+}
+
+/// A fault that a search tries at each crash point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AtCall {
+    Kill,
+    /// A power failure that loses all data that was not synced, and one that loses random parts.
+    WholeLoss,
+    PartialLoss,
+    /// The call fails. The fault waits for it by itself.
+    Error,
 }
 
 /// How a search draws a parameter.

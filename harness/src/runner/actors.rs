@@ -8,6 +8,7 @@ use crate::{
     future::BoxFuture,
     generator::Generator,
     history::{Fault, Operation, ProcessId},
+    points::Recorder,
     store::RunDir,
     test::Test,
     verdict::{Gap, Judged},
@@ -98,6 +99,7 @@ pub(super) struct Setting<'a> {
     pub run: &'a RunDir,
     pub watchers: &'a Watchers<'a>,
     pub interrupt: &'a Receiver<bool>,
+    pub points: &'a Recorder,
 }
 
 /// The input of [`Actors::work`].

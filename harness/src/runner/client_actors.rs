@@ -105,7 +105,7 @@ impl ClientActors<'_> {
 
     /// Runs the final reads with new processes. They show whether operations with an unknown outcome took effect.
     async fn read_finally(&self, ending: Ending<'_>) -> Result<Unfinished, RunError> {
-        let Setting { cluster, run, watchers, interrupt } = self.setting;
+        let Setting { cluster, run, watchers, interrupt, .. } = self.setting;
         let Ending { clients, mut generator, next_process, core, .. } = ending;
         let reads = generator.final_operations(clients.clock.now());
         if !reads.is_empty() {

@@ -24,6 +24,7 @@ use crate::{
     machine,
     nemesis::PlannedFault,
     net::{ProxyCost, measure_cost},
+    points::Recorder,
     store::RunDir,
     system::{LogRules, System},
     test::{KeepData, NetworkKind, Test},
@@ -125,10 +126,12 @@ async fn begin(
     let folders = Folders::hold(run, cluster.nodes())?;
     let nodes = cluster.client_endpoints().into();
     let kind = kind_of(test);
-    let actors = kind.create(Setting { cluster: &cluster, run, watchers, interrupt: &interrupt })?;
+    let points = Arc::default();
+    let actors = kind.create(Setting { cluster: &cluster, run, watchers, interrupt: &interrupt, points: &points })?;
     let life = TestRun {
         kind,
         actors: &*actors,
+        points: &points,
         test,
         system: &system,
         workload,
@@ -200,6 +203,7 @@ struct TestRun<'a> {
     cluster: &'a Cluster,
     kind: &'a dyn ActorKind,
     actors: &'a dyn Actors,
+    points: &'a Arc<Recorder>,
     folders: Folders,
     /// The number of connections that the machine had refused to the harness before this run.
     refusals: u64,
@@ -246,11 +250,18 @@ impl TestRun<'_> {
         log: &FaultLog<'_>,
         progress: &mut Progress,
     ) -> Result<(), RunError> {
+        if self.test.is_cued() {
+            let disks = self.cluster.nodes().iter().filter_map(|node| Some((node, self.cluster.disk(node)?)));
+            let walk = self.test.walk.clone().map(|walk| (walk, self.run.notes()));
+            self.points.begin(disks, clients.clock.epoch(), walk);
+        }
         let worked = self.work(clients, plan, log, progress).await?;
         if self.cluster.mistake().await.is_some() {
             return Ok(());
         }
-        self.recover(clients, worked, progress).await
+        self.recover(clients, worked, progress).await?;
+        let recording = self.points.take_recording();
+        if recording.passings.is_empty() { Ok(()) } else { save(self.run.points(), &recording) }
     }
 
     async fn interrupted_for(&self, duration: Duration) {

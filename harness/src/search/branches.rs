@@ -4,10 +4,8 @@
 use super::{
     Moments, Rng, Seen,
     moments::{Row, sort},
-    strike::first_crashes,
 };
 use crate::{
-    disk::{DiskAction, FileEvent},
     nemesis::{Cue, Event, PlannedFault, Sighting},
     series::Proposal,
     shrink::cut::retained,
@@ -26,8 +24,8 @@ pub(super) type Origin = Rc<(Proposal, bool)>;
 pub(super) struct Point {
     pub origin: Origin,
     pub sighting: Sighting,
-    /// The number of branches that have begun in its situation. [`Branches::take`] returns that of its event.
-    pub tried: u64,
+    /// The number of branches that have begun in its situation.
+    tried: u64,
     /// The number of branches from this origin at this moment.
     used: u64,
 }
@@ -61,29 +59,22 @@ impl Branches {
         let chosen = events.choose_weighted_mut(rng, |(event, points)| {
             let (tried, seen) =
                 (points.values().map(|it| it.tried).sum::<u64>(), moments.0.get(event).map_or(0, Row::seen));
-            weight(event, tried) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
+            weight(event) / ((1 + tried) as f64 * ((2 + seen) as f64).ln())
         });
         let mut points = Vec::from_iter(chosen.ok()?.1.values_mut());
-        let tried = points.iter().map(|point| point.tried).sum();
         let weight = |point: &&mut Point| {
             let cost = 0.25 + Duration::from_nanos(point.sighting.time).div_duration_f64(length);
             1.0 / ((1 + point.tried) as f64 * cost.powi(3))
         };
         let point = points.choose_weighted_mut(rng, weight).ok()?;
         (point.tried, point.used) = (point.tried + 1, point.used + 1);
-        Some(Point { tried, ..point.clone() })
+        Some(point.clone())
     }
 }
 
-/// The [first crashes](first_crashes) after a rename come early. Most files that programs create or delete are only temporary.
-fn weight(event: &Event, tried: u64) -> f64 {
-    let factor = match event {
-        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) if tried < first_crashes(event) => {
-            60.0
-        }
-        Event::File(FileEvent { action: DiskAction::Create | DiskAction::Delete, .. }) => 0.3,
-        _ => 1.0,
-    };
+/// File operations have trials of their own, as crash points, with the faults that concern a disk.
+fn weight(event: &Event) -> f64 {
+    let factor = if matches!(event, Event::File(_)) { 0.3 } else { 1.0 };
     factor * f64::from(sort(event).pow(2))
 }
 

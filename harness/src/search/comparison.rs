@@ -41,7 +41,7 @@ impl Comparison {
 
     /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
     fn run(&mut self, test: &Test, simulations: std::ops::Range<u64>, real_runs: u64) -> Vec<Run> {
-        let calm = Test { nemesis: Vec::new(), ..test.clone() };
+        let calm = Test { nemesis: Vec::new(), walk: None, ..test.clone() };
         let simulated = simulations.map(|number| Test {
             later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
             ..calm.clone()

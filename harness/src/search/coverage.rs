@@ -1,6 +1,6 @@
 //! Counts the faults and workloads that a search has tried, and the situations that its trials have reached.
 
-use super::Moments;
+use super::{Moments, Points};
 use crate::{
     checker::Results,
     history::{Effect, Fault},
@@ -25,6 +25,9 @@ pub struct Coverage {
     pub overlaps: BTreeMap<String, f64>,
     #[serde(default)]
     pub moments: Moments,
+    #[doc(hidden)]
+    #[serde(default)]
+    pub points: Points,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,12 +82,14 @@ impl Coverage {
             self.overlaps.entry(name).and_modify(|first| *first = first.min(time)).or_insert(time);
         }
         self.moments.merge(other.moments);
+        self.points.merge(Vec::from(other.points));
     }
 
     /// Returns the times at which situations, overlaps and events were first seen, in order.
     pub fn discoveries(&self) -> Vec<f64> {
         let mut times: Vec<f64> = self.situations.values().flatten().chain(self.overlaps.values()).copied().collect();
         times.extend(self.moments.0.values().map(|row| row.first_s));
+        times.extend(self.points.rows().map(|row| row.first_s));
         times.sort_by(f64::total_cmp);
         times
     }

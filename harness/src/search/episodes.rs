@@ -8,7 +8,6 @@ use super::{
     branches::beginning,
     multiple,
     story::{LONG, MIXED, QUIET, SLOW, STORIES, Start, Step},
-    strike::first_crashes,
     timeline::Timeline,
 };
 use crate::nemesis::{FaultKind, Need, PlannedFault, Purpose, Sighting, Variation};
@@ -87,12 +86,12 @@ impl Episodes<'_> {
         &self,
         rng: &mut Rng,
         faults: &[PlannedFault],
-        (moment, tries): (&Sighting, u64),
+        moment: &Sighting,
     ) -> (Vec<PlannedFault>, Duration) {
         let mut timeline = Timeline::new(self, rng).after(beginning(faults, moment.time));
         timeline.begin_episode();
-        let strikes = tries < first_crashes(&moment.event) || timeline.rng.random_bool(STRIKING);
-        let struck = strikes.then(|| timeline.strike_exactly(moment, tries)).flatten();
+        let strikes = timeline.rng.random_bool(STRIKING);
+        let struck = strikes.then(|| timeline.strike_exactly(moment)).flatten();
         // The faults of stories begin at whole milliseconds.
         let next = Duration::from_millis(moment.time / 1_000_000 + 1);
         if timeline.rng.random_bool(BRANCH_BURSTS) {

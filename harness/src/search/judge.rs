@@ -3,6 +3,7 @@
 use super::{
     Observed, Search, Seen,
     account::{End, Shown, Undecided},
+    branches::Origin,
     learning::rate_of,
     longer::late_service,
     saved,
@@ -13,6 +14,7 @@ use crate::{
     checker::{AvailabilityRule, Checker, Results, judge},
     exit::{Exit, Failure},
     nemesis::{Round, Sighting},
+    points::Recording,
     series::{Outcome, Proposal},
     store::{RunDir, read_json},
     verdict::{Evidence, GapKind},
@@ -50,13 +52,19 @@ impl Search<'_> {
         let all = outcome.results.iter().flat_map(|results| Observed::of(&evidence, results, variant));
         let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
+        let recording: Recording = read_json(&RunDir::new(run).points()).unwrap_or_default();
+        self.end_walk(&task, proposal, &recording, &mut violations);
         let has_crash = violations.iter().any(Observed::is_crash);
         self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty());
         self.count_gaps(&evidence, outcome);
+        let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
+        let is_origin = is_clean && task.is_drawn() && proposal.test.is_cued();
+        let origin = is_origin.then(|| Rc::new((proposal.clone(), task.is_bearable())));
         // The last lines of a node that has crashed would lead later trials to the same crash.
         if !has_crash {
-            self.note_moments(&task, proposal, outcome, violations.is_empty() && limits.is_empty() && !is_cut_short);
+            self.note_moments(&task, proposal, outcome, origin.as_ref().filter(|_| proposal.test.walk.is_none()));
         }
+        self.note_points(&task, (proposal, outcome), &recording, origin.as_ref());
         self.add_findings(&violations, &mut shown);
         let late = late_service(&proposal.test, outcome);
         let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
@@ -83,6 +91,10 @@ impl Search<'_> {
         match task {
             Task::Longer if !is_cut_short => {
                 self.end_longer(&proposal.test, outcome);
+                self.note(violations, run)?;
+            }
+            Task::Suspicion(suspicion) if !is_cut_short => {
+                self.end_suspicion(*suspicion, !violations.is_empty() || !limits.is_empty());
                 self.note(violations, run)?;
             }
             Task::Control(control) => {
@@ -181,8 +193,8 @@ impl Search<'_> {
         }
     }
 
-    /// Adds the events of a trial to the table of moments. Branches may begin at those of a clean one.
-    fn note_moments(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome, is_clean: bool) {
+    /// Adds the events of a trial to the table of moments. Branches may begin at those of an `origin`.
+    fn note_moments(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome, origin: Option<&Origin>) {
         let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
         let (now_s, state) = (self.now_s(), &mut self.state);
         // A cluster that never served has noted no events.
@@ -200,14 +212,18 @@ impl Search<'_> {
             sightings.retain(|sighting| sighting.time > *time);
             plan.iter_mut().for_each(|fault| fault.when.clear());
         }
+        if let Task::AtPoint(aimed, _) = task {
+            sightings.retain(|sighting| sighting.time > aimed.passing.time);
+            plan.iter_mut().for_each(|fault| fault.when.clear());
+        }
         let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
         let trial = Seen { plan: &plan, faults: &results.faults, nodes: proposal.test.nodes, recovery };
         moments.add(&sightings, &trial, now_s);
-        if is_clean && task.is_drawn() && proposal.test.is_cued() {
+        if let Some(origin) = origin {
             // A branch lacks the end of its origin, and all that followed.
             let end = proposal.test.time_limit_ms * 1_000_000;
             let known = sightings.iter().filter(|it| it.time < end && moments.0.contains_key(&it.event));
-            self.branches.add(&Rc::new((proposal.clone(), task.is_bearable())), known, &trial);
+            self.branches.add(origin, known, &trial);
         }
     }
 }

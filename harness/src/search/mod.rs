@@ -7,6 +7,7 @@
 
 mod accepted;
 mod account;
+mod aim;
 mod branches;
 mod certainty;
 #[allow(clippy::disallowed_methods)]
@@ -27,6 +28,8 @@ mod moments;
 mod observed;
 mod outages;
 mod planner;
+mod point_trials;
+mod points;
 mod printed;
 mod reveal;
 #[allow(clippy::disallowed_methods)]
@@ -44,6 +47,7 @@ mod timeline;
 #[allow(clippy::disallowed_methods)]
 mod trials;
 mod variants;
+mod walks;
 #[allow(clippy::disallowed_methods)]
 mod worlds;
 
@@ -66,6 +70,8 @@ pub use merge::{merge, read_parts};
 pub use moments::{Moments, Seen};
 pub use observed::Observed;
 pub use planner::{Planner, Settings};
+#[doc(hidden)]
+pub use points::{PointRow, Points};
 pub use printed::{PRINTED_MAX, printed_folder};
 pub use run::{Listener, Search};
 pub use signature::{Signature, Suspect, cause};

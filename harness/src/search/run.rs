@@ -2,6 +2,7 @@
 
 use super::{
     Accepted, State, Variants,
+    aim::Aims,
     branches::Branches,
     certainty::Halving,
     comparison::Comparison,
@@ -13,6 +14,7 @@ use super::{
     saved,
     trials::{self, Running, Task},
     variants::whole_seconds,
+    walks::Walks,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -83,6 +85,8 @@ pub struct Search<'a> {
     pub(super) shrinking: BTreeMap<u32, Shrinking>,
     pub(super) halvings: BTreeMap<u32, Halving>,
     pub(super) branches: Branches,
+    pub(super) aims: Aims,
+    pub(super) walks: Walks,
     /// The trials that ended during an outage, each with a longer load.
     pub(super) longer: Vec<Proposal>,
     /// The kinds of faults that the next trials draw before any other.
@@ -140,6 +144,8 @@ impl<'a> Search<'a> {
             shrinking: BTreeMap::new(),
             halvings: BTreeMap::new(),
             branches: Branches::default(),
+            aims: Aims::default(),
+            walks: Walks::default(),
             longer: Vec::new(),
             untried: Vec::new(),
             replays: BTreeMap::new(),
@@ -191,6 +197,7 @@ impl<'a> Search<'a> {
 
     fn go(&mut self, series: &mut Series) -> Result<(), Failure> {
         self.take_up()?;
+        self.state.forget_suspicions();
         self.search_worlds(series)?;
         self.state.is_finished = !self.listener.is_interrupted();
         self.save()

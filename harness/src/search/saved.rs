@@ -101,7 +101,7 @@ pub fn trial(test: &Test, round: &Round, rounds: u32) -> Proposal {
     let fail_fast = test.fail_fast || !test.deterministic;
     // A correct system may have its elections in each round.
     let elections_max = test.elections_max.map(|most| most.saturating_mul(rounds.into()));
-    let test = Test { nemesis, time_limit_ms, fail_fast, elections_max, ..test.clone() };
+    let test = Test { nemesis, time_limit_ms, fail_fast, elections_max, walk: None, ..test.clone() };
     Proposal::new("trial", (test, round.repeated(rounds)))
 }
 

@@ -107,6 +107,21 @@ impl Space {
         ))
     }
 
+    /// Returns a deterministic test with the usual settings, whose file operations are seen.
+    pub(super) fn without_faults(&self, seed: u64, length: Duration) -> Result<Test, Failure> {
+        let workload = self.workloads.first().cloned();
+        let settings = Settings { seed, workload, time_limit: Some(self.at_least(length)), ..Settings::default() };
+        let (test, _) = self.planner.plan(settings).map_err(Failure::bad_input)?;
+        let keep_data = self.keep_data(&test);
+        Ok(Test { nemesis: Vec::new(), pacing: None, fail_fast: false, awaits_files: true, keep_data, ..test })
+    }
+
+    /// A clean trial is deleted, so a simulation need not copy the data of its nodes.
+    fn keep_data(&self, test: &Test) -> KeepData {
+        let is_needless = test.deterministic && test.keep_data == KeepData::Always && self.is_free("keep_data");
+        if is_needless { KeepData::Failed } else { test.keep_data }
+    }
+
     /// Returns this length, or the shortest one that the election timeout allows.
     fn at_least(&self, length: Duration) -> Duration {
         length.max(Duration::from_millis(self.usual.election_timeout_ms_min + 1))
@@ -260,11 +275,9 @@ impl Space {
             faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
-        test.awaits_files = can_serve_disks(&test) && rng.random_bool(WATCHED);
-        // A clean trial is deleted, so a simulation need not copy the data of its nodes.
-        if test.deterministic && test.keep_data == KeepData::Always && self.is_free("keep_data") {
-            test.keep_data = KeepData::Failed;
-        }
+        let has_points = self.can_branch() && self.kinds.iter().any(|kind| kind.traits.at_call.is_some());
+        test.awaits_files = can_serve_disks(&test) && (rng.random_bool(WATCHED) || has_points);
+        test.keep_data = self.keep_data(&test);
         // A simulation would spend more time on these checks than it saves.
         test.fail_fast = !test.deterministic && (test.fail_fast || Duration::from_millis(test.time_limit_ms) > LONG);
         Ok((Proposal::new("trial", (test, faults)), is_bearable))
@@ -298,11 +311,8 @@ impl Space {
             Duration::from_nanos(point.sighting.time) + self.length(profile).mul_f64(BRANCH_SHARE * effort.length);
         let test = Test { time_limit_ms: last_start.as_millis() as u64, ..test.clone() };
         let tests_availability = *is_bearable && effort.has_long_faults(rng);
-        let (faults, end) = self.episodes(&test, &kinds, profile, tests_availability).branch(
-            rng,
-            faults,
-            (&point.sighting, point.tried),
-        );
+        let (faults, end) =
+            self.episodes(&test, &kinds, profile, tests_availability).branch(rng, faults, &point.sighting);
         saved::trial(&test, &Round { faults: beginning_before(&faults, end), length: end }, 1)
     }
 
@@ -315,13 +325,13 @@ impl Space {
         length.max(LENGTH_MIN)
     }
 
-    fn kinds_without(&self, avoided: &[String]) -> Vec<&'static FaultKind> {
+    pub(super) fn kinds_without(&self, avoided: &[String]) -> Vec<&'static FaultKind> {
         let mut kinds = self.kinds.clone();
         kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
         if kinds.is_empty() { self.kinds.clone() } else { kinds }
     }
 
-    fn episodes<'a>(
+    pub(super) fn episodes<'a>(
         &self,
         test: &'a Test,
         kinds: &'a [&'static FaultKind],

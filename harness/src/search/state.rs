@@ -341,7 +341,9 @@ impl State {
             self.unchecked.iter().map(|(gap, trials)| format!("; in {}, {gap}", plural(*trials, "trial", "trials"))),
         );
         // The reason may be a violation that only a simulation has shown.
-        gaps.extend(self.real_because.iter().map(|reason| format!("; --deterministic was given up, because {reason}")));
+        gaps.extend(
+            self.real_because.iter().map(|reason| format!("; the search turned to real trials, because {reason}")),
+        );
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
@@ -409,8 +411,10 @@ impl State {
         let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
         let faults = || self.coverage.faults.values();
         let lack_of_time = self.lack_of_time();
+        let suspicion = self.open_suspicion();
         let lack = match self.needed.filter(|_| self.account.passed == 0) {
             Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
+            None if suspicion.is_some() => suspicion,
             None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
             None if lack_of_time.is_some() => lack_of_time,
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {

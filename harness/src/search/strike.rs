@@ -7,7 +7,6 @@ use super::{
 };
 use crate::{
     disk::{DiskAction, FileEvent},
-    history::Processes,
     nemesis::{Aim, Aims, EPISODE, Event, Need, PlannedFault, Purpose, Sighting, Target, Wait, Whom},
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -30,16 +29,6 @@ pub(super) fn strikes_at(fault: &PlannedFault, time_ns: u64) -> bool {
     matches!(fault.when.first(), Some(Wait::Time(start)) if [time, time.saturating_sub(LEAD)].contains(start))
 }
 
-/// Returns the number of the first branches at an event that crash its node: at once, after one more sync, and so on, twice over.
-/// Programs switch to a new state with a rename, and complete that with usual operations, which other strikes seldom meet there.
-pub(super) fn first_crashes(event: &Event) -> u64 {
-    match event {
-        Event::File(FileEvent { action: DiskAction::Rename, is_done: true, .. }) => 2 * (1 + SYNCS_MAX),
-        Event::File(_) => 1,
-        _ => 0,
-    }
-}
-
 fn more_syncs(node: Option<String>, times: u64) -> Wait {
     let event = Event::File(FileEvent { action: DiskAction::Sync, is_done: true, file: "*".to_owned() });
     Wait::Event { node, event, times }
@@ -54,7 +43,7 @@ impl Timeline<'_> {
         // A cluster of one node has no follower.
         let nodes = self.inputs.test.first_nodes();
         let node = node.filter(|node| cause.is_some() || nodes.contains(node));
-        let (mut fault, whom) = self.fault_at(&event, node.as_ref().unwrap_or(&nodes[0]), tries, false)?;
+        let (mut fault, whom) = self.fault_at(&event, node.as_ref().unwrap_or(&nodes[0]), tries)?;
         if node.is_none() {
             // In an episode of its own, the first node stands for that of the event.
             fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len()));
@@ -89,9 +78,8 @@ impl Timeline<'_> {
         Some(end.max(expected + length) + self.inputs.start + self.inputs.fail_over)
     }
 
-    /// Adds a fault at a moment of the trial whose beginning this one repeats, and returns its end. So many `tries` have
-    /// begun at the same event before.
-    pub fn strike_exactly(&mut self, Sighting { time, node, event, .. }: &Sighting, tries: u64) -> Option<Duration> {
+    /// Adds a fault at a moment of the trial whose beginning this one repeats, and returns its end.
+    pub fn strike_exactly(&mut self, Sighting { time, node, event, .. }: &Sighting) -> Option<Duration> {
         let (time, turn) = (Duration::from_nanos(*time), self.rng.random::<u32>().into());
         // The fault waits for the event, and at any node, so that it also hits with other seeds and with fewer faults.
         let lead = match event {
@@ -102,21 +90,13 @@ impl Timeline<'_> {
         };
         let nodes = self.inputs.test.first_nodes();
         let named = Some(node.clone()).filter(|node| lead.is_none() || !nodes.contains(node));
-        let (victim, is_file) = (named.as_ref().unwrap_or(&nodes[0]).clone(), matches!(event, Event::File(_)));
-        let crash = (tries < first_crashes(event)).then(|| self.fault_at(event, &victim, turn, true));
-        let (mut fault, whom) = crash.flatten().or_else(|| self.fault_at(event, &victim, turn, false))?;
+        let (mut fault, whom) = self.fault_at(event, named.as_ref().unwrap_or(&nodes[0]), turn)?;
         match named {
             Some(_) => fault.parameters.remove(EPISODE.name),
             None => fault.parameters.set_name(EPISODE.name, &format!("event {}", self.faults.len())),
         }
         fault.when.push(Wait::Time(time.saturating_sub(lead.unwrap_or_default())));
         fault.when.extend(lead.map(|_| Wait::Event { node: named, event: event.clone(), times: 1 }));
-        let syncs = match tries < first_crashes(event) {
-            true => tries % (1 + SYNCS_MAX),
-            false if is_file && self.rng.random_bool(LATER) => self.rng.random_range(1..=SYNCS_MAX),
-            false => 0,
-        };
-        fault.when.extend((syncs > 0).then(|| more_syncs(Some(victim), syncs)));
         let comeback = self.comeback(&fault);
         // A node that is back at once is still a part of the step in which it was hit.
         let mut length = if comeback.is_zero() { self.time(1.0, 3.0) } else { self.time(0.02, 2.5) };
@@ -128,13 +108,12 @@ impl Timeline<'_> {
     }
 
     /// Returns the fault for an event of a node that has its turn after so many tries, and its target.
-    fn fault_at(&mut self, event: &Event, node: &str, tries: u64, is_crash: bool) -> Option<(PlannedFault, Whom)> {
+    fn fault_at(&mut self, event: &Event, node: &str, tries: u64) -> Option<(PlannedFault, Whom)> {
         let mut strikes = Vec::new();
         for kind in self.inputs.kinds {
             strikes.extend(kind.traits.strikes.iter().map(|(number, whom)| (*number, *kind, *whom)));
         }
         strikes.retain(|(.., whom)| *whom != Whom::Leader || self.inputs.names_leader);
-        strikes.retain(|(_, kind, whom)| !is_crash || kind.processes == Processes::Killed && *whom != Whom::Leader);
         strikes.sort_by_key(|(number, ..)| *number);
         // A sync matters most to a power failure.
         let is_sync = matches!(event, Event::File(FileEvent { action: DiskAction::Sync, .. }));
@@ -150,7 +129,7 @@ impl Timeline<'_> {
 
     /// Lets the leader be away from the start of a fault of this length until its node has been a part of an election.
     /// Returns how long that takes.
-    fn remove_leader(&mut self, fault: u64, length: Duration) -> Option<Duration> {
+    pub fn remove_leader(&mut self, fault: u64, length: Duration) -> Option<Duration> {
         let kind = self.best(Purpose::Absence, |kind| matches!(kind.aims, Aims::Nodes(_)));
         let removal =
             self.fault(kind.filter(|_| self.inputs.names_leader)?, Hit::Chosen(Aim::Nodes(Target::Leader)))?;

@@ -132,6 +132,13 @@ impl<'a> Timeline<'a> {
         self.fault_with(kind, Hit::Nodes(nodes.to_vec()), value)
     }
 
+    /// Draws a fault without times with which a node hears the others late.
+    pub fn lag(&mut self, node: &str) -> Option<PlannedFault> {
+        let kind = self.best(Purpose::Lag, |kind| matches!(kind.traits.varies, Some((_, Variation::Delay))))?;
+        let delay = self.time(0.15, 0.6);
+        self.fault_with(kind, Hit::Links(self.links_to(&[node.to_owned()])), Some(Value::Time(delay)))
+    }
+
     /// Draws a fault without times that delays each sync or message of these nodes, too briefly to disturb an election.
     pub fn brief_delay(&mut self, nodes: &[String], fits: fn(&FaultKind) -> bool) -> Option<PlannedFault> {
         let kinds = self

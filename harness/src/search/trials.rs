@@ -2,17 +2,20 @@
 
 use super::{
     Attempt, Search, Space,
+    aim::Aimed,
     branches::Point,
     controls::Control,
     effort::{self, CUT_SHORT, Effort},
     learning::Measured,
     outages::Replay,
+    walks::Suspicion,
 };
 use crate::{
     exit::Failure,
     nemesis::{self, PlannedFault},
     seed,
     series::{Outcome, Proposal, Strategy},
+    test::Equipment,
     words::{count, duration_of, plural},
 };
 use rand::RngExt;
@@ -70,6 +73,12 @@ pub(super) enum Task {
     },
     /// To go on from a moment of another trial.
     Branch(Box<Point>),
+    /// To strike a crash point, with the fault that has this number.
+    AtPoint(Box<Aimed>, u64),
+    /// To check the crash states of one workload.
+    Walk,
+    /// To bring about a crash state that has failed in a walk.
+    Suspicion(Box<Suspicion>),
     /// To repeat a trial that ended during an outage, with a longer load.
     Longer,
     /// To see whether the finding with this number comes if its run goes on differently.
@@ -92,19 +101,20 @@ impl Task {
             Task::Measure { is_bearable } | Task::Explore { is_bearable } => *is_bearable,
             Task::Control(control) => control.is_bearable(),
             Task::Branch(point) => point.origin.1,
-            Task::Longer => true,
+            Task::AtPoint(aimed, _) => aimed.origin.1,
+            Task::Longer | Task::Walk | Task::Suspicion(_) => true,
             Task::Attempt(..) | Task::Continuation(_) | Task::Replay { .. } => false,
         }
     }
 
     /// Returns whether the trial has new faults.
     pub fn is_drawn(&self) -> bool {
-        matches!(self, Task::Explore { .. } | Task::Branch(_))
+        matches!(self, Task::Explore { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
     }
 
     /// Returns whether the trial examines the result of an earlier one.
     pub fn is_refining(&self) -> bool {
-        !self.is_drawn() && !matches!(self, Task::Measure { .. } | Task::Longer)
+        !self.is_drawn() && !matches!(self, Task::Measure { .. } | Task::Longer | Task::Suspicion(_))
     }
 }
 
@@ -140,7 +150,7 @@ impl Search<'_> {
 
     /// Returns nemeses to leave out, so that known findings do not hide others. The more often a finding was seen, the
     /// more trials lack one of its nemeses.
-    fn avoided(&self, seed: u64) -> Vec<String> {
+    pub(super) fn avoided(&self, seed: u64) -> Vec<String> {
         let mut rng = seed::rng(seed, "avoided");
         let findings = self.state.findings.iter().filter(|finding| !finding.first().signature.nemeses.is_empty());
         let avoided = findings.filter_map(|finding| {
@@ -155,7 +165,7 @@ impl Search<'_> {
         self.budget.mul_f64(self.jobs())
     }
 
-    fn effort(&self) -> Effort {
+    pub(super) fn effort(&self) -> Effort {
         if self.is_simulating() { self.price.effort(self.cpu_budget()) } else { Effort::FULL }
     }
 
@@ -170,8 +180,9 @@ impl Search<'_> {
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let (trial, task) = match self.draw_branch(space, seed) {
-                Some(branch) => branch,
+            let aimed = self.draw_walk(space, seed)?.or_else(|| self.draw_at_point(space, seed));
+            let (trial, task) = match aimed.or_else(|| self.draw_branch(space, seed)) {
+                Some(aimed) => aimed,
                 None => {
                     let (which, avoided) = ((seed, slice, Duration::from_secs_f64(self.now_s())), self.avoided(seed));
                     let size = (left / PARTS_MIN, self.effort());
@@ -185,6 +196,9 @@ impl Search<'_> {
             if cost <= self.left() {
                 (self.state.coverage.moments, self.untried) = (moments, untried);
                 self.drawn += 1;
+                if let Task::AtPoint(aimed, _) = &task {
+                    self.aims.begin(aimed);
+                }
                 space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
                 return Ok(Some((trial, task)));
             }
@@ -214,7 +228,14 @@ impl Search<'_> {
     }
 
     fn next(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
-        if self.is_ended() || self.left().is_zero() || self.must_leave_simulator() {
+        if self.is_ended() {
+            return Ok(None);
+        }
+        // The verdict needs these short trials, so they may outlast the budget.
+        if let suspicion @ Some(_) = self.next_suspicion() {
+            return Ok(suspicion);
+        }
+        if self.left().is_zero() || self.must_leave_simulator() {
             return Ok(None);
         }
         if self.state.profile.is_none() {
@@ -265,6 +286,7 @@ impl Search<'_> {
         if test.deterministic {
             test.equipment.extend(nemesis::equipment(test));
             test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
+            test.equipment.extend(test.awaits_files.then_some(Equipment::Disks));
         }
     }
 
@@ -285,7 +307,7 @@ impl Strategy for Search<'_> {
         let Some((mut trial, task)) = self.next()? else { return Ok(None) };
         self.state.trials += 1;
         self.state.deterministic_trials += u64::from(trial.test.deterministic);
-        self.state.branches += u64::from(matches!(task, Task::Branch(_)));
+        self.state.branches += u64::from(matches!(task, Task::Branch(_) | Task::AtPoint(..)));
         self.prepare(&mut trial);
         let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), effort: self.effort() };
         self.running.insert(trial.test.out.clone(), running);
@@ -297,6 +319,7 @@ impl Strategy for Search<'_> {
         match trial.task {
             Task::Measure { .. } => self.first_cpu = cpu_per_second(proposal, cpu),
             Task::Explore { .. } => self.price.note(trial.effort, cpu),
+            Task::Walk => self.walks.cpu = cpu,
             _ => {}
         }
     }
@@ -306,7 +329,9 @@ impl Strategy for Search<'_> {
         let took = start.elapsed();
         self.state.trials_s += took.as_secs_f64();
         self.adapt_width(outcome, took);
-        if proposal.test.deterministic && task.is_drawn() {
+        if matches!(task, Task::Walk) {
+            self.walks.note_starts(outcome.operations);
+        } else if proposal.test.deterministic && task.is_drawn() {
             let slowness = took.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)));
             self.slowness = slowness.midpoint(self.slowness);
         }
@@ -343,8 +368,9 @@ impl Strategy for Search<'_> {
     fn cpu_limit(&self, proposal: &Proposal) -> Option<Duration> {
         let trial =
             self.running.get(&proposal.test.out).filter(|it| proposal.test.deterministic && it.task.is_drawn())?;
+        let checks = proposal.test.walk.as_ref().map(|walk| self.walks.time_of_checks(walk));
         // A busy machine raises the expected time, so it cuts no trial short.
-        Some(effort::cpu_limit(trial.expected, self.cpu_budget()))
+        Some(effort::cpu_limit(trial.expected + checks.unwrap_or_default(), self.cpu_budget()))
     }
 
     fn is_done(&self) -> bool {

@@ -117,6 +117,12 @@ pub trait System: Send + Sync {
         self.command_rules().on.into_iter().collect()
     }
 
+    /// Returns whether the command `first_` runs under faults.
+    #[doc(hidden)]
+    fn has_faults_in_first(&self) -> bool {
+        false
+    }
+
     /// Returns a program with the environment that the files of [`Test::commands`] get for this node.
     fn test_command(&self, program: &str, _test: &Test, _node: &NodeSpec) -> Command {
         Command::new(program)

@@ -1,15 +1,19 @@
-//! The bytes of a file, and what a power failure leaves of them.
+//! The bytes of a file, and those that they have replaced since the last sync.
 
-use super::{FileSystem, Loss, backing::Backing};
+mod remainder;
+
+pub(super) use remainder::{Remainder, Share};
+
+use super::backing::Backing;
 use nix::{
     errno::Errno,
     fcntl::{FallocateFlags, fallocate},
     unistd::{Whence, lseek},
 };
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     fs::File,
-    io, mem,
+    io,
     ops::Range,
     os::unix::fs::{FileExt, MetadataExt},
     sync::Arc,
@@ -28,6 +32,7 @@ const PIECE_SECTORS: u64 = 2048;
 type Sector = Option<Box<[u8]>>;
 
 /// The bytes of a file.
+#[derive(Clone)]
 pub(super) struct Content {
     /// The file with this number on the disk below has the newest bytes.
     backing: Arc<Backing>,
@@ -37,16 +42,16 @@ pub(super) struct Content {
     reserved: u64,
     /// The length that is stored.
     synced_length: u64,
-    /// The changes that are not stored, the oldest first. A sync that begins closes the last group, and a new one follows.
-    changes: VecDeque<Changes>,
-    /// How many groups of changes there were before these.
-    groups_before: u64,
+    /// The groups of changes that are not stored, by rising numbers. A sync that begins closes the last group, and has the
+    /// number of the new one.
+    changes: BTreeMap<u64, Changes>,
     /// Sectors that a sync has failed to store, with what is stored instead. As on Linux, no later sync stores them, unless
     /// they are written again.
     failed: BTreeMap<u64, Sector>,
 }
 
 /// The changes between the beginnings of two syncs.
+#[derive(Clone)]
 struct Changes {
     /// The length of the file before them.
     length: u64,
@@ -56,11 +61,20 @@ struct Changes {
     first_write: Option<Instant>,
     /// Whether a write has made the file longer, or has filled a hole.
     has_grown: bool,
+    /// Whether the file was cut short, or has got a hole. Later writes there go to new blocks.
+    has_cleared: bool,
 }
 
 impl Changes {
     fn since(length: u64) -> Changes {
-        Changes { length, sectors: BTreeMap::new(), bytes_written: 0, first_write: None, has_grown: false }
+        Changes {
+            length,
+            sectors: BTreeMap::new(),
+            bytes_written: 0,
+            first_write: None,
+            has_grown: false,
+            has_cleared: false,
+        }
     }
 }
 
@@ -68,7 +82,7 @@ impl Content {
     /// Creates an empty file.
     pub fn create(backing: &Arc<Backing>, number: u64) -> io::Result<Content> {
         backing.add(number)?;
-        let changes = VecDeque::from([Changes::since(0)]);
+        let changes = BTreeMap::from([(0, Changes::since(0))]);
         Ok(Content {
             backing: Arc::clone(backing),
             number,
@@ -76,7 +90,6 @@ impl Content {
             reserved: 0,
             synced_length: 0,
             changes,
-            groups_before: 0,
             failed: BTreeMap::new(),
         })
     }
@@ -92,6 +105,12 @@ impl Content {
     /// Returns the length up to which writes need no new space.
     pub fn room(&self) -> u64 {
         self.length.max(self.reserved)
+    }
+
+    /// Returns the part of a write that the blocks of the file still hold, in bytes, unless that is none or all of it.
+    pub fn part_that_fits(&self, offset: u64, count: u64) -> Option<u64> {
+        let fitting = self.room().next_multiple_of(BLOCK_BYTES).saturating_sub(offset);
+        (1..count).contains(&fitting).then_some(fitting)
     }
 
     pub fn reserve(&mut self, length: u64) {
@@ -113,12 +132,12 @@ impl Content {
 
     /// Returns whether a write that is not stored has made the file longer, or has filled a hole.
     pub fn has_grown(&self) -> bool {
-        self.changes.iter().any(|changes| changes.has_grown)
+        self.changes.values().any(|changes| changes.has_grown)
     }
 
     /// Returns the time of the oldest write that is not stored.
     pub fn dirty_since(&self) -> Option<Instant> {
-        self.changes.iter().find_map(|changes| changes.first_write)
+        self.changes.values().find_map(|changes| changes.first_write)
     }
 
     /// Returns the bytes from `offset` on, up to the end of the file.
@@ -144,6 +163,7 @@ impl Content {
 
     pub fn set_length(&mut self, length: u64) -> io::Result<()> {
         self.keep_data(length..self.length)?;
+        self.newest().has_cleared |= length < self.length;
         self.file()?.set_len(length)?;
         if length <= self.length {
             self.reserved = self.reserved.min(length);
@@ -155,31 +175,59 @@ impl Content {
     /// Replaces a range with zeros that take no space. The length stays.
     pub fn punch(&mut self, range: Range<u64>) -> io::Result<()> {
         self.keep_data(range.clone())?;
+        self.newest().has_cleared = true;
         let mode = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
         Ok(fallocate(self.file()?, mode, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
     }
 
     /// Begins a sync of all changes so far. Returns its number for [`Content::end_sync`].
     pub fn begin_sync(&mut self) -> u64 {
-        self.changes.push_back(Changes::since(self.length));
-        self.groups_before + self.changes.len() as u64 - 1
+        let number = self.changes.keys().next_back().map_or(0, |last| last + 1);
+        self.changes.insert(number, Changes::since(self.length));
+        number
     }
 
     /// Ends a sync, which has stored the changes or has failed.
     pub fn end_sync(&mut self, number: u64, is_stored: bool) {
-        while self.groups_before < number
-            && let Some(changes) = self.changes.pop_front()
-        {
-            self.groups_before += 1;
-            for (sector, before) in changes.sectors {
-                if is_stored {
-                    self.failed.remove(&sector);
-                } else {
-                    self.failed.entry(sector).or_insert(before);
-                }
-            }
-            if let Some(next) = self.changes.front().filter(|_| is_stored) {
+        while let Some(oldest) = self.changes.first_entry().filter(|oldest| *oldest.key() < number) {
+            let sectors = oldest.remove().sectors;
+            self.settle(sectors, is_stored);
+            if let Some(next) = self.changes.values().next().filter(|_| is_stored) {
                 self.synced_length = next.length;
+            }
+        }
+    }
+
+    /// Ends a sync that concerns only the blocks of a range, as that of a write with O_DSYNC does.
+    pub fn end_sync_of_range(&mut self, number: u64, range: &Range<u64>, is_stored: bool) {
+        let start = range.start / BLOCK_BYTES * BLOCK_BYTES;
+        let end = range.end.saturating_add(BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+        let older = Vec::from_iter(self.changes.range(..number).map(|(group, _)| *group));
+        let Some(length) = self.changes.range(number..).next().map(|(_, next)| next.length) else { return };
+        if is_stored && !older.is_empty() {
+            self.synced_length = self.synced_length.max(length.min(end));
+        }
+        for group in older {
+            let mut changes = self.changes.remove(&group).expect("it was listed");
+            let mut covered = changes.sectors.split_off(&(start / SECTOR_BYTES));
+            changes.sectors.append(&mut covered.split_off(&(end / SECTOR_BYTES)));
+            changes.bytes_written = changes.bytes_written.min(changes.sectors.len() as u64 * SECTOR_BYTES);
+            // An earlier sync that ends later must not make the file shorter again.
+            changes.length = changes.length.max(self.synced_length);
+            self.settle(covered, is_stored);
+            if !changes.sectors.is_empty() || changes.has_cleared || length != self.synced_length {
+                self.changes.insert(group, changes);
+            }
+        }
+    }
+
+    /// Notes that a sync has stored these sectors, or has failed to.
+    fn settle(&mut self, sectors: BTreeMap<u64, Sector>, is_stored: bool) {
+        for (sector, before) in sectors {
+            if is_stored {
+                self.failed.remove(&sector);
+            } else {
+                self.failed.entry(sector).or_insert(before);
             }
         }
     }
@@ -187,58 +235,8 @@ impl Content {
     /// Returns how many bytes were written since the last sync, or `None` if nothing has changed.
     pub fn unsynced_bytes(&self) -> Option<u64> {
         let has_changed =
-            self.length != self.synced_length || self.changes.iter().any(|changes| !changes.sectors.is_empty());
-        has_changed.then(|| self.changes.iter().map(|changes| changes.bytes_written).sum())
-    }
-
-    /// Changes the file to what a power failure leaves of it. `label` distinguishes it from other files.
-    pub fn lose_power(&mut self, file_system: FileSystem, loss: Loss, label: &str) -> io::Result<()> {
-        self.groups_before += self.changes.len() as u64;
-        let mut synced: BTreeMap<u64, Sector> = BTreeMap::new();
-        for (sector, before) in mem::take(&mut self.changes).into_iter().flat_map(|changes| changes.sectors) {
-            synced.entry(sector).or_insert(before);
-        }
-        let mut survivors = loss.survivors(synced.len(), label);
-        if file_system == FileSystem::Ext4 && self.length > self.synced_length {
-            // ext4 stores the new length after the blocks below it, so what was appended has no gaps.
-            let first = self.synced_length / BLOCK_BYTES;
-            let blocks = loss.first_survivors((self.length.div_ceil(BLOCK_BYTES) - first) as usize, label);
-            let end = (first + blocks as u64) * BLOCK_BYTES;
-            let sectors = synced.keys().zip(&mut survivors);
-            for (sector, survives) in sectors.filter(|(sector, _)| **sector >= self.synced_length / SECTOR_BYTES) {
-                *survives = sector * SECTOR_BYTES < end;
-            }
-        }
-        let may_lack_bytes = file_system == FileSystem::Posix && matches!(loss, Loss::Subset(_));
-        let mut surviving = synced.keys().zip(&survivors).filter(|(_, survives)| **survives).map(|(sector, _)| *sector);
-        let length = match surviving.clone().count() == synced.len() && loss != Loss::Whole {
-            true => self.length,
-            false if may_lack_bytes && loss.spares(&format!("{label}/length")) => self.length,
-            // The file becomes longer when the bytes at its end are stored.
-            false if self.length > self.synced_length => {
-                let end = surviving.next_back().map_or(0, |last| (last + 1) * SECTOR_BYTES);
-                end.clamp(self.synced_length, self.length)
-            }
-            false => self.synced_length,
-        };
-        // A file that has not changed need not be opened.
-        if length != self.length {
-            self.file()?.set_len(length)?;
-        }
-        for ((sector, before), survives) in synced.into_iter().zip(survivors) {
-            let before = self.failed.remove(&sector).unwrap_or(before);
-            // A file that was cut off and is not gets back all that was behind its end.
-            let is_back = length > self.length && (sector + 1) * SECTOR_BYTES > self.length;
-            if !survives || is_back {
-                self.restore(sector, before, length)?;
-            }
-        }
-        for (sector, before) in mem::take(&mut self.failed) {
-            self.restore(sector, before, length)?;
-        }
-        (self.length, self.synced_length) = (length, length);
-        self.changes.push_back(Changes::since(length));
-        Ok(())
+            self.length != self.synced_length || self.changes.values().any(|changes| !changes.sectors.is_empty());
+        has_changed.then(|| self.changes.values().map(|changes| changes.bytes_written).sum())
     }
 
     /// Returns the next range from `start` on to which something was written. Databases reserve much more than that.
@@ -252,7 +250,7 @@ impl Content {
     }
 
     fn newest(&mut self) -> &mut Changes {
-        self.changes.back_mut().expect("the last group is never removed")
+        self.changes.values_mut().next_back().expect("the last group is never removed")
     }
 
     /// Keeps a range before it becomes zeros. Its holes need no copy.
@@ -271,7 +269,8 @@ impl Content {
         let (mut first, end) = (start / SECTOR_BYTES, end.div_ceil(SECTOR_BYTES));
         while first < end {
             let next = end.min(first + PIECE_SECTORS);
-            let is_kept = |sector| self.changes.back().is_some_and(|changes| changes.sectors.contains_key(&sector));
+            let is_kept =
+                |sector| self.changes.values().next_back().is_some_and(|changes| changes.sectors.contains_key(&sector));
             if !(first..next).all(is_kept) {
                 let mut bytes = self.read(first * SECTOR_BYTES, ((next - first) * SECTOR_BYTES) as usize)?;
                 bytes.resize(((next - first) * SECTOR_BYTES) as usize, 0);
@@ -283,11 +282,5 @@ impl Content {
             first = next;
         }
         Ok(())
-    }
-
-    fn restore(&self, sector: u64, before: Sector, length: u64) -> io::Result<()> {
-        let start = sector * SECTOR_BYTES;
-        let count = length.saturating_sub(start).min(SECTOR_BYTES) as usize;
-        self.file()?.write_all_at(&before.as_deref().unwrap_or(&ZEROS)[..count], start)
     }
 }

@@ -210,6 +210,18 @@ impl Faults {
         Ok(())
     }
 
+    /// Counts a single call that a fault has refused or cut short.
+    pub fn note_failure(&self, is_sync: bool) {
+        let mut state = lock(&self.state);
+        state.syncs_failed += i64::from(is_sync);
+        state.has_failed_sync |= is_sync;
+        state.writes_refused += i64::from(!is_sync);
+    }
+
+    pub fn space(&self) -> Space {
+        lock(&self.state).space
+    }
+
     /// Returns whether a sync that begins now takes long.
     pub fn are_syncs_slow(&self) -> bool {
         let state = lock(&self.state);

@@ -7,13 +7,14 @@ use std::{
 };
 
 /// The changes that are not stored, the oldest first.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Journal {
     entries: Vec<Entry>,
     next: u64,
 }
 
 /// A change that a power failure undoes completely or not at all.
+#[derive(Clone)]
 pub(super) struct Entry {
     number: u64,
     made: Instant,
@@ -24,12 +25,14 @@ pub(super) struct Entry {
     attribute: Option<ChangedAttribute>,
 }
 
+#[derive(Clone)]
 pub(super) struct ChangedAttribute {
     pub file: u64,
     pub name: OsString,
     pub before: Option<Vec<u8>>,
 }
 
+#[derive(Clone)]
 pub(super) struct ChangedName {
     pub directory: u64,
     pub name: OsString,
@@ -76,6 +79,11 @@ impl Journal {
 
     pub fn names(&self) -> impl Iterator<Item = &ChangedName> {
         self.entries.iter().flat_map(|entry| &entry.names)
+    }
+
+    /// Returns the syncs that end when these entries are stored, each after its file.
+    pub fn contents(&self, selection: &Selection) -> impl Iterator<Item = (u64, u64)> {
+        self.entries.iter().filter(|entry| selection.contains(&entry.number)).filter_map(|entry| entry.content)
     }
 
     pub fn first(&self, count: usize) -> Selection {

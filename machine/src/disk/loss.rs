@@ -3,6 +3,8 @@
 use crate::seed;
 use rand::RngExt;
 
+const PAGE_SECTORS: u64 = 8;
+
 /// How much of the data that was not synced is lost in a power failure. The numbers determine the random choices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Loss {
@@ -28,7 +30,7 @@ impl Loss {
         }
     }
 
-    /// Returns for each of these sectors whether it survives.
+    /// Returns for each of so many independent changes whether it survives.
     pub(super) fn survivors(self, count: usize, label: &str) -> Vec<bool> {
         if let Loss::Subset(random) = self {
             let mut rng = seed::rng(random, label);
@@ -36,5 +38,25 @@ impl Loss {
         }
         let survivors = self.first_survivors(count, label);
         (0..count).map(|place| place < survivors).collect()
+    }
+
+    /// Returns for each of these sectors of a file whether it survives. The kernel writes back file by file, and page by page.
+    /// Independent sectors would hardly ever leave a large file or a page whole.
+    pub(super) fn surviving_sectors(self, sectors: &[u64], label: &str) -> Vec<bool> {
+        let mut survivors = self.survivors(sectors.len(), label);
+        let Loss::Subset(random) = self else { return survivors };
+        match seed::rng(random, &format!("{label}/unit")).random_range(0..10) {
+            0 | 1 => survivors.fill(true),
+            2 => survivors.fill(false),
+            3 | 4 => {
+                for place in 1..sectors.len() {
+                    if sectors[place] / PAGE_SECTORS == sectors[place - 1] / PAGE_SECTORS {
+                        survivors[place] = survivors[place - 1];
+                    }
+                }
+            }
+            _ => {}
+        }
+        survivors
     }
 }

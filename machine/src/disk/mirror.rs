@@ -4,9 +4,9 @@
 //! faults and has made the same change to the [`Volume`]. After a power failure, a new file system gets what the volume has left.
 
 use super::{
-    DiskAction, lock,
+    FileCall, FileSystem, SeenCall, lock,
     names::ROOT,
-    volume::{Metadata, Volume},
+    volume::{Metadata, Volume, durability::Sync},
     watch::{self, Reached},
 };
 use crate::copy::copy_file;
@@ -23,6 +23,7 @@ use std::{
     ffi::OsStr,
     fs::{self, File, Permissions},
     io,
+    ops::Range,
     os::unix::{
         ffi::OsStrExt,
         fs::{MetadataExt, PermissionsExt, lchown, symlink},
@@ -49,6 +50,9 @@ struct Server {
     shared: Arc<Shared>,
     /// The volume's number for each inode.
     files: BTreeMap<u64, u64>,
+    path: PathBuf,
+    /// The syncs that have begun, by their ticket.
+    syncs: BTreeMap<u32, Sync>,
 }
 
 impl Mirror {
@@ -61,7 +65,11 @@ impl Mirror {
         let files = files.collect::<io::Result<_>>()?;
         let shared =
             Arc::new(Shared { volume: Arc::clone(volume), watch: Watch::begin(path)?, reached: Mutex::default() });
-        let mut server = Server { shared: Arc::clone(&shared), files };
+        let mut server = Server { shared: Arc::clone(&shared), files, path: path.to_owned(), syncs: BTreeMap::new() };
+        shared.watch.ask_for_stacks()?;
+        if volume.follower.get().is_some() || volume.watch.awaits_write() {
+            shared.watch.ask_before_writes()?;
+        }
         let server = thread::Builder::new().name("mirror".to_owned()).spawn(move || {
             let shared = Arc::clone(&server.shared);
             shared
@@ -80,14 +88,23 @@ impl Mirror {
     pub fn unmount(self) -> io::Result<()> {
         self.shared.watch.end()?;
         self.server.join().unwrap_or_else(|_| Err(io::Error::other("the server of the disk panicked")))?;
-        // Modes, owners and times survive power failures, so their changes need no reports.
         for (file, path) in self.shared.volume.paths() {
-            let real = fs::symlink_metadata(self.path.join(path))?;
-            let latest = (real.mode(), real.uid(), real.gid(), real.modified()?);
-            self.shared.volume.change(file, |it| (it.mode, it.user, it.group, it.modified) = latest)?;
+            adopt_metadata(&self.shared.volume, file, &fs::symlink_metadata(self.path.join(path))?)?;
         }
         Ok(umount2(&self.path, MntFlags::MNT_DETACH)?)
     }
+}
+
+/// Modes, owners and times survive power failures, so their changes need no reports.
+pub(super) fn adopt_metadata(volume: &Volume, file: u64, real: &fs::Metadata) -> io::Result<()> {
+    let modified = real.modified()?;
+    volume.adjust(file, |it| {
+        it.mode = real.mode();
+        it.user = real.uid();
+        it.group = real.gid();
+        it.modified = modified;
+    });
+    Ok(())
 }
 
 /// In a simulation, a killed thread is gone at once.
@@ -118,14 +135,29 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
     fs::set_permissions(path, Permissions::from_mode(file.mode & 0o7777))
 }
 
+impl Shared {
+    /// Answers the question before a change. A write may be allowed for only so many of its bytes.
+    fn allow(&self, ticket: u32, admitted: Result<Option<u64>, Errno>) {
+        match admitted {
+            Ok(Some(count)) => self.watch.cut_write(ticket, count),
+            _ => self.watch.answer(ticket, admitted.map(drop)),
+        }
+    }
+}
+
 impl Server {
-    fn serve(&mut self, Report { ticket, thread, moment, subject, .. }: Report) {
+    fn serve(&mut self, Report { ticket, thread, moment, subject, stack, .. }: Report) {
         let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&ticket)).flatten();
         if matches!(moment, Moment::After | Moment::Past) {
             let applied = match &subject {
                 Subject::Change(change) => self.apply(change),
                 Subject::Attribute { file, name, value } => {
                     self.shared.volume.set_attribute(self.file(*file), OsStr::from_bytes(name), value.as_deref(), 0)
+                }
+                Subject::SyncBegins { file, is_data_only, range } => {
+                    let sync = self.begin_sync(*file, *is_data_only, range.clone());
+                    self.syncs.insert(ticket, sync);
+                    Ok(())
                 }
             };
             // The volume knows no sockets, and forgets a deleted file even while it is open.
@@ -134,7 +166,10 @@ impl Server {
             }
         }
         match (moment, subject) {
-            (Moment::Before, Subject::Change(change)) => self.decide(ticket, thread, &change),
+            (Moment::Before, Subject::Change(change)) => {
+                self.tell_follower(&change, stack);
+                self.decide(ticket, thread, &change);
+            }
             (Moment::Before, Subject::Attribute { file, name, value }) => {
                 let volume = &self.shared.volume;
                 let file = self.file(file);
@@ -146,28 +181,38 @@ impl Server {
                 reached.into_iter().for_each(|mut reached| _ = reached.hold(true, is_killed));
                 Ok(())
             }),
-            (Moment::Past | Moment::Never, _) => {}
+            (Moment::Past | Moment::Never, _) | (_, Subject::SyncBegins { .. }) => {}
         }
     }
 
     /// Answers the question whether a change may happen.
-    fn decide(&self, ticket: u32, thread: u32, change: &Change) {
+    fn decide(&mut self, ticket: u32, thread: u32, change: &Change) {
         match *change {
-            Change::Sync { file, is_data_only } => self.sync(ticket, thread, file, is_data_only),
-            Change::Rename { ref to, .. } if self.shared.volume.is_killed_before(self.name(to)) => {}
-            _ => {
-                let admitted = self.admit(change);
-                let reached = self.count(thread, change);
-                self.answer(ticket, reached.is_some(), move |shared| {
-                    if let Some(mut reached) = reached
-                        && reached.hold(false, is_killed)
-                        && admitted.is_ok()
-                    {
-                        lock(&shared.reached).insert(ticket, reached);
-                    }
-                    admitted
-                });
+            Change::Sync { file, .. } => return self.sync(ticket, thread, file.is_some(), change),
+            Change::Rename { ref to, .. } if self.shared.volume.is_killed_before(self.name(to)) => return,
+            _ => {}
+        }
+        let (admitted, reached) = (self.admit(change), self.count(thread, change));
+        let half = if let Change::Write { bytes, .. } = change { bytes.len().div_ceil(2) as u64 } else { 0 };
+        let Some((mut reached, file)) = reached else { return self.shared.allow(ticket, admitted) };
+        let shared = Arc::clone(&self.shared);
+        self.shared.volume.in_background(move || {
+            let is_cut = shared.volume.hold_change(&mut reached, file, is_killed);
+            let admitted = is_cut.and_then(|is_cut| Ok(admitted?.or(is_cut.then_some(half))));
+            if admitted.is_ok() {
+                lock(&shared.reached).insert(ticket, reached);
             }
+            shared.allow(ticket, admitted);
+        });
+    }
+
+    fn tell_follower(&self, change: &Change, stack: u64) {
+        let volume = &self.shared.volume;
+        if let Some(follower) = volume.follower.get()
+            && let Some((call, file, name)) = self.call(change)
+            && let Some(path) = volume.path_of(file, name)
+        {
+            follower(&SeenCall { call, path, stack, file, volume, mounted: &self.path, numbers: &self.files });
         }
     }
 
@@ -187,47 +232,67 @@ impl Server {
         (self.file(name.0), name.text())
     }
 
-    fn admit(&self, change: &Change) -> Result<(), Errno> {
+    /// Returns whether there is space for a change, or for only so many bytes of a write.
+    fn admit(&self, change: &Change) -> Result<Option<u64>, Errno> {
         let volume = &self.shared.volume;
+        if let Change::Write { file, offset, bytes } = change
+            && let count @ Some(_) = volume.cut_for_space(self.file(*file), *offset, bytes.len() as u64)
+        {
+            return Ok(count);
+        }
         let grows = |file, end| volume.room(self.file(file)).is_ok_and(|room| end > room);
         let (file, is_growth) = match *change {
             Change::Space if !volume.report_space() => return Err(Errno::ENOSPC),
             Change::Make { ref name, .. } | Change::Link { ref name, .. } => (name.0, true),
             Change::Write { file, offset, ref bytes } => (file, grows(file, offset + bytes.len() as u64)),
             Change::SetLength { file, length } if grows(file, length) => (file, true),
-            Change::Allocate { mode, .. } if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => return Ok(()),
+            Change::Allocate { mode, .. } if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => return Ok(None),
             Change::Allocate { file, offset, length, .. } if grows(file, offset + length) => (file, true),
-            _ => return Ok(()),
+            _ => return Ok(None),
         };
-        volume.check_space(self.file(file), is_growth)
+        volume.check_space(self.file(file), is_growth).map(|()| None)
     }
 
-    fn count(&self, thread: u32, change: &Change) -> Option<Reached> {
-        let volume = &self.shared.volume;
-        let (action, file, name) = match change {
-            Change::Make { name, .. } if !name.text().is_empty() => (DiskAction::Create, name.0, Some(name)),
-            Change::Remove(name) => (DiskAction::Delete, name.0, Some(name)),
-            Change::Rename { to, .. } => (DiskAction::Rename, to.0, Some(to)),
-            Change::SetLength { file, length } if *length < volume.metadata(self.file(*file)).ok()?.length => {
-                (DiskAction::Truncate, *file, None)
+    /// Returns the call that makes a change, with its file, or with its directory and the name there.
+    fn call<'a>(&self, change: &'a Change) -> Option<(FileCall, u64, Option<&'a OsStr>)> {
+        let shortens = |file, length| self.shared.volume.metadata(self.file(file)).is_ok_and(|it| length < it.length);
+        let (call, file, name) = match change {
+            Change::Make { name, .. } | Change::Link { name, .. } if !name.text().is_empty() => {
+                (FileCall::Create, name.0, Some(name))
             }
+            Change::Remove(name) => (FileCall::Delete, name.0, Some(name)),
+            Change::Rename { to, .. } => (FileCall::Rename, to.0, Some(to)),
+            Change::SetLength { file, length } if shortens(*file, *length) => (FileCall::Truncate, *file, None),
+            Change::Write { file, bytes, .. } if !bytes.is_empty() => (FileCall::Write, *file, None),
+            Change::Sync { file: Some(file), .. } => (FileCall::Sync, *file, None),
             _ => return None,
         };
-        volume.count(thread, action, self.file(file), name.map(Name::text))
+        Some((call, self.file(file), name.map(Name::text)))
     }
 
-    fn sync(&self, ticket: u32, thread: u32, inode: Option<u64>, is_data_only: bool) {
-        let (volume, file) = (&self.shared.volume, inode.map(|inode| self.file(inode)));
-        let mut reached = file.and_then(|file| volume.count(thread, DiskAction::Sync, file, None));
-        self.answer(ticket, reached.is_some() || volume.faults.are_syncs_slow(), move |Shared { volume, .. }| {
-            let mut hold = |is_done| reached.as_mut().is_none_or(|reached| reached.hold(is_done, is_killed));
-            let sync = match file {
-                _ if !hold(false) => return Err(Errno::EIO),
-                Some(file) => volume.begin_sync(file, is_data_only),
-                None if volume.file_system.has_sync_of_all() => volume.begin_sync_of_all(),
-                None => return Ok(()),
-            };
-            volume.finish_sync(sync).inspect(|()| _ = hold(true))
+    /// Returns the traps that a change has reached, and its file or directory.
+    fn count(&self, thread: u32, change: &Change) -> Option<(Reached, u64)> {
+        let (call, file, name) = self.call(change)?;
+        Some((self.shared.volume.count(thread, call, file, name)?, file))
+    }
+
+    fn begin_sync(&self, inode: Option<u64>, is_data_only: bool, range: Option<Range<u64>>) -> Sync {
+        let volume = &self.shared.volume;
+        let Some(inode) = inode else { return volume.begin_sync_of_all() };
+        let mut sync = volume.begin_sync(self.file(inode), is_data_only);
+        sync.range = range.filter(|_| volume.file_system != FileSystem::Ordered);
+        sync
+    }
+
+    fn sync(&mut self, ticket: u32, thread: u32, has_file: bool, change: &Change) {
+        let reached = self.count(thread, change);
+        let volume = &self.shared.volume;
+        let sync = self.syncs.remove(&ticket).filter(|_| has_file || volume.file_system.has_sync_of_all());
+        let is_slow = reached.is_some() || volume.faults.are_syncs_slow();
+        self.answer(ticket, is_slow, move |Shared { volume, .. }| match (sync, reached) {
+            (None, _) => Ok(()),
+            (Some(sync), None) => volume.finish_sync(sync),
+            (Some(sync), Some((mut reached, _))) => volume.finish_held_sync(sync, &mut reached, is_killed),
         });
     }
 

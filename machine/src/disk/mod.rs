@@ -13,6 +13,7 @@ mod call;
 mod content;
 mod faults;
 mod file_system;
+mod follow;
 mod journal;
 mod loss;
 mod mirror;
@@ -30,15 +31,23 @@ mod wound;
 
 pub use faults::Space;
 pub use file_system::FileSystem;
+#[doc(hidden)]
+pub use follow::{Follower, SeenCall};
 pub use loss::Loss;
 pub use node_disk::NodeDisk;
 pub use server::DEVICE;
 #[doc(hidden)]
 pub use server::serve;
+#[doc(hidden)]
+pub use step::FileCall;
 pub use step::{DiskAction, DiskStep, is_meant};
 pub use unsynced::Unsynced;
 #[doc(hidden)]
 pub use usage::{DiskError, Refusal, refusal};
+#[doc(hidden)]
+pub use volume::saved::SavedDisk;
+#[doc(hidden)]
+pub use watch::pattern_of;
 pub use watch::{FileEvent, Hold};
 #[doc(hidden)]
 pub use wound::Wound;

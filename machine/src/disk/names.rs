@@ -11,7 +11,7 @@ use std::{
 pub(super) const ROOT: u64 = 1;
 
 /// The names in all directories. Files and directories are identified by numbers.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Names {
     directories: BTreeMap<u64, BTreeMap<OsString, u64>>,
     /// How many names each file has.

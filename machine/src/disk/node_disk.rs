@@ -1,7 +1,8 @@
 //! The disk of a node, mounted at its data directory.
 
 use super::{
-    DiskAction, DiskError, DiskStep, FileEvent, FileSystem, Hold, Loss, Refusal, Space, Unsynced,
+    DiskAction, DiskError, DiskStep, FileCall, FileEvent, FileSystem, Follower, Hold, Loss, Refusal, SavedDisk, Space,
+    Unsynced,
     call::{self, Call},
     lock,
     mirror::Mirror,
@@ -261,10 +262,7 @@ impl NodeDisk {
     }
 
     pub fn set_space(&self, space: Space) {
-        // If this fails, the counts show that the fault has had no effect.
-        if let Some(Mount::Mirror(mirror)) = &*lock(&self.parts.mount) {
-            let _ = mirror.ask_before_writes();
-        }
+        self.ask_before_writes();
         self.parts.volume.faults.set_space(space);
     }
 
@@ -298,7 +296,41 @@ impl NodeDisk {
     /// Holds the operation in which an event happens for the last of so many times, which are at least 1. If its process is
     /// killed meanwhile, an operation that has not taken effect never does. The receiver gets an error if the operation fails.
     pub fn hold_at(&self, event: FileEvent, times: u64) -> oneshot::Receiver<Hold> {
-        self.parts.volume.watch.hold_at(event, times)
+        self.parts.volume.watch.hold_at(event.action.into(), event.is_done, event.file, times)
+    }
+
+    /// Holds a call before it takes effect, as [`NodeDisk::hold_at`] does.
+    #[doc(hidden)]
+    pub fn hold_before(&self, call: FileCall, file: &str, times: u64) -> oneshot::Receiver<Hold> {
+        let held = self.parts.volume.watch.hold_at(call, false, file.to_owned(), times);
+        if call == FileCall::Write {
+            self.ask_before_writes();
+        }
+        held
+    }
+
+    /// Shows each later call to a follower, if the disk is in a simulation and has none.
+    #[doc(hidden)]
+    pub fn follow(&self, follower: Follower) {
+        let _has_one = self.parts.volume.follower.set(follower);
+        self.ask_before_writes();
+    }
+
+    /// Replaces all data with a copy, as a kill leaves it, or a power failure with this loss. No process may use the disk.
+    /// Returns a hash of the names and bytes.
+    #[doc(hidden)]
+    pub fn load(&self, saved: &SavedDisk, loss: Option<Loss>) -> io::Result<u64> {
+        lock(&self.parts.mount).take().map_or(Ok(()), Mount::end)?;
+        self.parts.volume.faults.reset();
+        self.parts.volume.load(saved, loss)?;
+        self.parts.volume.fingerprint()
+    }
+
+    /// If this fails, the evidence of a fault shows that it has had no effect.
+    fn ask_before_writes(&self) {
+        if let Some(Mount::Mirror(mirror)) = &*lock(&self.parts.mount) {
+            let _ = mirror.ask_before_writes();
+        }
     }
 
     /// Returns the operations since the last call, with the numbers in the names of their files masked.

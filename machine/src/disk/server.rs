@@ -5,7 +5,7 @@
 //! or closed.
 
 use super::{
-    DiskAction,
+    FileCall,
     volume::{Metadata, Volume},
     watch::{self, Reached},
 };
@@ -81,21 +81,21 @@ impl Server {
         error
     }
 
-    fn count(&self, request: &Request, action: DiskAction, file: INodeNo, name: Option<&OsStr>) -> Option<Reached> {
-        self.0.count(request.pid(), action, file.0, name)
+    fn count(&self, request: &Request, call: FileCall, file: INodeNo, name: Option<&OsStr>) -> Option<(Reached, u64)> {
+        Some((self.0.count(request.pid(), call, file.0, name)?, file.0))
     }
 
     /// Carries out an operation, and answers with its result. One that is held has a thread of its own.
     fn serve<R: Send + 'static, T: 'static>(
         &self,
-        reached: Option<Reached>,
+        reached: Option<(Reached, u64)>,
         (answer, reply): (Answer<R, T>, R),
         work: impl FnOnce(&Volume) -> Result<T, Error> + Send + 'static,
     ) {
-        let Some(mut reached) = reached else { return answer(reply, work(&self.0)) };
+        let Some((mut reached, file)) = reached else { return answer(reply, work(&self.0)) };
         let volume = Arc::clone(&self.0);
         self.0.in_background(move || {
-            let result = if reached.hold(false, is_killed) { work(&volume) } else { Err(Error::EIO) };
+            let result = volume.hold_change(&mut reached, file, is_killed).and_then(|_| work(&volume));
             answer(reply, result.inspect(|_| _ = reached.hold(true, is_killed)));
         });
     }
@@ -140,7 +140,7 @@ impl Filesystem for Server {
         reply: ReplyAttr,
     ) {
         let shortens = size.is_some_and(|size| self.0.metadata(ino.0).is_ok_and(|file| size < file.length));
-        let reached = shortens.then(|| self.count(request, DiskAction::Truncate, ino, None)).flatten();
+        let reached = shortens.then(|| self.count(request, FileCall::Truncate, ino, None)).flatten();
         let change = move |metadata: &mut Metadata| {
             metadata.mode = mode.map_or(metadata.mode, |mode| metadata.file_type() | mode & 0o7777);
             metadata.user = uid.unwrap_or(metadata.user);
@@ -184,12 +184,12 @@ impl Filesystem for Server {
         reply: ReplyEntry,
     ) {
         let metadata = Metadata::new(libc::S_IFDIR | mode & 0o7777, owner.uid, owner.gid);
-        let (reached, name) = (self.count(request, DiskAction::Create, parent, Some(name)), name.to_owned());
+        let (reached, name) = (self.count(request, FileCall::Create, parent, Some(name)), name.to_owned());
         self.serve(reached, (entry, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
 
     fn unlink(&self, request: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let (reached, name) = (self.count(request, DiskAction::Delete, parent, Some(name)), name.to_owned());
+        let (reached, name) = (self.count(request, FileCall::Delete, parent, Some(name)), name.to_owned());
         self.serve(reached, (empty, reply), move |volume| volume.remove(parent.0, &name));
     }
 
@@ -228,13 +228,15 @@ impl Filesystem for Server {
             flags if flags.is_empty() => Volume::rename,
             _ => return reply.error(code(self.refuse(request, "renameat2 with RENAME_WHITEOUT", Error::EINVAL))),
         };
-        let reached = self.count(request, DiskAction::Rename, newparent, Some(newname));
+        let reached = self.count(request, FileCall::Rename, newparent, Some(newname));
         let (from, to) = (name.to_owned(), newname.to_owned());
         self.serve(reached, (empty, reply), move |volume| rename(volume, (parent.0, &from), (newparent.0, &to)));
     }
 
-    fn link(&self, _: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
-        entry(reply, self.0.link(ino.0, newparent.0, newname));
+    fn link(&self, request: &Request, ino: INodeNo, newparent: INodeNo, newname: &OsStr, reply: ReplyEntry) {
+        let reached = self.count(request, FileCall::Create, newparent, Some(newname));
+        let name = newname.to_owned();
+        self.serve(reached, (entry, reply), move |volume| volume.link(ino.0, newparent.0, &name));
     }
 
     fn open(&self, _: &Request, _: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
@@ -259,7 +261,7 @@ impl Filesystem for Server {
         reply: ReplyCreate,
     ) {
         let metadata = Metadata::new(libc::S_IFREG | mode & 0o7777, owner.uid, owner.gid);
-        let (reached, name) = (self.count(request, DiskAction::Create, parent, Some(name)), name.to_owned());
+        let (reached, name) = (self.count(request, FileCall::Create, parent, Some(name)), name.to_owned());
         self.serve(reached, (created, reply), move |volume| volume.make(parent.0, &name, metadata));
     }
 
@@ -300,17 +302,26 @@ impl Filesystem for Server {
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         _: FileHandle,
         offset: u64,
         data: &[u8],
-        _: WriteFlags,
+        flags: WriteFlags,
         _: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        answer!(reply, self.0.write(ino.0, offset, data), () => reply.written(data.len() as u32));
+        // No program waits for the writes that come from memory maps.
+        let is_call = !flags.contains(WriteFlags::FUSE_WRITE_CACHE);
+        let reached = is_call.then(|| self.count(request, FileCall::Write, ino, None)).flatten();
+        let Some((mut reached, file)) = reached else { return written(reply, write(&self.0, ino.0, offset, data)) };
+        let (volume, data) = (Arc::clone(&self.0), data.to_vec());
+        self.0.in_background(move || {
+            let is_cut = volume.hold_change(&mut reached, file, is_killed);
+            let taken = is_cut.map(|is_cut| if is_cut { &data[..data.len().div_ceil(2)] } else { &data });
+            written(reply, taken.and_then(|data| write(&volume, file, offset, data)));
+        });
     }
 
     fn fallocate(
@@ -374,12 +385,11 @@ impl Filesystem for Server {
 
     /// A sync that takes long has a thread of its own, and delays no other request.
     fn fsync(&self, request: &Request, file: INodeNo, _: FileHandle, is_data_only: bool, reply: ReplyEmpty) {
-        if let reached @ Some(_) = self.count(request, DiskAction::Sync, file, None) {
-            let work = move |volume: &Volume| volume.finish_sync(volume.begin_sync(file.0, is_data_only));
-            return self.serve(reached, (empty, reply), work);
-        }
         let volume = Arc::clone(&self.0);
         let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
+        if let Some((mut reached, _)) = self.count(request, FileCall::Sync, file, None) {
+            return self.0.in_background(move || empty(reply, volume.finish_held_sync(sync, &mut reached, is_killed)));
+        }
         let finish = move || empty(reply, volume.finish_sync(sync));
         if is_slow { self.0.in_background(finish) } else { finish() }
     }
@@ -419,6 +429,14 @@ impl Filesystem for Server {
             ),
             Err(error) => reply.error(code(error)),
         }
+    }
+}
+
+/// Writes as many bytes as there is space for, and returns their number.
+fn write(volume: &Volume, file: u64, offset: u64, data: &[u8]) -> Result<usize, Error> {
+    match volume.cut_for_space(file, offset, data.len() as u64).map(|count| count as usize) {
+        Some(count) => volume.write_admitted(file, offset, &data[..count]).map(|()| count),
+        None => volume.write(file, offset, data).map(|()| data.len()),
     }
 }
 
@@ -491,6 +509,10 @@ fn sized(reply: ReplyXattr, size: u32, bytes: Result<Vec<u8>, Error>) {
         Ok(bytes) => reply.data(&bytes),
         Err(error) => reply.error(code(error)),
     }
+}
+
+fn written(reply: ReplyWrite, count: Result<usize, Error>) {
+    answer!(reply, count, count => reply.written(count as u32));
 }
 
 fn attributes(reply: ReplyAttr, file: Result<Metadata, Error>) {

@@ -1,7 +1,11 @@
 //! The steps of a program's work with its disk at which it can be killed.
 
 use crate::pattern::matches;
+use serde::{Deserialize, Serialize};
 use std::path::Path;
+
+/// The name of the data directory itself.
+pub const ROOT_NAME: &str = ".";
 
 /// An action that a program must be able to interrupt at any time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -11,6 +15,52 @@ pub enum DiskAction {
     Create,
     Truncate,
     Delete,
+}
+
+/// A call that changes a disk: a [`DiskAction`] or a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum FileCall {
+    Rename,
+    Sync,
+    Truncate,
+    Delete,
+    Create,
+    Write,
+}
+
+impl FileCall {
+    pub const ALL: [FileCall; 6] =
+        [FileCall::Rename, FileCall::Sync, FileCall::Truncate, FileCall::Delete, FileCall::Create, FileCall::Write];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            FileCall::Rename => "rename",
+            FileCall::Sync => "sync",
+            FileCall::Truncate => "truncate",
+            FileCall::Delete => "delete",
+            FileCall::Create => "create",
+            FileCall::Write => "write",
+        }
+    }
+
+    pub fn action(self) -> Option<DiskAction> {
+        match self {
+            FileCall::Rename => Some(DiskAction::Rename),
+            FileCall::Sync => Some(DiskAction::Sync),
+            FileCall::Truncate => Some(DiskAction::Truncate),
+            FileCall::Delete => Some(DiskAction::Delete),
+            FileCall::Create => Some(DiskAction::Create),
+            FileCall::Write => None,
+        }
+    }
+}
+
+impl From<DiskAction> for FileCall {
+    fn from(action: DiskAction) -> FileCall {
+        FileCall::ALL.into_iter().find(|call| call.action() == Some(action)).expect("each action is a call")
+    }
 }
 
 /// A step at which the processes of a node are killed: before the action takes effect.
@@ -27,6 +77,9 @@ pub struct DiskStep {
 /// Returns whether a pattern describes a file, given its path from the data directory. The pattern is compared with the
 /// file's name, or with the path if it contains a `/`. `*` stands for any letters.
 pub fn is_meant(pattern: &str, path: &Path) -> bool {
+    if path.as_os_str().is_empty() {
+        return pattern == ROOT_NAME;
+    }
     let name = if pattern.contains('/') { Some(path.as_os_str()) } else { path.file_name() };
     name.is_some_and(|name| matches(pattern, &name.to_string_lossy()))
 }

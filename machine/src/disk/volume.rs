@@ -2,18 +2,21 @@
 
 mod attribute;
 pub(super) mod durability;
+mod held;
+pub(super) mod saved;
 #[cfg(test)]
 mod tests;
 
 use super::{
-    DiskAction, FileSystem,
+    DiskAction, FileSystem, Space,
     backing::Backing,
     content::Content,
     faults::Faults,
+    follow::Follower,
     lock,
     names::{Names, ROOT},
     usage::Usage,
-    watch::{Reached, Watch},
+    watch::Watch,
 };
 use crate::own_failure::FirstError;
 use nix::{errno::Errno, libc, unistd::Whence};
@@ -24,7 +27,7 @@ use std::{
     ops::Range,
     os::unix::{ffi::OsStrExt, fs::PermissionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard, OnceLock},
     thread,
     time::{Instant, SystemTime},
 };
@@ -40,12 +43,14 @@ pub(super) struct Volume {
     pub faults: Faults,
     // Locked before the state.
     pub watch: Watch,
+    pub follower: OnceLock<Follower>,
     // Locked last.
     usage: Mutex<Usage>,
     // Locked before the content of a file, never after it.
     state: Mutex<State>,
 }
 
+#[derive(Clone)]
 struct State {
     names: Names,
     inodes: BTreeMap<u64, Inode>,
@@ -56,25 +61,36 @@ struct State {
     deleted: BTreeMap<u64, u64>,
 }
 
+#[derive(Clone)]
 struct Inode {
     metadata: Metadata,
     data: Data,
     /// How often the kernel has been told of the file, and has not forgotten it.
     references: u64,
     attributes: BTreeMap<OsString, Vec<u8>>,
-    /// Whether the metadata has changed since its last sync, as it does with each write.
-    is_touched: bool,
+    /// The changes of the metadata, of which each write is one, and how many of them a sync has stored.
+    touches: u64,
+    stored_touches: u64,
     /// Whether the file was cut to nothing since it was last closed.
     was_emptied: bool,
 }
 
 impl Inode {
     fn new(metadata: Metadata, data: Data) -> Inode {
-        Inode { metadata, data, references: 0, attributes: BTreeMap::new(), is_touched: false, was_emptied: false }
+        Inode {
+            metadata,
+            data,
+            references: 0,
+            attributes: BTreeMap::new(),
+            touches: 0,
+            stored_touches: 0,
+            was_emptied: false,
+        }
     }
 }
 
 /// The data of a file besides its metadata.
+#[derive(Clone)]
 enum Data {
     None,
     Bytes(Arc<Mutex<Content>>),
@@ -143,6 +159,7 @@ impl Volume {
             is_mirrored: false,
             faults,
             watch,
+            follower: OnceLock::new(),
             usage,
             state: Mutex::new(state),
         })
@@ -305,9 +322,17 @@ impl Volume {
     pub fn change(&self, file: u64, change: impl FnOnce(&mut Metadata)) -> Result<Metadata, Errno> {
         let mut state = self.state();
         let inode = state.inode(file)?;
-        (inode.metadata.changed, inode.is_touched) = (SystemTime::now(), true);
+        inode.metadata.changed = SystemTime::now();
+        inode.touches += 1;
         change(&mut inode.metadata);
         state.metadata(file)
+    }
+
+    /// Corrects the metadata of a file. Unlike a change, that gives a sync nothing to store.
+    pub fn adjust(&self, file: u64, change: impl FnOnce(&mut Metadata)) {
+        if let Ok(inode) = self.state().inode(file) {
+            change(&mut inode.metadata);
+        }
     }
 
     pub fn read(&self, file: u64, offset: u64, count: usize) -> Result<Vec<u8>, Errno> {
@@ -316,10 +341,25 @@ impl Volume {
     }
 
     pub fn write(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
+        self.admit_write(file, offset + bytes.len() as u64 > self.room(file)?)?;
+        self.write_admitted(file, offset, bytes)
+    }
+
+    /// Writes bytes for which there is space.
+    pub fn write_admitted(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
         let content = self.modified(file)?;
-        let mut content = lock(&content);
-        self.admit_write(file, offset + bytes.len() as u64 > content.room())?;
-        content.write(offset, bytes).map_err(|error| self.errno(&error))
+        lock(&content).write(offset, bytes).map_err(|error| self.errno(&error))
+    }
+
+    /// Returns the number of bytes that a full disk still takes of a write, unless that is none or all of them.
+    pub fn cut_for_space(&self, file: u64, offset: u64, count: u64) -> Option<u64> {
+        if self.faults.space() != Space::NoGrowth {
+            return None;
+        }
+        let content = self.state().content(file).ok()?;
+        let fitting = lock(&content).part_that_fits(offset, count)?;
+        self.note_failure(file);
+        Some(fitting)
     }
 
     pub fn set_length(&self, file: u64, length: u64) -> Result<(), Errno> {
@@ -362,12 +402,6 @@ impl Volume {
     pub fn room(&self, file: u64) -> Result<u64, Errno> {
         let content = self.state().content(file)?;
         Ok(lock(&content).room())
-    }
-
-    /// Counts an operation of a thread on a file, or on a name in a directory.
-    pub fn count(&self, thread: u32, action: DiskAction, file: u64, name: Option<&OsStr>) -> Option<Reached> {
-        self.watch
-            .count(thread, action, || self.path(file).map(|path| name.map(|name| path.join(name)).unwrap_or(path)))
     }
 
     /// Finds the next data or the next hole.
@@ -472,7 +506,8 @@ impl Volume {
         let mut state = self.state();
         self.write_back(&mut state, file, Instant::now());
         let inode = state.inode(file)?;
-        (inode.metadata.modified, inode.is_touched) = (SystemTime::now(), true);
+        inode.metadata.modified = SystemTime::now();
+        inode.touches += 1;
         state.content(file)
     }
 

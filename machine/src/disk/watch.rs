@@ -1,7 +1,8 @@
 //! Reports the file operations of a node, and holds a chosen one until a fault has hit the node.
 
-use super::{DiskAction, is_meant, lock};
+use super::{DiskAction, FileCall, is_meant, lock, step::ROOT_NAME};
 use crate::{machine::monotonic_ns, pattern::masked};
+use nix::errno::Errno;
 use std::{
     collections::BTreeMap,
     fs, mem,
@@ -16,8 +17,6 @@ const STEP: Duration = Duration::from_millis(1);
 const STEPS_MAX: u32 = 1000;
 /// The greatest number of different operations that are noted between two requests for them.
 const SEEN_MAX: usize = 1000;
-/// The name of the data directory itself.
-const ROOT: &str = ".";
 
 /// The moment just before or just after a file operation takes effect.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +29,30 @@ pub struct FileEvent {
 
 /// A file operation that does not go on until this is dropped.
 pub struct Hold {
-    _release: mpsc::Sender<()>,
+    release: mpsc::Sender<Release>,
+}
+
+impl Hold {
+    /// Lets the operation fail without an effect, unless it has happened already.
+    #[doc(hidden)]
+    pub fn fail(self, error: Errno) {
+        let _killed = self.release.send(Release::Fail(error));
+    }
+
+    /// Lets a write take only the first half of its bytes.
+    #[doc(hidden)]
+    pub fn cut(self) {
+        let _killed = self.release.send(Release::Cut);
+    }
+}
+
+/// The way in which a held operation goes on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Release {
+    Go,
+    Killed,
+    Fail(Errno),
+    Cut,
 }
 
 #[derive(Default)]
@@ -44,7 +66,9 @@ struct State {
 }
 
 struct Trap {
-    event: FileEvent,
+    call: FileCall,
+    is_done: bool,
+    file: String,
     /// How many more times the event has to happen.
     times: u64,
     waiter: oneshot::Sender<Hold>,
@@ -60,10 +84,14 @@ pub(super) struct Reached {
 impl Watch {
     /// Holds the operation in which an event happens for the last of so many times. The receiver gets an error if that
     /// operation fails.
-    pub fn hold_at(&self, event: FileEvent, times: u64) -> oneshot::Receiver<Hold> {
+    pub fn hold_at(&self, call: FileCall, is_done: bool, file: String, times: u64) -> oneshot::Receiver<Hold> {
         let (waiter, held) = oneshot::channel();
-        lock(&self.0).traps.push(Trap { event, times: times.max(1), waiter });
+        lock(&self.0).traps.push(Trap { call, is_done, file, times: times.max(1), waiter });
         held
+    }
+
+    pub fn awaits_write(&self) -> bool {
+        lock(&self.0).traps.iter().any(|trap| trap.call == FileCall::Write)
     }
 
     /// Returns the operations since the last call, with the numbers in their names masked. Each has the time of the
@@ -73,24 +101,22 @@ impl Watch {
     }
 
     /// Counts an operation of a thread. Returns `None` if it reaches no trap.
-    pub fn count(&self, thread: u32, action: DiskAction, path: impl FnOnce() -> Option<PathBuf>) -> Option<Reached> {
+    pub fn count(&self, thread: u32, call: FileCall, path: impl FnOnce() -> Option<PathBuf>) -> Option<Reached> {
         let mut state = lock(&self.0);
         state.traps.retain(|trap| !trap.waiter.is_closed());
-        let is_watched = state.seen.is_some() || state.traps.iter().any(|trap| trap.event.action == action);
+        let action = call.action().filter(|_| state.seen.is_some());
+        let is_watched = action.is_some() || state.traps.iter().any(|trap| trap.call == call);
         // The harness itself changes files, too, when it damages them.
         if !is_watched || Path::new(&format!("/proc/self/task/{thread}")).exists() {
             return None;
         }
         let path = path()?;
-        let is_root = path.as_os_str().is_empty();
-        if let Some(seen) = state.seen.as_mut().filter(|seen| seen.len() < SEEN_MAX) {
-            seen.entry((action, if is_root { ROOT.to_owned() } else { masked(&path.to_string_lossy(), "*") }))
-                .or_insert_with(monotonic_ns);
+        if let Some((action, seen)) = action.zip(state.seen.as_mut().filter(|seen| seen.len() < SEEN_MAX)) {
+            seen.entry((action, pattern_of(&path))).or_insert_with(monotonic_ns);
         }
-        let is_reached = |Trap { event, times, .. }: &mut Trap| {
-            let is_file = if is_root { event.file == ROOT } else { is_meant(&event.file, &path) };
-            *times -= u64::from(event.action == action && is_file);
-            *times == 0
+        let is_reached = |trap: &mut Trap| {
+            trap.times -= u64::from(trap.call == call && is_meant(&trap.file, &path));
+            trap.times == 0
         };
         let traps: Vec<Trap> = state.traps.extract_if(.., is_reached).collect();
         (!traps.is_empty()).then_some(Reached { traps, thread })
@@ -98,21 +124,45 @@ impl Watch {
 }
 
 impl Reached {
-    /// Hands a hold to each trap of this moment, and waits until all are dropped. Returns false if the calling process was killed meanwhile.
-    pub fn hold(&mut self, is_done: bool, is_killed: fn(u32) -> bool) -> bool {
+    /// Hands a hold to each trap of this moment, and waits until all are dropped, or one lets the operation fail.
+    pub fn hold(&mut self, is_done: bool, is_killed: fn(u32) -> bool) -> Release {
         let (release, released) = mpsc::channel();
-        for trap in self.traps.extract_if(.., |trap| trap.event.is_done == is_done) {
-            let _gone = trap.waiter.send(Hold { _release: release.clone() });
+        for trap in self.traps.extract_if(.., |trap| trap.is_done == is_done) {
+            let _gone = trap.waiter.send(Hold { release: release.clone() });
         }
         drop(release);
         // A killed process ends only when its call has an answer.
         for _ in 0..STEPS_MAX {
-            if is_killed(self.thread) || released.recv_timeout(STEP) == Err(mpsc::RecvTimeoutError::Disconnected) {
+            if is_killed(self.thread) {
                 break;
             }
+            match released.recv_timeout(STEP) {
+                Ok(failure) => return failure,
+                Err(mpsc::RecvTimeoutError::Disconnected) => break,
+                Err(mpsc::RecvTimeoutError::Timeout) => {}
+            }
         }
-        !is_killed(self.thread)
+        if is_killed(self.thread) { Release::Killed } else { Release::Go }
     }
+}
+
+/// Returns a pattern for a path from the data directory, which stays the same if numbers or random names in it change.
+pub fn pattern_of(path: &Path) -> String {
+    if path.as_os_str().is_empty() {
+        return ROOT_NAME.to_owned();
+    }
+    let pattern = masked(&path.to_string_lossy(), "*");
+    let pieces = pattern.split_inclusive(|letter: char| !letter.is_alphanumeric()).map(|piece| {
+        let word = piece.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+        if is_temporary(word) { piece.replacen(word, "*", 1) } else { piece.to_owned() }
+    });
+    pieces.collect()
+}
+
+/// Returns whether a word looks as if mkstemp(3) has drawn it.
+fn is_temporary(word: &str) -> bool {
+    let is_mixed = word.chars().skip(1).any(char::is_uppercase) && word.chars().any(char::is_lowercase);
+    word.len() == "XXXXXX".len() && is_mixed
 }
 
 /// Returns whether SIGKILL is pending for a thread, or `None` if there is no such thread.

@@ -65,6 +65,7 @@ pub fn page(state: &State, folder: &Path) -> String {
             (tallies(["workload", "trials", "judged"], &state.coverage.workloads))
             @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
         }
+        (crash_points(state))
         (moments(state))
     };
     frame(POLICY, head, body).into_string()
@@ -121,6 +122,26 @@ fn chart(state: &State) -> Markup {
             polyline points=(points.join(" ")) {}
             text x="0" y=(height + 16.0) fill="currentColor" font-size="12" { "0 s" }
             text x=(width) y=(height + 16.0) fill="currentColor" font-size="12" text-anchor="end" { (format!("{:.0} s", state.spent_s)) }
+        }
+    }
+}
+
+fn crash_points(state: &State) -> Markup {
+    html! {
+        @if let Some(sentence) = super::points(state) {
+            h2 { "Crash points" }
+            details {
+                summary { (sentence) ". One call has a row for each context in which it was made." }
+                table.events {
+                    tr { th { "call" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
+                    @for row in state.coverage.points.rows() {
+                        tr {
+                            td { (row.point) @if let Some(variant) = &row.variant { " (" (variant) ")" } }
+                            td.number { (row.kills) } td.number { (row.power_failures) } td.number { (row.errors) }
+                        }
+                    }
+                }
+            }
         }
     }
 }

@@ -42,7 +42,8 @@ impl Kernel {
     ) -> Reply<Written> {
         let Inode { device, number: file } = inode;
         let flags = self.flags_for_write(id, inode) | transfer.mode;
-        let bytes = Bytes::from(self.outgoing(transfer, usize::MAX)?);
+        let limit = self.call.write_limit.take().unwrap_or(usize::MAX);
+        let bytes = Bytes::from(self.outgoing(transfer, limit)?);
         let mut duplicate = &self.file(id).duplicate;
         let offset = match transfer.offset {
             _ if flags & O_APPEND != 0 => duplicate.metadata()?.len(),
@@ -82,7 +83,10 @@ impl Kernel {
             self.tell(device, Moment::Past, change);
             // O_SYNC has the bit of O_DSYNC, and another one.
             let is_data_only = flags & O_SYNC != O_SYNC;
-            self.begin_sync(Scope { mapped: 0..0, ..Scope::of_file(inode, is_data_only) }, asker);
+            self.begin_sync(
+                Scope { range: Some(offset..offset + bytes.len() as u64), ..Scope::of_file(inode, is_data_only) },
+                asker,
+            );
         } else if self.disks.has(device) {
             self.report(device, asker, Moment::After, change.into());
         } else {

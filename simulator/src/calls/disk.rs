@@ -114,12 +114,16 @@ impl Kernel {
         if let Subject::Change(change) = &subject {
             self.storage.count(moment, change);
         }
+        // The watcher reads this one together with the next.
+        let can_wait = matches!(subject, Subject::SyncBegins { .. });
         let report = Report { ticket: asker.ticket, thread: asker.thread as u32, moment, subject, stack };
         let report = postcard::to_stdvec(&report).expect("a report has only plain data");
         disk.reports.extend_from_slice(&(report.len() as u64).to_le_bytes());
         disk.reports.extend_from_slice(&report);
         let watch = disk.watch;
-        self.notify(watch, POLLIN);
+        if !can_wait {
+            self.notify(watch, POLLIN);
+        }
     }
 
     /// Reports a change of the current call that needs no answer.
@@ -174,6 +178,14 @@ impl Kernel {
             _ => return,
         };
         self.wake(tid);
+    }
+
+    /// Allows a part of the write of a thread, unless it was killed.
+    pub(super) fn cut_write(&mut self, ticket: u32, count: u64) {
+        if let Some(call) = self.threads.get_mut(&(ticket as Tid)).and_then(|thread| thread.call.as_mut()) {
+            call.write_limit = Some(count as usize);
+            self.answer(ticket, Ok(()));
+        }
     }
 
     /// Makes a change between two questions to the watcher, if there is one. `perform` completes its description.

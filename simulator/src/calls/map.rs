@@ -37,6 +37,12 @@ const WRITE_BACK_INTERVAL: i64 = 5 * SECOND;
 const NEWLY_MAPPED_BYTES_MAX: u64 = 256 << 20;
 const FILE_BYTES_MIN: u64 = NEWLY_MAPPED_BYTES_MAX / 32;
 
+/// Returns the pages that a range of bytes touches.
+pub fn whole_pages(range: &Range<u64>) -> Range<u64> {
+    let page = PAGE_BYTES as u64;
+    range.start / page * page..range.end.next_multiple_of(page)
+}
+
 /// A shared map of a process.
 pub struct Map {
     pub addresses: Range<u64>,
@@ -217,8 +223,8 @@ impl Kernel {
         let offset =
             |map: &Map, at: u64| map.offset + at.clamp(map.addresses.start, map.addresses.end) - map.addresses.start;
         let ends = || hit.iter().flat_map(|map| [offset(map, address), offset(map, address + length)]);
-        let mapped = ends().min().unwrap_or(0)..ends().max().unwrap_or(0);
-        self.sync(Scope { mapped, ..Scope::of_file(first.inode, true) })
+        let range = ends().min().unwrap_or(0)..ends().max().unwrap_or(0);
+        self.sync(Scope { range: Some(range), ..Scope::of_file(first.inode, true) })
     }
 
     /// Reports the writes through the maps of a file, or of all files.

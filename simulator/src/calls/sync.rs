@@ -3,9 +3,13 @@
 //! A sync takes some time, and then the watcher of its disk decides its result. As on Linux, a sync that has begun goes on
 //! if its process is killed. Otherwise, a restarted program could read the bytes of a write with O_DSYNC that are not stored.
 
-use super::{disk::Asker, error, map::WHOLE};
+use super::{
+    disk::Asker,
+    error,
+    map::{WHOLE, whole_pages},
+};
 use crate::{
-    Change, Moment,
+    Change, Moment, Subject,
     clock::MICROSECOND,
     kernel::{Alarm, Descriptor, FileId, Inode, Kernel, Kind, Progress, Reply, Stop},
     linux::descriptor,
@@ -22,18 +26,18 @@ pub struct Scope {
     pub device: u64,
     /// `None` stands for all files of the device.
     pub file: Option<u64>,
-    /// The range of the file in which writes through maps are stored, too.
-    pub mapped: Range<u64>,
+    /// The bytes of the file, if not all.
+    pub range: Option<Range<u64>>,
     pub is_data_only: bool,
 }
 
 impl Scope {
     pub fn of_file(Inode { device, number: file }: Inode, is_data_only: bool) -> Scope {
-        Scope { device, file: Some(file), mapped: WHOLE, is_data_only }
+        Scope { device, file: Some(file), range: None, is_data_only }
     }
 
     fn of_device(device: u64) -> Scope {
-        Scope { device, file: None, mapped: WHOLE, is_data_only: false }
+        Scope { device, file: None, range: None, is_data_only: false }
     }
 }
 
@@ -95,16 +99,23 @@ impl Kernel {
     pub(super) fn begin_sync(&mut self, scope: Scope, asker: Asker) {
         let end = self.now + self.rng.random_range(SYNC_TIME);
         let watch = self.disks.watch(scope.device);
-        let stack = self.stack_for(scope.device);
+        let Scope { device, file, is_data_only, .. } = scope;
+        let stack = self.stack_for(device);
+        self.write_back(device, file, scope.range.as_ref().map_or(WHOLE, whole_pages));
+        self.report(
+            device,
+            asker,
+            Moment::Past,
+            Subject::SyncBegins { file, is_data_only, range: scope.range.clone() },
+        );
         self.set_alarm(end, Alarm::Sync(PendingSync { scope, asker, watch, stack }));
     }
 
     pub fn end_sync(&mut self, PendingSync { scope, asker, watch, stack }: PendingSync) {
-        let Scope { device, file, mapped, is_data_only } = scope;
+        let Scope { device, file, is_data_only, .. } = scope;
         if watch.is_none() || watch != self.disks.watch(device) {
             return self.answer(asker.ticket, Ok(()));
         }
-        self.write_back(device, file, mapped);
         self.report_with_stack(device, asker, Moment::Before, Change::Sync { file, is_data_only }.into(), stack);
     }
 }

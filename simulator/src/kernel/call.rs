@@ -20,6 +20,8 @@ pub struct Call {
     pub question: Question,
     /// The number of its stack, once a report has needed it.
     pub stack: Option<u64>,
+    /// The bytes of its next write that the watcher of the disk takes, if not all.
+    pub write_limit: Option<usize>,
     /// Whether the turn ends after the call.
     pub ends_turn: bool,
     /// Whether the thread makes its next call before any other one does, so that their lines do not mix.

@@ -20,7 +20,7 @@ const WORDS: Words = Words::Shown("hit the disk of {nodes}");
 pub(super) const FAMILY: Family = Family {
     name: "disk",
     summary: "the disks of nodes are slow, fail, are full, or damage what is stored",
-    kinds: &[&SLOW_SYNC, &FAIL_SYNC, &FULL, &at_rest::BIT_FLIP, &at_rest::TRUNCATE, &at_rest::WIPE],
+    kinds: &[&SLOW_SYNC, &FAIL_SYNC, &FULL, &at_rest::BIT_FLIP, &at_rest::TRUNCATE, &at_rest::WIPE, &fail_call::KIND],
 };
 
 const SLOW_SYNC: FaultKind = FaultKind {

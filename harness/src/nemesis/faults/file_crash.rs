@@ -11,19 +11,7 @@ use std::os::unix::process::ExitStatusExt;
 
 /// How long a node may take to die after it has reached the step.
 const DEATH_TIMEOUT: Duration = Duration::from_secs(10);
-const PARAMETERS: &[Parameter] = &[
-    Parameter::new(
-        "file",
-        "the files that count: a name, or with a `/` a path from the data directory; `*` stands for any letters",
-        Domain::Files,
-    ),
-    Parameter {
-        name: "passing",
-        summary: "how many times the node does this after the fault began; it dies at the last of them",
-        allowed: Domain::Count(1, 1_000_000),
-        drawn: Domain::Count(1, 20),
-    },
-];
+const PARAMETERS: &[Parameter] = &[FILE, PASSING];
 
 pub(super) const FAMILY: Family = Family {
     name: "file-crash",

@@ -19,6 +19,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     traits: Traits {
         fails_over: true,
         is_quiet: true,
+        at_call: Some(AtCall::Kill),
         strikes: &[(1, Whom::It), (2, Whom::All), (7, Whom::Leader)],
         ..Traits::NONE
     },

@@ -2,6 +2,7 @@
 //! took effect. No code outside this folder knows their names.
 
 mod at_rest;
+mod fail_call;
 mod rejoin;
 
 /// Declares the modules, and lists the `FAMILY` of each. It has the name and the syntax of `cfg_if!`, because rustfmt
@@ -47,7 +48,7 @@ pub use {kill::ANSWERING_AFTER, upgrade::UPGRADE};
 
 // Each file imports these with `use super::*`.
 use super::{
-    Aim, Aims, Domain, Family, FaultKind, Need, Parameter, Parameters, PlannedFault,
+    Aim, Aims, AtCall, Domain, Family, FaultKind, Need, Parameter, Parameters, PlannedFault,
     Purpose::*,
     Target::*,
     Traits, Variation, Whom, Words,
@@ -55,7 +56,10 @@ use super::{
         Choice, NemesisContext, POLL_NS, Victim,
         rule::{self, LinkEffect, LinkEvidence, SHAPES, left_note},
     },
-    plan::role::PROCESS,
+    plan::{
+        call::{CALL, ERROR, FILE, NO_SPACE, PASSING, SHORT},
+        role::PROCESS,
+    },
 };
 use crate::{
     cluster::reservation::Reservation,

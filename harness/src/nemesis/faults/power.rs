@@ -47,6 +47,7 @@ const WHOLE: FaultKind = FaultKind {
     purposes: &[(Any, 2.0), (PowerLoss, 4.0), (Restart, 2.0), (Removal, 0.4), (LastRestart, 1.0)],
     traits: Traits {
         loses_unsynced: true,
+        at_call: Some(AtCall::WholeLoss),
         strikes: &[(3, Whom::It), (4, Whom::All)],
         varies: Some(("sync", Variation::Countdown)),
         words: Words::Down("cut the power of {nodes}"),
@@ -60,7 +61,7 @@ const TORN: FaultKind = FaultKind {
     name: "torn",
     summary: "the power of nodes fails; only the first part of the data that was not synced is kept",
     purposes: &[(Any, 1.0), (PowerLoss, 1.0), (Restart, 1.0)],
-    traits: Traits { strikes: &[(9, Whom::It)], ..WHOLE.traits },
+    traits: Traits { strikes: &[(9, Whom::It)], at_call: None, ..WHOLE.traits },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Torn(planned.random))),
     ..WHOLE
 };
@@ -68,7 +69,7 @@ const TORN: FaultKind = FaultKind {
 const SUBSET: FaultKind = FaultKind {
     name: "subset",
     summary: "the power of nodes fails; random parts of what was not synced are kept, as far as the file system allows it",
-    traits: Traits { strikes: &[(6, Whom::It)], ..WHOLE.traits },
+    traits: Traits { strikes: &[(6, Whom::It)], at_call: Some(AtCall::PartialLoss), ..WHOLE.traits },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault, Loss::Subset(planned.random))),
     ..TORN
 };

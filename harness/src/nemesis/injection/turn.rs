@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     cluster::{Cluster, Tail},
-    disk::Hold,
+    disk::{FileCall, Hold},
     history::{
         Occurrences,
         trace::{TraceEvent, TraceEventKind},
@@ -47,11 +47,31 @@ impl NemesisContext<'_> {
         }
         // A timer would wait for the next whole millisecond.
         let has_come = self.now() >= planned.start_ns && !self.is_over() || self.sleep_until(planned.start_ns).await;
-        if has_come && !self.cluster.profile().has_server && planned.when.iter().all(|wait| wait.event().is_none()) {
+        if has_come && !self.cluster.profile().has_server && !planned.awaits_node() {
             self.cluster.activity.await_driver(planned.random).await;
             planned.end_ns += self.now().saturating_sub(planned.start_ns);
         }
+        if let Some((file, times)) = planned.awaited_write().filter(|_| has_come) {
+            let next = async { tokio::join!(biased; self.await_write(&planned, file, times), async { drop(hold) }).0 };
+            hold = tokio::select! {
+                biased;
+                () = self.stopped() => return Err(format!("the workload was over before that write of `{file}`")),
+                held = next => held,
+            };
+            planned.end_ns += self.now().saturating_sub(planned.start_ns);
+        }
         has_come.then_some((planned, hold)).ok_or_else(|| "the workload ended before the fault began".to_owned())
+    }
+
+    /// Waits until one of the nodes of a fault, or any if it names none, is about to write a file for the last of so many times.
+    async fn await_write(&self, planned: &PlannedFault, file: &str, times: u64) -> Option<Hold> {
+        let mut nodes = if planned.nodes.is_empty() { self.cluster.test().first_nodes() } else { Vec::new() };
+        for node in &planned.nodes {
+            nodes.push(self.resolve(planned, node).await);
+        }
+        let disks = nodes.iter().filter_map(|node| self.cluster.disk(node));
+        let writes = Vec::from_iter(disks.map(|disk| disk.hold_before(FileCall::Write, file, times)));
+        if writes.is_empty() { pending().await } else { select_all(writes).await.0.ok() }
     }
 
     async fn await_condition(&self, planned: &PlannedFault, wait: &Wait) -> Option<Hold> {

@@ -3,6 +3,7 @@
 
 use super::{
     Aim, Aims, EPISODE, Event, FAMILIES, Family, FaultKind, Need, Parameter, Parameters, PlannedFault, Target, Wait,
+    call::BEFORE_WRITE,
     contract::breach,
     role::{ROLE, nodes_of_role},
     wait::one_or_more,
@@ -19,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The parameters that a fault of any kind can have.
-static GENERAL: [Parameter; 2] = [ROLE, EPISODE];
+static GENERAL: [Parameter; 3] = [ROLE, EPISODE, BEFORE_WRITE];
 
 /// The longest duration that a fault can have.
 const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -185,7 +186,7 @@ impl PlannedFault {
 
     /// Returns whether the fault waits for a file operation, which only a disk that the harness serves can report.
     pub fn awaits_file(&self) -> bool {
-        self.when.iter().any(|wait| matches!(wait.event(), Some(Event::File(_))))
+        self.when.iter().any(|wait| matches!(wait.event(), Some(Event::File(_)))) || self.awaited_write().is_some()
     }
 
     /// Renumbers the faults of a plan from 0 in their current order, and updates the conditions that refer to them.

@@ -87,9 +87,14 @@ impl Actors for CommandRunner<'_> {
             if !has_recovered || *self.interrupt.borrow() {
                 return Ok(Unfinished::default());
             }
-            let hung =
-                self.run_last(clients, next_process, &core.names).await.map_err(|error| self.run_error(error))?;
-            Ok(Unfinished { failures: Vec::from_iter(hung), gaps: Vec::from_iter(self.await_children().await) })
+            let (mut process, last) = (next_process, self.last_commands());
+            let hung = self.run_each(&last, clients, &mut process, &core.names).await;
+            let hung = hung.map_err(|error| self.run_error(error))?;
+            let gaps = Vec::from_iter(self.await_children().await);
+            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| hung.is_none()) {
+                self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
+            }
+            Ok(Unfinished { failures: Vec::from_iter(hung), gaps })
         })
     }
 

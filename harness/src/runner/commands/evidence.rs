@@ -11,8 +11,8 @@ use crate::{
 pub fn discount_idle_faults(faults: &mut [Fault], operations: &[Operation], has_server: bool) {
     for fault in faults.iter_mut().filter(|fault| fault.evidence.effect == Effect::Installed) {
         let (from, to) = (fault.started.unwrap_or_default(), fault.healed.unwrap_or(u64::MAX));
-        let mut later =
-            operations.iter().filter(|it| it.last_time() >= from && !CommandKind::is(&it.f, &[CommandKind::First]));
+        let is_setup = |it: &Operation| it.outcome == Outcome::Ok && CommandKind::is(&it.f, &[CommandKind::First]);
+        let mut later = operations.iter().filter(|it| it.last_time() >= from && !is_setup(it));
         // A server or a disk keeps the harm for later commands.
         let lasts = has_server || FaultKind::of(fault).is_some_and(|kind| kind.traits.loses_unsynced);
         let note = if !lasts && !later.clone().any(|it| it.call_time <= to) {

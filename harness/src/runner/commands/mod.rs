@@ -4,9 +4,11 @@
 mod actors;
 mod evidence;
 mod exits;
+mod first;
 mod place;
 mod process;
 mod quiet;
+mod walk;
 
 pub use exits::{check_commands, remarks_on_commands};
 
@@ -22,6 +24,7 @@ use crate::{
     history::{Event, EventType, Outcome, Process, ProcessId},
     lock,
     outcome::Completion,
+    points::Recorder,
     seed,
     span::Span,
     system::{CommandRules, Endings},
@@ -60,9 +63,12 @@ struct CommandRunner<'a> {
     commands: &'a Commands,
     cluster: &'a Cluster,
     interrupt: &'a watch::Receiver<bool>,
+    points: &'a Recorder,
     rules: CommandRules,
     /// The folder for output, requests and the notes of the commands.
     folder: PathBuf,
+    /// The folder that all commands of a run share, and that no fault touches.
+    notes: PathBuf,
     /// The place of each command, by its name.
     places: BTreeMap<String, Place>,
     state: Mutex<State>,
@@ -73,6 +79,8 @@ struct State {
     starts: u64,
     /// The result of the command `first_`, until there is a history.
     first: Option<(String, u32, Completion)>,
+    /// Whether a command `first_` that runs under faults has yet to succeed.
+    is_creating: bool,
     /// The process of each command that has failed, by the position of its completion in the history.
     failed: BTreeMap<u64, u32>,
     has_driven: bool,
@@ -86,35 +94,23 @@ struct State {
 
 impl<'a> CommandRunner<'a> {
     fn new(commands: &'a Commands, setting: Setting<'a>) -> io::Result<CommandRunner<'a>> {
-        let Setting { cluster, run, interrupt, .. } = setting;
+        let Setting { cluster, run, interrupt, points, .. } = setting;
         let rules = cluster.system().command_rules();
         let places = place::places(commands, cluster);
-        let folder = run.commands();
-        fs::create_dir_all(folder.join(process::NOTES))?;
+        let (folder, notes) = (run.commands(), run.notes());
+        fs::create_dir_all(&notes)?;
         quiet::install(&folder)?;
-        Ok(CommandRunner { commands, cluster, interrupt, rules, folder, places, state: Mutex::default() })
-    }
-
-    /// Runs one of the commands `first_`. Returns why the workload cannot begin, if it cannot.
-    async fn run_first(&self) -> io::Result<Option<String>> {
-        let Some(name) = self.commands.one_of(&[First], self.cluster.test().seed) else { return Ok(None) };
-        let node = &self.places[name].nodes[0];
-        let Some(started) = self.start(name, node)? else {
-            return Ok(Some(format!("{name} did not run, because {node} is down")));
-        };
-        let pid = started.pid();
-        let completion = started.end(self.timeout()).await?;
-        let obstacle = completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
-        lock(&self.state).first = Some((name.to_owned(), pid, completion));
-        self.cluster.settle_disks();
-        Ok(obstacle)
-    }
-
-    /// Enters the command `first_` at the beginning of the history.
-    fn record_first(&self, clients: &Clients) -> io::Result<()> {
-        let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
-        clients.invoke(0, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, 0, (&name, &self.places[&name].nodes[0], pid), completion).map(drop)
+        Ok(CommandRunner {
+            commands,
+            cluster,
+            interrupt,
+            points,
+            rules,
+            folder,
+            notes,
+            places,
+            state: Mutex::default(),
+        })
     }
 
     async fn timeout(&self) -> String {
@@ -133,6 +129,10 @@ impl<'a> CommandRunner<'a> {
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
         state.has_unfinished |= completion.outcome == Outcome::Info;
+        if completion.outcome == Outcome::Ok && CommandKind::is(name, &[First]) {
+            state.is_creating = false;
+            self.points.note_creation(false);
+        }
         let node = self.places[name].is_on_node.then(|| node.to_owned());
         let event = clients.history.complete(Process::Client(process), name, completion, node)?;
         if event.kind == EventType::Fail {
@@ -165,7 +165,15 @@ impl<'a> CommandRunner<'a> {
         let (mut due, mut next_process) = (None, clients.concurrency);
         while !*stop.borrow() && clock.now() < end {
             let mut wake = clock.now() + POLL.as_nanos() as u64;
-            match idle.last().filter(|_| due.is_none()).map(|process| generator.next(clock.now(), *process)) {
+            let first = self.unfinished_first();
+            if first.is_some() {
+                due = first.filter(|_| running.is_empty()).map(Into::into);
+            }
+            match idle
+                .last()
+                .filter(|_| due.is_none() && first.is_none())
+                .map(|process| generator.next(clock.now(), *process))
+            {
                 Some(Next::Invoke(command)) => due = Some(command.f),
                 Some(Next::Wait(until)) => wake = until.min(end),
                 Some(Next::Done) => break,
@@ -188,7 +196,12 @@ impl<'a> CommandRunner<'a> {
                 biased;
                 Some(event) = running.next() => {
                     let event = event?;
-                    generator.complete(&event);
+                    match first {
+                        // No driver can work without its store.
+                        Some(_) if event.kind == EventType::Fail => break,
+                        Some(_) => {}
+                        None => generator.complete(&event),
+                    }
                     let Process::Client(process) = event.process else { continue };
                     let is_lost = event.kind == EventType::Info;
                     idle.push(process + if is_lost { clients.concurrency } else { 0 });
@@ -232,32 +245,42 @@ impl<'a> CommandRunner<'a> {
         }
     }
 
-    /// Runs the commands `finally_` and `eventually_` at the healed nodes. Returns a sentence if one of them did not end.
-    async fn run_last(
-        &self,
-        clients: &Clients,
-        mut process: ProcessId,
-        healed: &[String],
-    ) -> io::Result<Option<String>> {
-        let kinds: &[CommandKind] =
-            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        let names = match self.rules.endings {
+    /// Returns the commands of these kinds that a run has at its end.
+    fn endings(&self, kinds: &[CommandKind]) -> Vec<&'a str> {
+        match self.rules.endings {
             Endings::One => Vec::from_iter(self.commands.one_of(kinds, self.cluster.test().seed)),
             Endings::All => kinds.iter().flat_map(|kind| self.commands.of(&[*kind])).collect(),
-        };
-        for name in names {
+        }
+    }
+
+    /// Returns the commands that run after the faults.
+    fn last_commands(&self) -> Vec<&'a str> {
+        let kinds: &[CommandKind] =
+            if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
+        self.endings(kinds).into_iter().chain(self.unfinished_first()).collect()
+    }
+
+    /// Runs commands one by one at the healed nodes. Returns a sentence if one of them did not end.
+    async fn run_each(
+        &self,
+        names: &[&str],
+        clients: &Clients,
+        process: &mut ProcessId,
+        healed: &[String],
+    ) -> io::Result<Option<String>> {
+        for &name in names {
             let place = &self.places[name];
             let copies = if place.is_on_node && self.rules.endings == Endings::All { usize::MAX } else { 1 };
             for node in place.nodes.iter().filter(|node| healed.contains(node)).take(copies) {
                 let (Some(started), begun) = (self.start(name, node)?, self.cluster.now()) else { continue };
                 let event =
-                    self.perform(clients, process, started, Box::pin(unless(self.interrupt, self.timeout()))).await?;
+                    self.perform(clients, *process, started, Box::pin(unless(self.interrupt, self.timeout()))).await?;
                 if event.kind == EventType::Info {
                     let is_late = self.cluster.now() - begun >= self.rules.timeout;
                     if is_late || *self.interrupt.borrow() {
                         return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
                     }
-                    process += 1;
+                    *process += 1;
                 }
             }
         }

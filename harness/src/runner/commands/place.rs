@@ -1,6 +1,10 @@
 //! The places at which commands run.
 
-use crate::{cluster::Cluster, test::Commands, view::Viewer};
+use crate::{
+    cluster::Cluster,
+    test::{CommandKind, Commands},
+    view::Viewer,
+};
 use std::{collections::BTreeMap, path::PathBuf};
 
 /// The place of one command.
@@ -34,5 +38,9 @@ pub(super) fn places(commands: &Commands, cluster: &Cluster) -> BTreeMap<String,
     let on_role = |(role, folder)| Place { folder, nodes: nodes_of(&role), is_on_node: true, viewer: Viewer::Node };
     let of_roles = Vec::from_iter(test.command_folders().into_iter().map(on_role));
     let place = |name: &String| of_roles.iter().find(|place| place.folder.join(name).is_file()).unwrap_or(&usual);
-    commands.names.iter().map(|name| (name.clone(), place(name).clone())).collect()
+    let mut places = BTreeMap::from_iter(commands.names.iter().map(|name| (name.clone(), place(name).clone())));
+    for (_, place) in places.iter_mut().filter(|(name, _)| CommandKind::is(name, &[CommandKind::First])) {
+        place.nodes.truncate(1);
+    }
+    places
 }

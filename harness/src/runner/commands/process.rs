@@ -31,8 +31,6 @@ use std::{
 };
 use tokio::time::sleep;
 
-/// The folder that all commands of a run share, and that no fault touches.
-pub(super) const NOTES: &str = "notes";
 const LOG: &str = "output.txt";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
@@ -115,7 +113,7 @@ impl CommandRunner<'_> {
             state.starts += 1;
             state.starts
         };
-        let (host, notes) = (cluster.client_address(node).ip(), self.folder.join(NOTES));
+        let (host, notes) = (cluster.client_address(node).ip(), self.notes.clone());
         let folder = view::data(host).filter(|_| is_on_node).unwrap_or_else(|| notes.clone());
         let output = self.folder.join(format!("{number}.out"));
         let log_error = Arc::default();
@@ -130,6 +128,7 @@ impl CommandRunner<'_> {
         view::choose(&mut command, place.viewer);
         command.env("WHITEWATER_NOTES", notes).env("ANTITHESIS_STOP_FAULTS", quiet::program(&self.folder));
         command.env("WHITEWATER_NODE", node).env("WHITEWATER_NODES", cluster.nodes().join(","));
+        command.env("WHITEWATER_FIRST", if self.unfinished_first().is_some() { "unfinished" } else { "done" });
         let seed = cluster.activity.later_seed.get().copied().unwrap_or(cluster.test().seed);
         // Shells compute with signed numbers.
         command.env("WHITEWATER_SEED", (seed::derive(seed, &format!("command/{number}")) >> 1).to_string());
@@ -185,8 +184,8 @@ impl Started<'_> {
 
     /// Waits for the end. If `cut` returns a reason before that, the command is killed.
     pub async fn end(mut self, cut: impl Future<Output = String>) -> io::Result<Completion> {
-        let drivers =
-            Some(&self.runner.cluster.activity.drivers).filter(|_| CommandKind::is(&self.name, CommandKind::DRIVERS));
+        let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS) || self.runner.unfinished_first().is_some();
+        let drivers = Some(&self.runner.cluster.activity.drivers).filter(|_| is_driver);
         drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
         let (status, cut) = tokio::select! {
             biased;

@@ -99,6 +99,7 @@ impl TestRun<'_> {
         let ((are_healed, healed), (abort, aborted)) = (flag::channel(false), flag::channel(false));
         let heal = || {
             self.watchers.phase(Phase::Heal);
+            self.points.stop();
             stop.send_replace(true);
         };
         let work = async {

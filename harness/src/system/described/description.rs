@@ -111,6 +111,7 @@ pub struct CommandsDescription {
     pub environment: BTreeMap<String, Template>,
     pub timeout: Option<Span>,
     pub endings: Endings,
+    pub(super) faults_in_first: bool,
 }
 
 /// Deserializes a name, or a list of names.

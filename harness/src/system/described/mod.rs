@@ -324,6 +324,10 @@ impl System for DescribedSystem {
         self.description.roles_of_commands()
     }
 
+    fn has_faults_in_first(&self) -> bool {
+        self.description.commands.faults_in_first
+    }
+
     fn test_command(&self, program: &str, test: &Test, node: &NodeSpec) -> Command {
         let Start { description, values, folder, .. } = self.start(test, node);
         let mut command = command_of((program.to_owned(), Vec::new()), description, &values, folder);

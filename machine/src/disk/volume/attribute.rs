@@ -35,7 +35,7 @@ impl Volume {
             }
             (_, None) => inode.attributes.remove(name),
         };
-        inode.is_touched = true;
+        inode.touches += 1;
         state.names.journal.add_attribute(ChangedAttribute { file, name: name.to_owned(), before });
         Ok(())
     }

@@ -4,10 +4,14 @@
 //! some time. POSIX promises only that a sync stores what is inside of its file or directory.
 
 use super::{Data, ROOT, State, Volume};
-use crate::disk::{DiskAction, FileSystem, Loss, Unsynced, faults::SyncEnd, journal::Selection, lock};
+use crate::disk::{
+    DiskAction, FileSystem, Loss, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection, lock,
+};
 use nix::errno::Errno;
 use std::{
+    collections::BTreeMap,
     io, mem,
+    ops::Range,
     time::{Duration, Instant},
 };
 
@@ -19,9 +23,20 @@ const WRITE_AGE_MAX: Duration = Duration::from_secs(30 + 5 + 5);
 const DELETED_BYTES_MAX: u64 = 256 << 20;
 const DELETED_FILE_BYTES_MIN: u64 = 64 << 10;
 
+/// The changes that are not stored, but survive a power failure.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Survivors {
+    pub entries: Selection,
+    pub files: BTreeMap<u64, Remainder>,
+}
+
 /// A sync that has begun.
 pub struct Sync {
     file: u64,
+    /// The bytes of the file that it concerns, if not all.
+    pub range: Option<Range<u64>>,
+    /// The changes of the file's metadata that it stores, counted since the file was made.
+    touches: u64,
     /// Files, each with the number of the sync of its content.
     contents: Vec<(u64, u64)>,
     entries: Selection,
@@ -30,8 +45,10 @@ pub struct Sync {
 impl Volume {
     /// Begins a sync of a file or a directory. With `is_data_only`, only of what is needed to read its data.
     pub fn begin_sync(&self, file: u64, is_data_only: bool) -> Sync {
-        let mut state = self.state();
-        let is_touched = !is_data_only && state.inode(file).is_ok_and(|inode| mem::take(&mut inode.is_touched));
+        let state = self.state();
+        let inode = state.inodes.get(&file).filter(|_| !is_data_only);
+        let is_touched = inode.is_some_and(|inode| inode.touches > inode.stored_touches);
+        let touches = inode.map_or(0, |inode| inode.touches);
         let journal = &state.names.journal;
         let entries = match self.file_system {
             FileSystem::Posix => journal.inside(file, is_data_only),
@@ -44,7 +61,7 @@ impl Volume {
                 if needs_journal { journal.all() } else { Selection::new() }
             }
         };
-        Sync { file, contents: state.begin_sync(file).into_iter().collect(), entries }
+        Sync { file, range: None, touches, contents: state.begin_sync(file).into_iter().collect(), entries }
     }
 
     pub fn begin_sync_of_all(&self) -> Sync {
@@ -75,10 +92,20 @@ impl Volume {
     pub fn end_sync(&self, sync: Sync, is_stored: bool) -> Result<(), Errno> {
         let mut state = self.state();
         if is_stored {
-            self.store(&mut state, &sync.contents, &sync.entries);
+            self.store(&mut state, &[], &sync.entries);
+        }
+        for (file, number) in sync.contents {
+            match (&sync.range, state.content(file)) {
+                (Some(range), Ok(content)) => lock(&content).end_sync_of_range(number, range, is_stored),
+                _ => state.end_sync((file, number), is_stored),
+            }
+        }
+        if is_stored {
+            if let Ok(inode) = state.inode(sync.file) {
+                inode.stored_touches = inode.stored_touches.max(sync.touches);
+            }
             return Ok(());
         }
-        sync.contents.into_iter().for_each(|content| state.end_sync(content, false));
         self.usage().note_error(sync.file);
         Err(Errno::EIO)
     }
@@ -148,32 +175,29 @@ impl Volume {
     /// Changes the file system to what a power failure leaves of it, and returns what was not synced. The kernel must have
     /// forgotten all files.
     pub fn lose_power(&self, loss: Loss) -> io::Result<Unsynced> {
+        let survivors = self.state().plan_loss(self.file_system, loss);
+        self.keep_only(&survivors)
+    }
+
+    /// Undoes all other changes that are not stored, and returns what was not synced.
+    fn keep_only(&self, survivors: &Survivors) -> io::Result<Unsynced> {
         let mut state = self.state();
         let unsynced = |(file, path)| {
             let content = state.content(file).ok().and_then(|content| lock(&content).unsynced_bytes());
             Some((path, content.into_iter().chain(state.unsynced_attribute_bytes(file)).reduce(|sum, it| sum + it)?))
         };
         let files = state.names.paths().into_iter().filter_map(unsynced).collect();
-        let (names, journal) = (state.names.unsynced(), &state.names.journal);
-        let survivors = match self.file_system {
-            FileSystem::Posix => {
-                let survives = loss.survivors(journal.len(), "names");
-                journal.with_causes(|place| survives[place])
-            }
-            FileSystem::Ext4 if loss.spares("journal") => journal.all(),
-            _ => journal.first(loss.first_survivors(journal.len(), "names")),
-        };
-        // On ext4, a file cannot keep a new length while an earlier entry of the journal is lost.
-        let is_behind = self.file_system == FileSystem::Ext4 && survivors.len() < journal.len();
-        let loss = if is_behind { Loss::Whole } else { loss };
-        self.store(&mut state, &[], &survivors);
+        let names = state.names.unsynced();
+        self.store(&mut state, &[], &survivors.entries);
         state.undo_attributes();
         state.names.lose_power();
         state.deleted.clear();
         for (file, inode) in &mut state.inodes {
-            (inode.references, inode.is_touched, inode.was_emptied) = (0, false, false);
+            inode.references = 0;
+            inode.stored_touches = inode.touches;
+            inode.was_emptied = false;
             if let Data::Bytes(content) = &inode.data {
-                lock(content).lose_power(self.file_system, loss, &format!("file/{file}"))?;
+                lock(content).lose_power(&survivors.files[file])?;
             }
         }
         state.files().into_iter().for_each(|file| self.tidy(&mut state, file));
@@ -192,6 +216,28 @@ impl Volume {
 }
 
 impl State {
+    /// Chooses the changes that a power failure keeps.
+    pub(super) fn plan_loss(&self, file_system: FileSystem, loss: Loss) -> Survivors {
+        let journal = &self.names.journal;
+        let entries = match file_system {
+            FileSystem::Posix => {
+                let survives = loss.survivors(journal.len(), "names");
+                journal.with_causes(|place| survives[place])
+            }
+            FileSystem::Ext4 if loss.spares("journal") => journal.all(),
+            _ => journal.first(loss.first_survivors(journal.len(), "names")),
+        };
+        let is_behind = file_system == FileSystem::Ext4 && entries.len() < journal.len();
+        let stored = BTreeMap::from_iter(journal.contents(&entries));
+        let remainder = |file: u64| {
+            let stored = stored.get(&file).copied().unwrap_or(0);
+            let content = self.content(file).ok()?;
+            Some((file, lock(&content).plan_loss(file_system, loss, stored, is_behind, &format!("file/{file}"))))
+        };
+        let files = self.files().into_iter().filter_map(remainder).collect();
+        Survivors { entries, files }
+    }
+
     fn files(&self) -> Vec<u64> {
         self.inodes.keys().copied().collect()
     }
@@ -206,7 +252,7 @@ impl State {
 
     fn begin_sync_of_all(&self) -> Sync {
         let contents = self.inodes.keys().filter_map(|file| self.begin_sync(*file)).collect();
-        Sync { file: ROOT, contents, entries: self.names.journal.all() }
+        Sync { file: ROOT, range: None, touches: 0, contents, entries: self.names.journal.all() }
     }
 
     fn end_sync(&self, (file, number): (u64, u64), is_stored: bool) {

@@ -27,6 +27,13 @@ fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String 
             }
             "append" => volume.write(file, volume.metadata(file).unwrap().length, text.as_bytes()).unwrap(),
             "overwrite" => volume.write(file, 0, text.as_bytes()).unwrap(),
+            "grow" => volume.set_length(file, 5).unwrap(),
+            "patch" => volume.write(file, 1 << 13, text.as_bytes()).unwrap(),
+            "sync-patch" => {
+                let mut sync = volume.begin_sync(file, true);
+                sync.range = Some(1 << 13..1 << 14);
+                volume.finish_sync(sync).unwrap();
+            }
             "empty" => volume.set_length(file, 0).unwrap(),
             "punch" => volume.allocate(file, 1..2, libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE).unwrap(),
             "tag" => volume.set_attribute(file, OsStr::new(TAG), Some(text.as_bytes()), 0).unwrap(),
@@ -91,6 +98,27 @@ fn only_posix_stores_changes_out_of_order() {
         ("rename a b, append log x", &["b", "log"], "-oldx"),
     ] {
         assert_eq!([Ext4, Posix].map(|it| outcomes(it, steps, paths).contains(odd)), [false, true], "{steps}");
+    }
+}
+
+#[test]
+fn ext4_can_keep_an_overwrite_without_the_length_that_was_set_before_it() {
+    let left = outcomes(Ext4, "grow a, overwrite a new", &["a"]);
+    assert_eq!(Vec::from_iter(left), ["new", "new\0\0", "old", "old\0\0"]);
+    let left = outcomes(Ext4, "empty a, append a new", &["a"]);
+    assert_eq!(Vec::from_iter(left), ["", "new", "old"]);
+    assert!(!outcomes(Ext4, "make b, empty a, append a new", &["a", "b"]).contains("new-"), "it has new blocks");
+}
+
+#[test]
+fn the_sync_of_a_range_stores_no_other_bytes() {
+    for file_system in [Ext4, Posix] {
+        let steps = "patch a 1, sync, overwrite a new, patch a 2, sync-patch a";
+        let ends = |steps: &str| left(file_system, Loss::Whole, steps, "a").replace('\0', "");
+        assert_eq!(ends(steps), "old2");
+        assert_eq!(ends(&format!("{steps}, patch a 3")), "old2");
+        assert_eq!(ends(&format!("{steps}, patch a 3, sync-patch a, fdatasync a")), "new3");
+        assert_eq!(ends("overwrite a new, patch a 1, sync-patch a"), "old1");
     }
 }
 

@@ -1,0 +1,101 @@
+//! The parameters with which a fault waits for one call on a disk.
+
+use super::{Aim, Domain, Event, FaultKind, Parameter, PlannedFault, Wait};
+use crate::{
+    disk::{FileCall, FileEvent},
+    nemesis::{AtCall, Value, Variation},
+    test::Test,
+};
+use std::time::Duration;
+
+pub const FILE: Parameter = Parameter::new(
+    "file",
+    "the files that count: a name, or with a `/` a path from the data directory; `*` stands for any letters",
+    Domain::Files,
+);
+pub const PASSING: Parameter = Parameter {
+    name: "passing",
+    summary: "how many times the node does this after the fault began; the fault strikes at the last of them",
+    allowed: Domain::Count(1, 1_000_000),
+    drawn: Domain::Count(1, 20),
+};
+pub const CALL: Parameter = Parameter {
+    name: "call",
+    summary: "the call that fails",
+    allowed: Domain::Words(&["write", "sync", "rename", "create", "truncate", "delete"]),
+    drawn: Domain::Words(&["write", "write", "sync"]),
+};
+const IO: &str = "io";
+pub const NO_SPACE: &str = "no-space";
+pub const SHORT: &str = "short";
+pub const ERROR: Parameter = Parameter::new(
+    "error",
+    "EIO, ENOSPC, or a write that takes half of its bytes, after which the next one gets ENOSPC",
+    Domain::Words(&[IO, NO_SPACE, SHORT]),
+);
+/// A parameter that every kind of fault can have. Writes are no [`Event`], because that type cannot gain variants.
+pub const BEFORE_WRITE: Parameter = Parameter::new(
+    "before_write",
+    "after its start, the fault waits until a node is about to write such a file: `*.log`, or `*.log 3 times`",
+    Domain::Name,
+);
+
+/// One call of a node on its disk.
+pub(crate) struct AwaitedCall<'a> {
+    /// `None` for any node, if the call is no write.
+    pub node: Option<&'a str>,
+    pub call: FileCall,
+    pub file: &'a str,
+    /// The time from which on such calls are counted, and the number of this one.
+    pub from: Duration,
+    pub passing: u64,
+}
+
+impl PlannedFault {
+    /// Returns a fault of one node without times, which waits for no step of its own.
+    pub(crate) fn at_once(kind: &'static FaultKind, node: &str, random: u64, test: &Test) -> PlannedFault {
+        let mut fault =
+            PlannedFault { nodes: vec![node.to_owned()], ..PlannedFault::drawn(kind, Aim::Named, random, test) };
+        if let Some((name, Variation::Countdown)) = kind.traits.varies {
+            fault.parameters.set(name, Value::Count(0));
+        }
+        fault
+    }
+
+    /// Makes the fault strike at a call. If it is an error, `turn` chooses one.
+    pub(crate) fn await_call(&mut self, awaited: &AwaitedCall<'_>, turn: u64) {
+        let AwaitedCall { node, call, file, from, passing } = *awaited;
+        self.when = Vec::from_iter((!from.is_zero()).then_some(Wait::Time(from)));
+        if self.kind.traits.at_call == Some(AtCall::Error) {
+            let errors: &[&str] = match call {
+                FileCall::Write => &[NO_SPACE, SHORT, IO],
+                _ => &[IO, NO_SPACE],
+            };
+            self.parameters.set(CALL.name, Value::Word(call.name()));
+            self.parameters.set(FILE.name, Value::Files(file.to_owned()));
+            self.parameters.set(PASSING.name, Value::Count(passing));
+            self.parameters.set(ERROR.name, Value::Word(errors[turn as usize % errors.len()]));
+        } else if let Some(action) = call.action() {
+            let event = Event::File(FileEvent { action, is_done: false, file: file.to_owned() });
+            self.when.push(Wait::Event { node: node.map(str::to_owned), event, times: passing });
+        } else {
+            self.parameters.set_name(BEFORE_WRITE.name, &format!("{file} {passing} times"));
+        }
+    }
+
+    /// Returns the files of [`BEFORE_WRITE`], and the number of the write.
+    pub(crate) fn awaited_write(&self) -> Option<(&str, u64)> {
+        let text = self.parameters.name(BEFORE_WRITE.name)?.trim();
+        let counted = text.strip_suffix("times").and_then(|text| text.trim_end().rsplit_once(char::is_whitespace));
+        let counted = counted.and_then(|(file, times)| Some((file.trim_end(), times.parse().ok()?)));
+        let (file, times) = counted.unwrap_or((text, 1));
+        Some((file.strip_prefix('`').and_then(|file| file.strip_suffix('`')).unwrap_or(file), times))
+    }
+
+    /// Returns whether the fault begins at something that a node does, and not at a time.
+    pub(crate) fn awaits_node(&self) -> bool {
+        self.when.iter().any(|wait| wait.event().is_some())
+            || self.awaited_write().is_some()
+            || self.kind.traits.at_call == Some(AtCall::Error)
+    }
+}

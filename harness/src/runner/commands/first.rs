@@ -1,0 +1,47 @@
+//! The command `first_`, which creates the store. It runs before the faults, unless the system's file says that it can bear
+//! them. Then it is the first command of the workload, and runs again until it has succeeded.
+
+use super::CommandRunner;
+use crate::{generator::Invocation, lock, runner::Clients, test::CommandKind::First};
+use serde_json::Value;
+use std::io;
+
+impl<'a> CommandRunner<'a> {
+    /// Returns the one of the commands `first_` that this run has.
+    pub(super) fn first(&self) -> Option<&'a str> {
+        self.commands.one_of(&[First], self.cluster.test().seed)
+    }
+
+    /// Returns that command if it runs under faults, and has not succeeded yet.
+    pub(super) fn unfinished_first(&self) -> Option<&'a str> {
+        self.first().filter(|_| lock(&self.state).is_creating)
+    }
+
+    /// Runs it before the workload, if that is its place. Returns why the workload cannot begin, if it cannot.
+    pub(super) async fn run_first(&self) -> io::Result<Option<String>> {
+        let Some(name) = self.first() else { return Ok(None) };
+        if self.cluster.system().has_faults_in_first() {
+            lock(&self.state).is_creating = true;
+            self.points.note_creation(true);
+            self.cluster.settle_disks();
+            return Ok(None);
+        }
+        let node = &self.places[name].nodes[0];
+        let Some(started) = self.start(name, node)? else {
+            return Ok(Some(format!("{name} did not run, because {node} is down")));
+        };
+        let pid = started.pid();
+        let completion = started.end(self.timeout()).await?;
+        let obstacle = completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
+        lock(&self.state).first = Some((name.to_owned(), pid, completion));
+        self.cluster.settle_disks();
+        Ok(obstacle)
+    }
+
+    /// Enters a command that has run before the workload at the beginning of the history.
+    pub(super) fn record_first(&self, clients: &Clients) -> io::Result<()> {
+        let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
+        clients.invoke(0, &Invocation::new(&name, Value::Null))?;
+        self.complete(clients, 0, (&name, &self.places[&name].nodes[0], pid), completion).map(drop)
+    }
+}

@@ -1,0 +1,190 @@
+//! Trials with a fault at a crash point. Each repeats an earlier trial up to the point, strikes there, and then makes the node
+//! matter: a healthy majority would otherwise hide what the node has lost.
+
+use super::{
+    Episodes, Measurements, Rng, Search, Space,
+    aim::Aimed,
+    branches::{Origin, beginning},
+    points::Way,
+    saved,
+    timeline::{Hit, Timeline},
+    trials::Task,
+};
+use crate::{
+    history::Effect,
+    nemesis::{Aim, AtCall, AwaitedCall, EPISODE, FaultKind, PlannedFault, Purpose, Round, Target, Wait},
+    points::{Passing, Recording},
+    seed,
+    series::{Outcome, Proposal},
+    shrink::cut::beginning_before,
+};
+use rand::RngExt;
+use std::time::Duration;
+
+/// The share of the power failures that hit all nodes, so that none can repair another.
+const OF_ALL: f64 = 0.4;
+/// The shares of the trials in which the leader is away afterwards, and in which the node gets requests while it catches up over
+/// slow links.
+const LEADER_AWAY: f64 = 0.35;
+const LAGGING: f64 = 0.4;
+/// The share of the trials that end with a restart of all nodes. After an error, a node has not read its files yet.
+const RESTARTING: f64 = 0.2;
+const RESTARTING_AFTER_ERROR: f64 = 0.7;
+/// The time by which a counted call may come later than in its walk, and the time for the commands after its fault.
+pub(super) const MARGIN: Duration = Duration::from_millis(300);
+pub(super) const AFTERWARDS: Duration = Duration::from_secs(1);
+
+impl Passing {
+    /// Returns the call for a trial that is exactly the same up to it.
+    pub(super) fn exact<'a>(&'a self, node: Option<&'a str>) -> AwaitedCall<'a> {
+        let from = Duration::from_nanos(self.since);
+        AwaitedCall { node, call: self.point.call, file: &self.point.file, from, passing: self.number_since }
+    }
+
+    /// Returns the call for a trial with the same calls, but other times.
+    pub(super) fn counted(&self) -> AwaitedCall<'_> {
+        AwaitedCall { from: Duration::ZERO, passing: self.number, ..self.exact(Some(&self.node)) }
+    }
+}
+
+pub(super) fn kind_for(kinds: &[&'static FaultKind], purpose: AtCall) -> Option<&'static FaultKind> {
+    kinds.iter().copied().find(|kind| kind.traits.at_call == Some(purpose))
+}
+
+/// Returns the kind of fault for the trial with this number in a way.
+fn kind_of(kinds: &[&'static FaultKind], way: Way, turn: u64) -> Option<&'static FaultKind> {
+    let [whole, partial] = [AtCall::WholeLoss, AtCall::PartialLoss].map(|purpose| kind_for(kinds, purpose));
+    match way {
+        Way::Kill => kind_for(kinds, AtCall::Kill),
+        Way::Power if turn.is_multiple_of(3) => whole.or(partial),
+        Way::Power => partial.or(whole),
+        Way::Error => kind_for(kinds, AtCall::Error),
+    }
+}
+
+impl Search<'_> {
+    /// Draws a trial at a point, if it is the turn of one. Also returns the number of its fault there.
+    pub(super) fn draw_at_point(&self, space: &Space, seed: u64) -> Option<(Proposal, Task)> {
+        let rng = &mut seed::rng(seed, "point");
+        let profile = self.state.profile.as_ref().filter(|_| space.can_branch())?;
+        let kinds = space.kinds_without(&self.avoided(seed));
+        let mut ways = vec![Way::Kill, Way::Power, Way::Error];
+        ways.retain(|way| {
+            kind_of(&kinds, *way, 0).is_some() && (*way == Way::Error || !self.walks.cover_crashes(space))
+        });
+        let table = (&space.usual.variant, &self.state.coverage.points);
+        let aimed = self.aims.choose(table, &ways, space.length(profile), rng)?;
+        let kind = kind_of(&kinds, aimed.way, aimed.turn)?;
+        let (Proposal { test, faults, .. }, _) = &*aimed.origin;
+        let round = match test.walk {
+            Some(_) => after_walk(&aimed, kind, rng),
+            None => space.at_point(&aimed, kind, &kinds, profile, rng)?,
+        };
+        let is_new = |fault: &&PlannedFault| fault.kind == kind && faults.iter().all(|it| it.random != fault.random);
+        let fault = round.faults.iter().filter(is_new).find(|fault| fault.awaits_node())?.id;
+        Some((saved::trial(test, &round, 1), Task::AtPoint(Box::new(aimed), fault)))
+    }
+
+    /// Adds the points of a trial to the table, and counts its fault at one. Later trials may repeat an `origin`.
+    pub(super) fn note_points(
+        &mut self,
+        task: &Task,
+        (proposal, outcome): (&Proposal, &Outcome),
+        recording: &Recording,
+        origin: Option<&Origin>,
+    ) {
+        let (now_s, table) = (self.now_s(), &mut self.state.coverage.points);
+        let rng = &mut seed::rng(self.state.trials, "origins");
+        let mut known_until = None;
+        if let Task::AtPoint(aimed, number) = task {
+            let mut faults = outcome.results.iter().flat_map(|results| &results.faults);
+            if faults.any(|fault| fault.id == *number && fault.evidence.effect == Effect::Installed) {
+                table.count(&aimed.key, aimed.way);
+            }
+            known_until = Some(aimed.passing.time);
+        }
+        for passing in recording.passings.iter().filter(|passing| Some(passing.time) > known_until) {
+            if let Some(key) = table.add(&proposal.test.variant, &passing.point, now_s)
+                && let Some(origin) = origin
+            {
+                self.aims.add(key, origin, passing, rng);
+            }
+        }
+    }
+}
+
+/// Returns the faults of a walk with one more at a point. Saving the disk has taken time there, so the call is counted.
+fn after_walk(Aimed { origin, passing, turn, .. }: &Aimed, kind: &'static FaultKind, rng: &mut Rng) -> Round {
+    let (Proposal { test, faults, .. }, _) = &**origin;
+    let latest = Duration::from_nanos(passing.time) + MARGIN;
+    let mut fault = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
+    fault.await_call(&passing.counted(), *turn);
+    // An error has to last until its call, while a crash begins there.
+    let duration = if kind.traits.at_call == Some(AtCall::Error) { latest } else { MARGIN / 10 };
+    fault.end_ns = duration.as_millis() as u64 * 1_000_000;
+    fault.id = faults.len() as u64;
+    Round { faults: faults.iter().cloned().chain([fault]).collect(), length: latest + AFTERWARDS }
+}
+
+impl Space {
+    fn at_point(
+        &self,
+        aimed: &Aimed,
+        kind: &'static FaultKind,
+        kinds: &[&'static FaultKind],
+        profile: &Measurements,
+        rng: &mut Rng,
+    ) -> Option<Round> {
+        let (Proposal { test, faults, .. }, _) = &*aimed.origin;
+        let mut kinds = kinds.to_vec();
+        // Other equipment would make another run.
+        kinds.retain(|kind| kind.needs.equipment().is_none_or(|needed| test.has(needed)));
+        let episodes: Episodes<'_> = self.episodes(test, &kinds, profile, false);
+        let mut timeline = Timeline::new(&episodes, rng).after(beginning(faults, aimed.passing.time));
+        timeline.begin_episode();
+        let end = timeline.strike_point(aimed, kind)?;
+        Some(Round { faults: beginning_before(&PlannedFault::sorted(timeline.faults), end), length: end })
+    }
+}
+
+impl Timeline<'_> {
+    /// Adds the fault at a point and those that follow it, and returns their end.
+    fn strike_point(&mut self, Aimed { passing, way, turn, .. }: &Aimed, kind: &'static FaultKind) -> Option<Duration> {
+        let first_nodes = self.inputs.test.first_nodes();
+        // A fault that waits for any node also hits with other seeds, and with fewer faults before it.
+        let is_for_any = *way != Way::Error
+            && passing.point.call.action().is_some()
+            && passing.number_since == 1
+            && first_nodes.contains(&passing.node);
+        let node = if is_for_any { &first_nodes[0] } else { &passing.node };
+        let episode = is_for_any.then(|| format!("point {}", self.faults.len()));
+        let placed = |mut fault: PlannedFault| {
+            fault.parameters.remove(EPISODE.name);
+            episode.iter().for_each(|name| fault.parameters.set_name(EPISODE.name, name));
+            fault
+        };
+        let is_of_all = *way == Way::Power && passing.point.call.action().is_some() && self.rng.random_bool(OF_ALL);
+        let hit = if is_of_all { Hit::Chosen(Aim::Nodes(Target::All)) } else { Hit::Nodes(vec![node.clone()]) };
+        let mut fault = placed(self.fault(kind, hit)?);
+        fault.await_call(&passing.exact((!is_for_any).then_some(node)), *turn);
+        // A node that is back at once is still a part of the step in which it was hit.
+        let length = if *way == Way::Error { self.time(0.3, 1.0) } else { self.time(0.02, 1.0) };
+        let number = self.add(fault, Duration::ZERO, length);
+        let mut lasting = length + self.inputs.start;
+        let choice: f64 = self.rng.random();
+        if choice < LEADER_AWAY && !is_of_all {
+            lasting = self.remove_leader(number, length).unwrap_or(lasting);
+        } else if choice < LEADER_AWAY + LAGGING {
+            lasting += self.time(1.0, 2.0);
+            let lag = self.lag(node).map(placed);
+            let burst =
+                self.best(Purpose::Load, |_| true).and_then(|it| self.fault(it, Hit::Chosen(Aim::Nodes(Target::All))));
+            for fault in lag.into_iter().chain(burst.map(placed)) {
+                self.add(PlannedFault { when: vec![Wait::Begun(number)], ..fault }, Duration::ZERO, lasting);
+            }
+        }
+        let end = Duration::from_millis(passing.time / 1_000_000) + lasting + self.time(1.0, 2.0);
+        let is_restarting = self.rng.random_bool(if *way == Way::Error { RESTARTING_AFTER_ERROR } else { RESTARTING });
+        Some(if is_restarting { self.restart_all(end) } else { end })
+    }
+}

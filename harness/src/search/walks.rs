@@ -1,0 +1,287 @@
+//! Walks: on one machine, one trial records the workload, and checks many crash states for the price of one start each. A state
+//! that fails only raises a suspicion. It becomes a finding when a run with a real fault at that point fails, too.
+
+use super::{
+    Observed, Rng, Search, Space, State,
+    point_trials::{AFTERWARDS, MARGIN, kind_for},
+    saved,
+    trials::Task,
+};
+use crate::{
+    exit::Failure,
+    nemesis::{AtCall, FaultKind, PlannedFault, Round},
+    points::{Crash, Passing, Recording, TriedState},
+    seed,
+    series::Proposal,
+    test::{CommandKind::*, KnownCase, Test, Walk},
+};
+use rand::{RngExt, seq::IndexedRandom};
+use std::{collections::BTreeMap, rc::Rc, time::Duration};
+
+/// The lengths of the workloads of the first walks. Later ones draw theirs from these.
+const LENGTHS_S: [u64; 4] = [2, 4, 8, 16];
+/// The number of states in the first walk, and the range for later ones, whose checks should take this CPU time.
+const STATES_FIRST: usize = 24;
+const STATES_MIN: usize = 8;
+const STATES_MAX: usize = 200;
+const CHECKS_CPU: Duration = Duration::from_secs(4);
+/// The share of the trials that are walks once each case has had so many states. Until then, one walk always runs.
+const LATER_SHARE: f64 = 0.25;
+const STATES_WANTED: usize = 3;
+/// The share of the later walks with a crash in their workload, after which they see the points of a recovery.
+const RECOVERING: f64 = 0.5;
+/// After so many suspicions that no run has confirmed, and none that one has, the checks seem to need more than the disk and the
+/// notes. Each point then gets runs of its own.
+const REFUTED_MAX: u32 = 3;
+
+const UNCONFIRMED: &str = "a crash state failed its check, and there was no time to repeat that crash";
+const TOO_LARGE: &str = "the data was too large to be saved at each crash point";
+
+#[derive(Default)]
+pub(super) struct Walks {
+    variants: BTreeMap<Option<String>, Known>,
+    suspicions: Vec<Suspicion>,
+    confirmed: u32,
+    refuted: u32,
+    /// The CPU time of the last walk, and the same for each start of a command.
+    pub cpu: Duration,
+    start_cpu: Option<Duration>,
+}
+
+/// The results of the walks of one variant.
+#[derive(Default)]
+struct Known {
+    walks: usize,
+    /// For each case, the number of its states so far, and of its occurrences in the last walk that had it.
+    cases: BTreeMap<u32, (usize, u64)>,
+    /// Whether the last walk has left a case with too few states, or had too much data.
+    has_more: bool,
+    is_too_large: bool,
+    passings: Vec<Passing>,
+}
+
+/// A state of a walk that has failed.
+pub(super) struct Suspicion {
+    walk: Rc<Proposal>,
+    state: TriedState,
+    /// `None` if a check did not end.
+    observed: Option<Observed>,
+    /// Whether its run saves the disk as the walk did, so that all threads take the same turns.
+    is_exact: bool,
+}
+
+impl Space {
+    fn can_walk(&self) -> bool {
+        let has_check =
+            self.usual.commands.as_ref().is_some_and(|it| !it.of(&[Eventually, Anytime, Serial, Parallel]).is_empty());
+        let has_crash = [AtCall::Kill, AtCall::WholeLoss].iter().any(|it| kind_for(&self.kinds, *it).is_some());
+        has_check && has_crash && self.can_branch() && !self.profile.has_server && self.usual.nodes == 1
+    }
+}
+
+impl Walks {
+    fn work_for(&self, space: &Space) -> bool {
+        space.can_walk() && (self.refuted < REFUTED_MAX || self.confirmed > 0)
+    }
+
+    /// Returns whether the kills and the power failures at points are left to walks.
+    pub fn cover_crashes(&self, space: &Space) -> bool {
+        let known = self.variants.get(&space.usual.variant);
+        self.work_for(space) && known.is_none_or(|it| !it.is_too_large && (it.has_more || it.walks < LENGTHS_S.len()))
+    }
+
+    /// Returns the expected CPU time of the checks of a walk.
+    pub fn time_of_checks(&self, walk: &Walk) -> Duration {
+        self.start_cpu.map_or(CHECKS_CPU, |cpu| cpu * walk.states_max as u32)
+    }
+
+    /// Notes how many commands the last walk has started.
+    pub fn note_starts(&mut self, starts: u64) {
+        self.start_cpu = Some(self.cpu / starts.max(1) as u32);
+    }
+}
+
+impl Known {
+    /// Returns the orders for the known cases. Those with the fewest states are saved, each at a random occurrence.
+    fn orders(&self, wanted: usize, rng: &mut Rng) -> BTreeMap<u32, KnownCase> {
+        let mut cases =
+            Vec::from_iter(self.cases.iter().map(|(id, (states, seen))| (*states, rng.random::<u32>(), *id, *seen)));
+        cases.sort_unstable();
+        let order = |(position, (states, _, id, seen)): (usize, (usize, u32, u32, u64))| {
+            let occurrence = match states {
+                _ if position >= wanted => 0,
+                0 => 1,
+                _ => rng.random_range(1..=seen.div_ceil(2).max(1)),
+            };
+            (id, KnownCase { states, occurrence })
+        };
+        cases.into_iter().enumerate().map(order).collect()
+    }
+}
+
+impl Search<'_> {
+    /// Draws a walk, if it is the turn of one.
+    pub(super) fn draw_walk(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
+        let (rng, unknown) = (&mut seed::rng(seed, "walk"), Known::default());
+        let known = self.walks.variants.get(&space.usual.variant).unwrap_or(&unknown);
+        let is_running = self.running.values().any(|trial| matches!(trial.task, Task::Walk));
+        let is_due = known.has_more || known.walks < LENGTHS_S.len() || rng.random_bool(LATER_SHARE);
+        if !self.walks.work_for(space) || is_running || !is_due {
+            return Ok(None);
+        }
+        let start_cpu = self.walks.start_cpu;
+        let affordable = |cpu: Duration| CHECKS_CPU.min(self.left() / 2).div_duration_f64(cpu) as usize;
+        let states_max = start_cpu.map_or(STATES_FIRST, affordable).clamp(STATES_MIN, STATES_MAX);
+        let seconds = LENGTHS_S.get(known.walks).or_else(|| LENGTHS_S.choose(rng)).expect("there are lengths");
+        let length = Duration::from_secs(*seconds).mul_f64(self.effort().length);
+        let mut test = space.without_faults(seed, length)?;
+        test.walk = Some(Walk {
+            has_kills: kind_for(&space.kinds, AtCall::Kill).is_some(),
+            has_whole_losses: kind_for(&space.kinds, AtCall::WholeLoss).is_some(),
+            has_partial_losses: kind_for(&space.kinds, AtCall::PartialLoss).is_some(),
+            states_max,
+            ends_at_failure: !self.has_finding(),
+            known: known.orders(states_max, rng),
+        });
+        let is_recovering = known.walks >= 2 && rng.random_bool(RECOVERING);
+        let passings = Vec::from_iter(known.passings.iter().filter(|it| u128::from(it.time) < length.as_nanos() / 2));
+        let crash = passings.choose(rng).filter(|_| is_recovering).and_then(|passing| {
+            let kind = kind_for(&space.kinds, *[AtCall::Kill, AtCall::PartialLoss].choose(rng)?)?;
+            let mut fault = PlannedFault::at_once(kind, &passing.node, rng.random(), &test);
+            fault.await_call(&passing.counted(), 0);
+            Some(PlannedFault { end_ns: (MARGIN / 10).as_nanos() as u64, ..fault })
+        });
+        let faults = Vec::from_iter(crash);
+        test.nemesis = PlannedFault::families(&faults);
+        Ok(Some((Proposal::new("trial", (test, faults)), Task::Walk)))
+    }
+
+    /// Counts the states of a trial. Its violations in these become suspicions, and leave the list.
+    pub(super) fn end_walk(
+        &mut self,
+        task: &Task,
+        proposal: &Proposal,
+        recording: &Recording,
+        violations: &mut Vec<Observed>,
+    ) {
+        let state_at =
+            |time: Option<u64>| recording.states.iter().rfind(|it| it.checked_at.is_some() && it.checked_at <= time);
+        // A walk begins only if the run has no violation.
+        let has_walked = !recording.states.is_empty();
+        let of_states = if has_walked { std::mem::take(violations) } else { Vec::new() };
+        if !matches!(task, Task::Walk) {
+            return;
+        }
+        self.count_states(&proposal.test, recording);
+        let last = recording.states.iter().rfind(|state| state.checked_at.is_some());
+        let failed = of_states.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
+        let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
+        let walk = Rc::new(proposal.clone());
+        for (state, observed) in failed.chain(hung) {
+            if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
+                let suspicion = Suspicion { walk: Rc::clone(&walk), state: state.clone(), observed, is_exact: false };
+                self.walks.suspicions.push(suspicion);
+                *self.state.unchecked.entry(UNCONFIRMED.to_owned()).or_default() += 1;
+            }
+        }
+    }
+
+    fn count_states(&mut self, test: &Test, recording: &Recording) {
+        let (now_s, table) = (self.now_s(), &mut self.state.coverage.points);
+        let known = self.walks.variants.entry(test.variant.clone()).or_default();
+        known.walks += 1;
+        for (case, seen) in &recording.cases {
+            known.cases.entry(*case).or_default().1 = *seen;
+        }
+        for TriedState { passing, case, crash, .. } in &recording.states {
+            known.cases.entry(*case).or_default().0 += 1;
+            if let Some(key) = table.add(&test.variant, &passing.point, now_s) {
+                table.count(&key, (*crash).into());
+            }
+        }
+        let lacks_states = recording.cases.iter().any(|(case, _)| known.cases[case].0 < STATES_WANTED);
+        known.has_more = lacks_states && !recording.states.is_empty();
+        known.is_too_large = recording.is_too_large;
+        known.passings.clone_from(&recording.passings);
+        if recording.is_too_large {
+            *self.state.unchecked.entry(TOO_LARGE.to_owned()).or_default() += 1;
+        }
+    }
+
+    /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash.
+    fn has_found(&self, observed: &Observed, crash: Crash) -> bool {
+        let nemesis = self.space_of(&observed.variant).kind_for_crash(crash).map(|kind| kind.family().name);
+        let mut cases = self.state.findings.iter().flat_map(|finding| &finding.cases).map(|case| &case.observed);
+        cases.any(|it| it.is_like(observed) && it.signature.nemeses.iter().all(|name| Some(name.as_str()) == nemesis))
+    }
+
+    fn space_of(&self, variant: &Option<String>) -> &Space {
+        self.variants.spaces.iter().find(|space| space.usual.variant == *variant).unwrap_or(self.variants.first())
+    }
+
+    /// Returns the run for a suspicion, if there is one.
+    pub(super) fn next_suspicion(&mut self) -> Option<(Proposal, Task)> {
+        let suspicion = self.walks.suspicions.pop()?;
+        let (Proposal { test, faults, .. }, TriedState { passing, crash, .. }) = (&*suspicion.walk, &suspicion.state);
+        let kind = self.space_of(&test.variant).kind_for_crash(*crash)?;
+        let random = if let Crash::PartialLoss(random) = crash { *random } else { 0 };
+        let mut fault = PlannedFault::at_once(kind, &passing.node, random, test);
+        fault.await_call(&if suspicion.is_exact { passing.exact(Some(&passing.node)) } else { passing.counted() }, 0);
+        // The node stays down until the checks, so that no driver changes what they find.
+        let mut length = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
+        let mut duration = length;
+        if test.commands.iter().all(|commands| commands.of(&[Eventually]).is_empty()) {
+            length += 2 * AFTERWARDS;
+            duration = MARGIN / 10;
+        }
+        fault.end_ns = duration.as_nanos() as u64;
+        fault.id = faults.len() as u64;
+        let mut trial =
+            saved::trial(test, &Round { faults: faults.iter().cloned().chain([fault]).collect(), length }, 1);
+        trial.test.walk = test.walk.clone().filter(|_| suspicion.is_exact);
+        Some((trial, Task::Suspicion(Box::new(suspicion))))
+    }
+
+    /// Notes whether the run for a suspicion has shown a violation or a missed limit.
+    pub(super) fn end_suspicion(&mut self, suspicion: Suspicion, has_failed: bool) {
+        if !has_failed && !suspicion.is_exact {
+            return self.walks.suspicions.push(Suspicion { is_exact: true, ..suspicion });
+        }
+        let gaps = &mut self.state.unchecked;
+        gaps.entry(UNCONFIRMED.to_owned()).and_modify(|trials| *trials -= 1);
+        gaps.retain(|_, trials| *trials > 0);
+        if has_failed {
+            self.walks.confirmed += 1;
+            return;
+        }
+        self.walks.refuted += 1;
+        let failure = suspicion.observed.map_or("a check that did not end".to_owned(), |it| it.signature.kind);
+        let gap = format!("a crash state had a failure that a run with the same crash did not have: {failure}");
+        *gaps.entry(gap).or_default() += 1;
+    }
+}
+
+impl Space {
+    fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
+        let purpose = match crash {
+            Crash::Kill => AtCall::Kill,
+            Crash::WholeLoss => AtCall::WholeLoss,
+            Crash::PartialLoss(_) => AtCall::PartialLoss,
+        };
+        kind_for(&self.kinds, purpose)
+    }
+}
+
+impl State {
+    /// Forgets the failed states of an earlier search. Its walks begin anew, and meet them again.
+    pub(super) fn forget_suspicions(&mut self) {
+        self.unchecked.remove(UNCONFIRMED);
+    }
+
+    /// Returns a sentence if a failed state has had no run of its own.
+    pub(super) fn open_suspicion(&self) -> Option<String> {
+        self.unchecked
+            .contains_key(UNCONFIRMED)
+            .then(|| "a crash state may show a bug; give the search more time".to_owned())
+    }
+}

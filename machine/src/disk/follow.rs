@@ -1,0 +1,56 @@
+//! Shows each call that changes a disk to a follower, before it takes effect. Only a simulation does that.
+
+use super::{FileCall, SavedDisk, mirror::adopt_metadata, volume::Volume};
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    io,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+pub type Follower = Box<dyn Fn(&SeenCall<'_>) + Send + Sync>;
+
+/// A call that is about to change a disk. No other call on that disk ends while the follower looks at it.
+pub struct SeenCall<'a> {
+    pub call: FileCall,
+    /// The path from the data directory; for a rename, the new one.
+    pub path: PathBuf,
+    /// A hash of the caller's stack, or 0.
+    pub stack: u64,
+    /// The file of the call, or the directory of its name.
+    pub(super) file: u64,
+    pub(super) volume: &'a Volume,
+    /// The folder that the node uses, and the volume's number for each inode there.
+    pub(super) mounted: &'a Path,
+    pub(super) numbers: &'a BTreeMap<u64, u64>,
+}
+
+impl SeenCall<'_> {
+    /// Returns whether names, the length of the call's file, its bytes, and the bytes of other files are not synced.
+    pub fn unsynced_sorts(&self) -> [bool; 4] {
+        self.volume.unsynced_sorts(self.file)
+    }
+
+    /// Returns the length of all files.
+    pub fn disk_bytes(&self) -> u64 {
+        self.volume.bytes()
+    }
+
+    /// Copies the disk as it is before the call.
+    ///
+    /// # Errors
+    /// If a file cannot be read.
+    pub fn save(&self) -> io::Result<SavedDisk> {
+        let mut regular = Vec::new();
+        for (file, path) in self.volume.paths() {
+            // Another thread may have changed a name, and wait for the volume to follow.
+            let path = self.mounted.join(path);
+            let real = fs::symlink_metadata(&path).ok().filter(|real| self.numbers.get(&real.ino()) == Some(&file));
+            let Some(real) = real else { continue };
+            adopt_metadata(self.volume, file, &real)?;
+            regular.extend(real.is_file().then_some((file, path)));
+        }
+        self.volume.save(regular.into_iter().filter_map(|(file, path)| Some((file, File::open(path).ok()?))))
+    }
+}
