@@ -80,6 +80,8 @@ pub mod series;
 pub mod shell;
 pub mod shrink;
 pub mod simulation;
+#[doc(hidden)]
+pub mod source_lines;
 pub mod span;
 pub mod statistics;
 pub mod store;

@@ -40,6 +40,7 @@ const HARNESS: &[(&str, &str)] = &[
         "assertions checker client cluster disk exit generator history nemesis net outcome points store system test verdict workload world",
     ),
     ("simulation", "assertions checker exit nemesis runner store system test verdict world"),
+    ("source_lines", "simulation store"),
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test verdict"),

@@ -2,7 +2,7 @@
 
 use crate::input::hash_of;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, fs::File, path::PathBuf};
+use std::{collections::BTreeMap, fs::File, io, path::PathBuf};
 
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,9 +24,10 @@ pub struct CodeFile {
 }
 
 impl CodeFile {
-    /// Returns whether a file has the content that this one had in the simulation.
-    pub fn is_same_as(&self, file: &File) -> bool {
-        file.metadata().is_ok_and(|status| status.len() == self.length) && hash_of(file, self.length) == self.hash
+    /// Describes the present content of a file that programs see at this path.
+    pub fn of(path: PathBuf, file: &File) -> io::Result<CodeFile> {
+        let length = file.metadata()?.len();
+        Ok(CodeFile { path, length, hash: hash_of(file, length) })
     }
 }
 

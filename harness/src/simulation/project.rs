@@ -62,6 +62,11 @@ impl Project {
         shown.filter(|_| path.is_absolute() && self.0 != Path::new("/")).unwrap_or_else(|| path.to_owned())
     }
 
+    /// Returns the real path of a file that a simulation shows in or around the project.
+    pub fn outside(&self, path: &Path) -> Option<PathBuf> {
+        self.levels().find_map(|(real, inside)| Some(real.join(path.strip_prefix(inside).ok()?)))
+    }
+
     /// Returns a text of a simulation with real paths. `escape` says how the text writes a path.
     pub fn with_real_paths(&self, text: &str, escape: fn(&str) -> String) -> String {
         self.levels().fold(text.to_owned(), |text, (real, inside)| {

@@ -1,8 +1,9 @@
 //! The inputs and the fingerprint of a deterministic run, and the comparison of two such runs.
 
-use super::{JOB, PROGRAM, environment::Environment, job::Job, pack::Manifest, project::Project};
+use super::{JOB, PROGRAM, environment::Environment, host, job::Job, pack::Manifest, project::Project};
 use crate::{
     nemesis::PlannedFault,
+    program,
     store::{RunDir, read_json},
     test::{Packing, Test, User},
 };
@@ -11,7 +12,7 @@ use simulator::{Fingerprint, TIME_ONLY};
 use std::{
     fs,
     io::{BufRead, BufReader},
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 /// So many changes are named.
@@ -99,6 +100,24 @@ impl Record {
 
     pub(super) fn project(&self) -> Option<Project> {
         Project::of(&self.job.test, &self.below_project)
+    }
+
+    /// Returns the files of this machine that a program of the run may have seen at this path. Each node may have other mounts.
+    pub(crate) fn real_paths(&self, seen: &Path) -> Vec<PathBuf> {
+        if seen == Path::new(PROGRAM) {
+            return Vec::from_iter(program::path());
+        }
+        let in_project = self.project().and_then(|project| project.outside(seen));
+        let in_home = || Some(host::real_home()?.join(seen.strip_prefix(host::HOME).ok()?));
+        let unmounted = in_project.or_else(in_home).unwrap_or_else(|| seen.to_owned());
+        let mounts = self.job.test.shown_paths().into_iter();
+        let mounted = mounts.filter_map(|(source, target)| {
+            let rest = unmounted.strip_prefix(target).ok()?;
+            Some(PathBuf::from_iter(source.iter().chain(rest)))
+        });
+        let mut paths = Vec::from_iter(mounted);
+        paths.push(unmounted);
+        paths
     }
 
     pub(super) fn user(&self) -> User {
