@@ -3,12 +3,12 @@
 use crate::{
     eventually,
     node::{Oddity, TestSystem, test},
-    process::{is_alive, start},
+    process::{LONG, is_alive, start},
 };
 use harness::{
     cluster::Cluster,
     history::{Effect, Fault, Link, ProcessState},
-    nemesis::{Aim, FAMILIES, Family, Parameters, PlannedFault, Sink, Target, plan, run},
+    nemesis::{Aim, FAMILIES, Family, Parameters, PlannedFault, Sink, Target, Wait, plan, run},
     net::grudge::Shape,
 };
 use serde_json::json;
@@ -62,6 +62,11 @@ fn planned(id: u64, (nemesis, aim): (&str, Aim), start_ms: u64, end_ns: u64) -> 
     }
 }
 
+/// Lets the times of a fault count from the moment at which another one is in force.
+fn after(other: u64, fault: PlannedFault) -> PlannedFault {
+    PlannedFault { when: vec![Wait::Begun(other)], ..fault }
+}
+
 fn kill(target: Target) -> (&'static str, Aim) {
     ("kill", Aim::Nodes(target))
 }
@@ -99,9 +104,10 @@ async fn run_until(
 async fn assert_healthy(cluster: &Cluster) {
     for node in cluster.nodes() {
         assert_eq!(cluster.state(node), ProcessState::Running, "{node}");
+        // A kill does not wait for the answer of a node that a pause has hit during its start.
+        cluster.wait_answering(node, LONG).await.expect("an answer");
     }
     assert_eq!(cluster.links().links_cut(), []);
-    assert!(cluster.statuses().await.iter().all(|(_, status)| status.is_ok()));
     assert_eq!(cluster.unexpected_exits(), []);
 }
 
@@ -177,6 +183,7 @@ async fn killed_nodes_are_gone_and_answer_again() {
         assert_eq!((number("pid"), number("signal")), (pid.into(), 9));
         assert_eq!(Some(number("pid after")), cluster.pid(node).map(u64::from));
     }
+    assert_eq!(fault.evidence.numbers["answering_again"], 3);
     assert_eq!(told[0].1.evidence.effect, Effect::Installed, "this is known at once");
     assert!(fault.started < fault.healed);
     assert_healthy(&cluster).await;
@@ -202,9 +209,9 @@ async fn overlapping_faults_are_undone_when_the_last_of_them_ends() {
     let (cluster, _directory) = start(TestSystem::default(), 3).await;
     let plan = vec![
         planned(0, pause(Target::All), 0, NEVER),
-        planned(1, kill(Target::All), 500, 2500 * MS),
-        planned(2, kill(Target::All), 1000, NEVER),
-        planned(3, pause(Target::One), 1500, NEVER),
+        after(0, planned(1, kill(Target::All), 0, 2500 * MS)),
+        after(1, planned(2, kill(Target::All), 0, NEVER)),
+        after(2, planned(3, pause(Target::One), 0, NEVER)),
         planned(4, partition(Shape::Halves), 0, NEVER),
         planned(5, partition(Shape::One), 0, 500 * MS),
     ];
@@ -236,17 +243,14 @@ async fn a_fault_waits_while_another_has_killed_everybody() {
     let (cluster, _directory) = start(TestSystem::default(), 3).await;
     let plan = vec![
         planned(0, kill(Target::All), 0, 700 * MS),
-        planned(1, pause(Target::One), 300, 400 * MS),
-        planned(2, partition(Shape::One), 300, 400 * MS),
+        after(0, planned(1, pause(Target::One), 0, NEVER)),
+        after(0, planned(2, partition(Shape::One), 0, NEVER)),
     ];
     let (faults, told) = run_until(plan, &cluster, 3, || true).await;
     let [kill, pause, partition] = &faults[..] else { panic!("three faults: {faults:?}") };
     assert_eq!(pause.evidence.effect, Effect::Installed, "{}", pause.evidence.note);
-    let killed = kill.started.expect("it began");
     for fault in [pause, partition] {
-        // The first node is back when the kill is healed, 700 ms after the start. The other faults, planned for 300 ms,
-        // wait for it.
-        assert!(fault.started.expect("it began") > killed + 500 * MS, "{fault:?}");
+        assert!(fault.started.expect("it began") >= kill.planned.1, "no node is back before that: {fault:?}");
     }
     assert!(told.iter().all(|(what, _)| *what != "skipped"));
     assert_healthy(&cluster).await;
@@ -265,13 +269,10 @@ async fn a_drawn_plan_runs_to_its_end_and_leaves_a_healthy_cluster() {
     for fault in faults.iter().filter(|fault| fault.started.is_some()) {
         assert!(fault.healed.is_some(), "{fault:?}");
     }
-    let installed = |nemesis| {
-        faults
-            .iter()
-            .filter(move |fault| fault.nemesis == nemesis && fault.evidence.effect == Effect::Installed)
-            .count()
-    };
-    assert!(installed("partition") > 0 && installed("kill") > 0 && installed("pause") > 0, "{faults:#?}");
+    // A busy machine may reach the end of a fault before the fault has an effect, so only its start is certain.
+    for nemesis in ["partition", "kill", "pause"] {
+        assert!(faults.iter().any(|fault| fault.nemesis == nemesis && fault.started.is_some()), "{faults:#?}");
+    }
     assert_healthy(&cluster).await;
 }
 

@@ -5,10 +5,15 @@ use harness::{
     history::Link,
     net::{LinkCounters, MESSAGE_BYTES_MAX, Network, Rule},
 };
-use std::{net::SocketAddr, num::NonZeroU64, time::Duration};
+use std::{
+    net::{Shutdown, SocketAddr},
+    num::NonZeroU64,
+    os::fd::OwnedFd,
+    time::Duration,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
     time::timeout,
 };
 
@@ -169,7 +174,13 @@ async fn a_sender_learns_that_the_receiver_is_down_and_reaches_it_when_it_is_bac
     sender.write_all(&frame(b"one")).await.expect("sent");
     let (mut receiver, _) = listener.accept().await.expect("a connection");
     assert_eq!(read_frame(&mut receiver).await, b"one");
-    drop((receiver, listener));
+    // A process that another test is starting may have a copy of the listener, so it is not enough to drop it.
+    let listener = std::net::TcpStream::from(OwnedFd::from(listener.into_std().expect("a listener")));
+    listener.shutdown(Shutdown::Both).expect("it no longer listens");
+    // No other test gets the port while this socket has it.
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).expect("the same address");
+    drop(receiver);
     assert!(until_closed(&mut sender).await.is_empty(), "the receiver's end is passed on");
 
     let mut sender = TcpStream::connect(proxy).await.expect("the proxy is there");
@@ -177,7 +188,7 @@ async fn a_sender_learns_that_the_receiver_is_down_and_reaches_it_when_it_is_bac
     until_closed(&mut sender).await;
     assert_eq!(network.counters()[&link].messages_undeliverable, 1);
 
-    let listener = TcpListener::bind(address).await.expect("the same address");
+    let listener = socket.listen(1).expect("a listener");
     let mut sender = TcpStream::connect(proxy).await.expect("the proxy is there");
     sender.write_all(&frame(b"three")).await.expect("sent");
     let (mut receiver, _) = listener.accept().await.expect("a connection");

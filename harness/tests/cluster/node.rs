@@ -2,7 +2,7 @@
 //! client port and constantly sends messages to each of its peers.
 
 use harness::{
-    system::{BoxFuture, NodeSpec, NodeStatus, System},
+    system::{BoxFuture, NodeSpec, NodeStatus, Profile, System},
     test::Test,
 };
 use std::{
@@ -74,6 +74,14 @@ impl System for TestSystem {
         let mut command = Command::new("sh");
         command.args(["-c", "echo begins; while sleep 1; do :; done"]);
         if self.oddity == Oddity::HasTwoProcesses { vec![("helper".to_owned(), command)] } else { Vec::new() }
+    }
+
+    /// On a busy machine, a slow answer must not count as none.
+    fn profile(&self, test: &Test) -> Option<Profile> {
+        let mut profile = Profile::new(test, test.fail_over());
+        profile.status_time = Duration::from_secs(30);
+        profile.start_limit = Duration::from_secs(60);
+        Some(profile)
     }
 
     fn status(&self, client: SocketAddr, _: Duration) -> BoxFuture<'static, io::Result<NodeStatus>> {

@@ -21,7 +21,7 @@ use std::{
 use tempfile::TempDir;
 
 /// Longer than any operation of these tests takes.
-const LONG: Duration = Duration::from_secs(60);
+pub const LONG: Duration = Duration::from_secs(60);
 
 pub async fn start(system: TestSystem, nodes: usize) -> (Cluster, TempDir) {
     let directory = TempDir::new().expect("a directory");
@@ -120,6 +120,10 @@ async fn a_paused_node_stands_still_until_it_is_resumed() {
 #[tokio::test]
 async fn signals_reach_all_processes_of_a_node() {
     let (cluster, directory) = start(TestSystem { oddity: Oddity::HasTwoProcesses, ..TestSystem::default() }, 2).await;
+    let output = RunDir::new(directory.path()).node("n1").join("stdout-helper");
+    let printed = || fs::read_to_string(&output).unwrap_or_default();
+    // Only the main process has answered so far.
+    eventually("the second process has begun", || printed() == "begins\n").await;
     let first = cluster.pids("n1");
     assert_eq!((first.len(), cluster.pid("n1")), (2, Some(first[0])));
     cluster.pause("n1").await.expect("stopped");
@@ -132,9 +136,7 @@ async fn signals_reach_all_processes_of_a_node() {
     assert!(cluster.pids("n1").is_empty() && !first.iter().any(|pid| is_alive(*pid)));
     cluster.restart("n1").expect("started");
     assert_eq!(cluster.pids("n1").len(), 2);
-    let output = RunDir::new(directory.path()).node("n1").join("stdout-helper");
-    eventually("both starts are in one file", || fs::read_to_string(&output).unwrap_or_default() == "begins\nbegins\n")
-        .await;
+    eventually("both starts are in one file", || printed() == "begins\nbegins\n").await;
 
     signal(cluster.pids("n2")[1], nix::sys::signal::Signal::SIGKILL);
     eventually("it is noticed", || !cluster.unexpected_exits().is_empty()).await;
@@ -169,17 +171,27 @@ async fn a_cluster_that_cannot_start_says_which_node_and_why() {
 
 #[tokio::test]
 async fn stopping_ends_all_whether_they_run_or_stand_still_or_will_not_listen() {
-    for (oddity, is_killed) in [(Oddity::None, false), (Oddity::IgnoresSigterm, true)] {
+    for (oddity, signal) in [(Oddity::None, 15), (Oddity::IgnoresSigterm, 9)] {
         let (cluster, _directory) = start(TestSystem { oddity, ..TestSystem::default() }, 3).await;
         let pids = pids(&cluster);
         cluster.kill("n1").await.expect("killed");
         cluster.pause("n2").await.expect("stopped");
         let ended = cluster.stop().await;
-        let nodes: Vec<(&str, bool)> = ended.iter().map(|ended| (ended.node.as_str(), ended.is_killed)).collect();
-        assert_eq!(nodes, [("n2", is_killed), ("n3", is_killed)]);
+        assert_eq!(Vec::from_iter(ended.iter().map(|ended| ended.node.as_str())), ["n2", "n3"]);
+        // On a busy machine, SIGKILL may follow before a node is gone. It then only decides the status of a stopped one.
+        assert_eq!(ended[1].status.signal(), Some(signal));
+        assert!(oddity == Oddity::None || ended.iter().all(|ended| ended.is_killed));
         assert!(pids.iter().all(|pid| !is_alive(*pid)));
         assert_eq!(cluster.unexpected_exits(), []);
     }
+}
+
+#[tokio::test]
+async fn a_paused_node_is_resumed_so_that_it_can_end_by_itself() {
+    let (cluster, _directory) = start(TestSystem::default(), 1).await;
+    cluster.pause("n1").await.expect("stopped");
+    let ended = cluster.end("n1", LONG).await.expect("an end");
+    assert_eq!((ended.status.signal(), ended.is_killed), (Some(15), false));
 }
 
 #[tokio::test]

@@ -23,7 +23,7 @@ fn error(answer: RespAnswer) -> CallError {
 
 #[tokio::test]
 async fn moved_is_followed_and_remembered() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     let leader = places.remove(1).serve(|_| send("$1\r\n7\r\n"));
     let moved = format!("-MOVED 0 {}\r\n", nodes[1].address);
@@ -40,7 +40,7 @@ async fn moved_is_followed_and_remembered() {
 
 #[tokio::test]
 async fn a_circle_of_moved_ends_as_a_definite_error() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     let to = |node: usize| format!("-MOVED 0 {}\r\n", nodes[node].address);
     let (to_first, to_second) = (to(0), to(1));
@@ -54,9 +54,9 @@ async fn a_circle_of_moved_ends_as_a_definite_error() {
 
 #[tokio::test]
 async fn moved_to_a_dead_leader_is_a_definite_error_and_the_client_goes_home() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
-    drop(places.remove(1));
+    let _refuses = places.remove(1);
     let moved = format!("-MOVED 0 {}\r\n", nodes[1].address);
     let home = places.remove(0).serve(move |_| send(moved.clone()));
     let mut client = RespClient::new(nodes, 0, 1);
@@ -72,7 +72,7 @@ async fn moved_to_a_dead_leader_is_a_definite_error_and_the_client_goes_home() {
 #[tokio::test]
 async fn moved_to_nowhere_is_a_definite_error() {
     for text in ["-MOVED 0 127.0.0.1:1\r\n", "-MOVED 0 nowhere\r\n", "-MOVED\r\n"] {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         places.remove(0).serve(move |_| send(text));
         let error = error(RespClient::new(nodes, 0, 1).call(&get(), LONG).await);
@@ -82,7 +82,7 @@ async fn moved_to_nowhere_is_a_definite_error() {
 
 #[tokio::test]
 async fn a_node_without_a_leader_is_left_for_the_next() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     places.remove(1).serve(|_| send("$1\r\n7\r\n"));
     places.remove(0).serve(|_| send("-CLUSTERDOWN no leader is known\r\n"));
@@ -96,7 +96,7 @@ async fn a_node_without_a_leader_is_left_for_the_next() {
 
 #[tokio::test]
 async fn half_of_the_clients_ask_their_home_first_every_time() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     let leader = nodes[1].address;
     let moved = format!("-MOVED 0 {leader}\r\n");
@@ -117,10 +117,10 @@ async fn half_of_the_clients_ask_their_home_first_every_time() {
 
 #[tokio::test]
 async fn a_refused_connection_is_definite_and_the_next_node_is_asked() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     places.remove(1).serve(|_| send("$1\r\n7\r\n"));
-    drop(places.remove(0));
+    let _refuses = places.remove(0);
     let mut client = RespClient::new(nodes, 0, 1);
     assert!(error(client.call(&get(), LONG).await).is_definite());
     assert!(is_seven(&client.call(&get(), LONG).await));
@@ -129,7 +129,7 @@ async fn a_refused_connection_is_definite_and_the_next_node_is_asked() {
 #[tokio::test]
 async fn a_connection_lost_after_the_request_is_indefinite() {
     for half in ["", "$1", "$1\r\n", "$1\r\n7", "*2\r\n:1\r\n"] {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         places.remove(0).serve(move |_| Act::SendAndClose(half.into()));
         let error = error(RespClient::new(nodes, 0, 1).call(&get(), LONG).await);
@@ -139,7 +139,7 @@ async fn a_connection_lost_after_the_request_is_indefinite() {
 
 #[tokio::test]
 async fn a_connection_that_was_closed_between_two_calls_is_replaced_before_anything_is_sent() {
-    let mut places = places(1).await;
+    let mut places = places(1);
     let nodes = endpoints(&places);
     let requests = places.remove(0).serve(|_| Act::SendAndClose(b"$1\r\n7\r\n".to_vec()));
     let mut client = RespClient::new(nodes, 0, 1);
@@ -152,7 +152,7 @@ async fn a_connection_that_was_closed_between_two_calls_is_replaced_before_anyth
 
 #[tokio::test]
 async fn silence_is_indefinite() {
-    let mut places = places(1).await;
+    let mut places = places(1);
     let nodes = endpoints(&places);
     places.remove(0).serve(|_| Act::Silence);
     let error = error(RespClient::new(nodes, 0, 1).call(&get(), SHORT).await);
@@ -161,7 +161,7 @@ async fn silence_is_indefinite() {
 
 #[tokio::test]
 async fn what_nobody_asked_for_is_never_taken_for_a_reply() {
-    let mut places = places(1).await;
+    let mut places = places(1);
     let nodes = endpoints(&places);
     let requests = places.remove(0).serve(|_| send("$1\r\n7\r\n$5\r\nstray\r\n"));
     let mut client = RespClient::new(nodes, 0, 1);
@@ -173,7 +173,7 @@ async fn what_nobody_asked_for_is_never_taken_for_a_reply() {
 #[tokio::test]
 async fn garbage_is_indefinite() {
     for garbage in ["HTTP/1.1 400 Bad Request\r\n\r\n", "$7x\r\n", "\r\n", "$99999999999999\r\n", "*-7\r\n"] {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         places.remove(0).serve(move |_| send(garbage));
         let error = error(RespClient::new(nodes, 0, 1).call(&get(), LONG).await);
@@ -184,7 +184,7 @@ async fn garbage_is_indefinite() {
 #[tokio::test]
 async fn a_reply_without_end_is_given_up() {
     for (head, more) in [("+", "x"), ("*16000000\r\n", "$-1\r\n"), ("$16777217\r\n", "x")] {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         let flood = [head.as_bytes(), &more.as_bytes().repeat(10_000)].concat();
         places.remove(0).serve(move |_| Act::Flood(flood.clone()));
@@ -195,16 +195,18 @@ async fn a_reply_without_end_is_given_up() {
 
 #[tokio::test]
 async fn a_request_that_went_out_only_in_part_is_indefinite() {
-    let places = places(1).await;
+    let mut places = places(1);
+    let nodes = endpoints(&places);
+    let _listener = places.remove(0).listen();
     // No server reads the request, and it is larger than the socket buffers, so it is sent only in part.
     let request = Command::new([b"SET".to_vec(), b"k1".to_vec(), vec![b'x'; 64 << 20]]);
-    let error = error(RespClient::new(endpoints(&places), 0, 1).call(&request, SHORT).await);
+    let error = error(RespClient::new(nodes, 0, 1).call(&request, SHORT).await);
     assert!(matches!(error, CallError::Timeout) && !error.is_definite(), "{error:?}");
 }
 
 #[tokio::test]
 async fn an_error_reply_is_reported_and_the_client_stays() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     places.remove(0).serve(|words| match words[0].as_str() {
         "GET" => send("-ERR syntax error\r\n"),
@@ -220,7 +222,7 @@ async fn an_error_reply_is_reported_and_the_client_stays() {
 
 #[tokio::test]
 async fn homes_are_spread_over_the_nodes_and_successors_move_on() {
-    let places = places(3).await;
+    let places = places(3);
     let nodes = endpoints(&places);
     for place in places {
         let name = place.endpoint.name.clone();
@@ -252,7 +254,7 @@ fn queues(odd: impl Fn(&str) -> Option<Act>) -> impl Fn(&[String]) -> Act {
 
 #[tokio::test]
 async fn a_transaction_is_answered_by_the_replies_to_its_parts() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     let leader = places.remove(1).serve(queues(|_| None));
     let moved = format!("-MOVED 0 {}\r\n", nodes[1].address);
@@ -268,7 +270,7 @@ async fn a_transaction_is_answered_by_the_replies_to_its_parts() {
 
 #[tokio::test]
 async fn a_transaction_moves_where_a_part_of_it_is_sent() {
-    let mut places = places(2).await;
+    let mut places = places(2);
     let nodes = endpoints(&places);
     places.remove(1).serve(queues(|_| None));
     let moved = format!("-MOVED 0 {}\r\n", nodes[1].address);
@@ -297,10 +299,11 @@ async fn only_a_transaction_that_was_certainly_refused_is_a_definite_error() {
         ("INCR", "nonsense\r\n", false),
     ];
     for (odd, answer, is_definite) in cases {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         places.remove(0).serve(queues(move |word| (word == odd).then(|| Act::Send(answer.into()))));
-        let error = error(RespClient::new(nodes, 0, 1).call(&transfer(), SHORT).await);
+        let timeout = if answer.ends_with('\n') { LONG } else { SHORT };
+        let error = error(RespClient::new(nodes, 0, 1).call(&transfer(), timeout).await);
         assert_eq!(error.is_definite(), is_definite, "{odd}: {answer:?}: {error:?}");
     }
 }
@@ -308,7 +311,7 @@ async fn only_a_transaction_that_was_certainly_refused_is_a_definite_error() {
 #[tokio::test]
 async fn a_transaction_whose_answer_is_cut_off_is_indefinite() {
     for word in ["MULTI", "INCR", "EXEC"] {
-        let mut places = places(1).await;
+        let mut places = places(1);
         let nodes = endpoints(&places);
         places.remove(0).serve(queues(move |said| (said == word).then(|| Act::SendAndClose(b"+QUE".to_vec()))));
         let error = error(RespClient::new(nodes, 0, 1).call(&transfer(), LONG).await);

@@ -107,7 +107,7 @@ fn serve_all(places: Vec<Place>, act: impl Fn(&[String]) -> Act + Clone + Send +
 
 #[tokio::test]
 async fn every_operation_is_recorded_and_the_work_is_spread_evenly() {
-    let places = places(2).await;
+    let places = places(2);
     let bench = Bench::new(endpoints(&places));
     serve_all(places, |words| send(format!("+{}\r\n", words[1])));
     assert_eq!(bench.run(pings(400), 0).await, 4);
@@ -126,7 +126,7 @@ async fn every_operation_is_recorded_and_the_work_is_spread_evenly() {
 
 #[tokio::test]
 async fn a_process_is_retired_after_an_unknown_outcome() {
-    let places = places(3).await;
+    let places = places(3);
     let bench = Bench::new(endpoints(&places));
     let requests = Arc::new(AtomicU64::new(0));
     serve_all(places, move |words| match requests.fetch_add(1, Ordering::Relaxed) % 10 {
@@ -152,25 +152,26 @@ async fn a_process_is_retired_after_an_unknown_outcome() {
 }
 
 #[tokio::test]
-async fn every_other_process_gives_up_early_and_goes_elsewhere() {
-    let places = places(1).await;
-    let mut bench = Bench::new(endpoints(&places));
-    let [patient, hasty] = [Duration::from_millis(400), Duration::from_millis(10)];
-    Arc::get_mut(&mut bench.clients).expect("nobody works yet").timeouts = [patient, hasty];
-    serve_all(places, |_| Act::Silence);
-    bench.run(pings(8), 0).await;
-    let operations = pair(bench.history()).expect("a consistent record");
-    let waited =
-        |operation: &Operation| Duration::from_nanos(operation.end_time.expect("an end") - operation.call_time);
-    let (patients, others): (Vec<_>, Vec<_>) = operations.iter().partition(|operation| operation.process % 2 == 0);
-    assert_eq!((patients.len(), others.len()), (2, 6), "{operations:?}");
-    assert!(patients.into_iter().all(|operation| waited(operation) >= patient), "{operations:?}");
-    assert!(others.into_iter().all(|operation| waited(operation) < patient), "{operations:?}");
+async fn every_other_process_gives_up_early() {
+    let waited = async |process, patient| {
+        let places = places(1);
+        let mut bench = Bench::new(endpoints(&places));
+        let clients = Arc::get_mut(&mut bench.clients).expect("nobody works yet");
+        clients.timeouts = [patient, Duration::from_millis(10)];
+        clients.concurrency = 1;
+        serve_all(places, |_| Act::Silence);
+        bench.run(pings(1), process).await;
+        let Operation { call_time, end_time, .. } = pair(bench.history()).expect("a consistent record")[0];
+        Duration::from_nanos(end_time.expect("an end") - call_time)
+    };
+    let [short, long] = [Duration::from_millis(400), Duration::from_secs(60)];
+    assert!(waited(0, short).await >= short);
+    assert!(waited(1, long).await < long);
 }
 
 #[tokio::test]
 async fn a_cluster_that_is_down_costs_only_a_few_events() {
-    let places = places(2).await;
+    let places = places(2);
     let bench = Bench::new(endpoints(&places));
     serve_all(places, |_| send("-CLUSTERDOWN no leader is known\r\n"));
     let forever = Sequence::new((0..100_000).map(|number| Invocation::new("ping", json!(number))));
@@ -194,7 +195,7 @@ impl Generator for Idle {
 
 #[tokio::test]
 async fn processes_that_wait_can_be_stopped() {
-    let places = places(1).await;
+    let places = places(1);
     let bench = Bench::new(endpoints(&places));
     let run = bench.run(Box::new(Idle), 0);
     let stop = async {
@@ -207,11 +208,10 @@ async fn processes_that_wait_can_be_stopped() {
 
 #[tokio::test]
 async fn service_is_found_where_it_is() {
-    let mut places = places(3).await;
+    let mut places = places(3);
     let nodes = endpoints(&places);
     places.remove(2).serve(|words| send(if words[0] == "SET" { "+OK\r\n" } else { "$1\r\n2\r\n" }));
     places.remove(0).serve(|_| send("-CLUSTERDOWN no leader is known\r\n"));
-    drop(places);
     let (data, timeout) = (DataType::Register, Duration::from_secs(60));
     wait_for_service(&RaftSystem, data, &nodes, nodes.len(), timeout, timeout).await.expect("n3 serves");
     let served = wait_for_service(&RaftSystem, data, &nodes[..1].into(), 1, timeout, Duration::from_millis(100)).await;
@@ -221,7 +221,7 @@ async fn service_is_found_where_it_is() {
 
 #[tokio::test]
 async fn a_write_that_is_not_read_back_is_no_service() {
-    let mut places = places(1).await;
+    let mut places = places(1);
     let nodes = endpoints(&places);
     places.remove(0).serve(|words| send(if words[0] == "SET" { "+OK\r\n" } else { "$-1\r\n" }));
     let (data, timeout) = (DataType::Register, Duration::from_secs(60));
@@ -252,7 +252,7 @@ impl System for Queues {
 
 #[tokio::test]
 async fn a_system_without_registers_serves_operations_of_the_workload() {
-    let mut places = places(1).await;
+    let mut places = places(1);
     let nodes = endpoints(&places);
     let requests = places.remove(0).serve(|_| send(":1\r\n"));
     let timeout = Duration::from_secs(60);

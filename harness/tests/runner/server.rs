@@ -4,7 +4,7 @@ use harness::client::{Endpoint, Reply, ReplyReader};
 use std::sync::{Arc, Mutex};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
 };
 
 /// The server's response to a request.
@@ -21,19 +21,20 @@ pub fn send(text: impl Into<String>) -> Act {
     Act::Send(text.into().into_bytes())
 }
 
-/// A bound listener, so that the server's address is known before it serves.
+/// A bound socket, which refuses connections until it listens. No other test gets its port while it exists.
 pub struct Place {
-    listener: TcpListener,
+    socket: TcpSocket,
     pub endpoint: Endpoint,
 }
 
-/// Binds `count` listeners and names them `n1`, `n2`, …
-pub async fn places(count: usize) -> Vec<Place> {
+/// Binds `count` sockets and names them `n1`, `n2`, …
+pub fn places(count: usize) -> Vec<Place> {
     let mut places = Vec::new();
     for number in 1..=count {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let address = listener.local_addr().expect("an address");
-        places.push(Place { listener, endpoint: Endpoint { name: format!("n{number}"), address } });
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+        let address = socket.local_addr().expect("an address");
+        places.push(Place { socket, endpoint: Endpoint { name: format!("n{number}"), address } });
     }
     places
 }
@@ -46,12 +47,17 @@ pub fn endpoints(places: &[Place]) -> Arc<[Endpoint]> {
 pub type Requests = Arc<Mutex<Vec<String>>>;
 
 impl Place {
+    pub fn listen(self) -> TcpListener {
+        self.socket.listen(128).expect("a listener")
+    }
+
     /// Serves until the end of the test and returns the log of requests. `act` chooses the response to each of them.
     pub fn serve(self, act: impl Fn(&[String]) -> Act + Send + Sync + 'static) -> Requests {
         let (requests, act) = (Requests::default(), Arc::new(act));
         let log = Arc::clone(&requests);
+        let listener = self.listen();
         tokio::spawn(async move {
-            while let Ok((stream, _)) = self.listener.accept().await {
+            while let Ok((stream, _)) = listener.accept().await {
                 tokio::spawn(serve(stream, Arc::clone(&log), Arc::clone(&act)));
             }
         });
