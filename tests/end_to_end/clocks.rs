@@ -38,13 +38,15 @@ kind = "jump"
 nodes = ["n1"]
 by = "1h"
 direction = "back"
+when = "n1 has logged `* 0`"
 start = "300ms"
 duration = "4500ms"
 
 [[faults]]
 nemesis = "kill"
 nodes = ["n1"]
-start = "1500ms"
+when = ["fault 1 has begun", "n1 has logged `* -1`"]
+start = "300ms"
 duration = "300ms"
 "#;
 
@@ -58,7 +60,7 @@ fn each_program_of_a_node_reads_a_wrong_time_until_the_fault_is_healed() {
     fs::write(folder.path().join("clock.py"), CLOCK).unwrap();
     let schedule = folder.path().join("schedule.toml");
     fs::write(&schedule, SCHEDULE).unwrap();
-    let options = format!("--schedule {} --nodes 1 --time-limit 6s", schedule.display());
+    let options = format!("--schedule {} --nodes 1 --time-limit 2m --end-after-faults 1s", schedule.display());
     let output = run(&format!("test --system {system} {options}"), &folder.path().join("runs"));
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let printed = fs::read_to_string(latest(&folder.path().join("runs")).join("nodes/n1/stdout-clock")).unwrap();

@@ -278,18 +278,14 @@ fn a_kill_does_not_count_if_the_power_fails_with_it() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn an_accepted_failure_does_not_hide_what_the_other_commands_left_untested() {
-    let search = |scripts, code| {
+    let search = |scripts, code, parts: &[&str]| {
         let system = machine("commands.timeout = '1s'", scripts);
         let search = "search --system system.toml --deterministic --nemesis none --rate 10 --time-limit 3s --seed 1";
         system.run(&format!("{search} --fail-fast --out first"), 1);
-        system.run(&format!("{search} --accept first/search/findings.toml --budget 20s"), code)
+        system.search_until(&format!("{search} --accept first/search/findings.toml"), code, parts);
     };
-    let said = search(&[("parallel_driver_a", "false"), ("anytime_a", "")], 4);
-    assert!(said.contains("no driver succeeded"), "{said}");
-    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "sleep 999")], 4);
-    for words in ["none of the commands that check", "anytime_a never succeeded", "anytime_b never succeeded: it"] {
-        assert!(said.contains(words), "{said}");
-    }
-    let said = search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "")], 0);
-    assert!(said.contains("anytime_a never succeeded"), "{said}");
+    search(&[("parallel_driver_a", "false"), ("anytime_a", "")], 4, &["no driver succeeded"]);
+    let parts = ["none of the commands that check", "anytime_a never succeeded", "anytime_b never succeeded: it"];
+    search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "sleep 999")], 4, &parts);
+    search(&[("parallel_driver_a", ""), ("anytime_a", "false"), ("anytime_b", "")], 0, &["anytime_a never succeeded"]);
 }

@@ -1,6 +1,6 @@
 //! The parts of a system file beyond a command and a client: each has a system that must pass, and one that must fail.
 
-use super::small_system::SmallSystem;
+use super::{ALL_FAULTS, small_system::SmallSystem};
 use serde_json::Value;
 use std::fs;
 
@@ -87,7 +87,7 @@ fn a_fault_hits_one_process_of_a_node_with_its_children_and_spares_the_others() 
         r#"nemesis = "pause", nodes = ["n1"], process = "agent", when = "fault 1 is healed", start = "200ms", duration = "700ms""#,
         r#"nemesis = "kill", nodes = ["n1"], process = "main", when = "fault 2 is healed", start = "200ms", duration = "300ms""#,
     ]);
-    system.test("--schedule faults.toml --time-limit 5s", 0);
+    system.test(&format!("--schedule faults.toml {ALL_FAULTS}"), 0);
     let starts = ["stdout", "stdout-agent"].map(|file| system.read(&format!("runs/latest/nodes/n1/{file}")));
     assert_eq!(starts, ["started\nstarted\n"; 2]);
     let (faults, history) = (system.all_faults(), system.read("runs/latest/history.jsonl"));

@@ -1,6 +1,6 @@
 //! Tests of the disks that the harness serves, with programs that know nothing of it.
 
-use super::{latest, results, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, latest, results, run, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{fs, path::Path};
 
@@ -206,7 +206,7 @@ fn a_node_dies_before_the_sync_or_the_rename_that_is_named() {
     let schedule = folder.path().join("schedule.toml");
     fs::write(&schedule, format!("version = 1\n{faults}")).unwrap();
     let system = folder.path().join("mykv.toml");
-    let options = format!("--nodes 1 --schedule {} --time-limit 7s --seed 5", schedule.display());
+    let options = format!("--nodes 1 --schedule {} {ALL_FAULTS} --seed 5", schedule.display());
     let output = run(&format!("test --system {} {options}", system.display()), &folder.path().join("runs"));
     assert_eq!(output.status.code(), Some(0), "{}{}", stdout(&output), stderr(&output));
     let outcomes = outcomes(&latest(&folder.path().join("runs")));

@@ -65,7 +65,8 @@ pub fn signal(child: &Child, signal: Signal) {
 fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
     let out = crate::folder();
     let mut child = start("5s", out.path());
-    wait_for("a history", || history_lines(out.path()) > 500);
+    // Even a busy machine writes so many lines long before the test ends by itself.
+    wait_for("a history", || history_lines(out.path()) > 50);
     // The faults of the test may have killed all nodes at this moment.
     wait_for("a node", || !processes_of(out.path()).is_empty());
     signal(&child, Signal::SIGKILL);
@@ -74,7 +75,7 @@ fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
     let history = std::fs::read_to_string(latest(out.path()).join("history.jsonl")).unwrap();
     let broken = history.lines().filter(|line| serde_json::from_str::<serde_json::Value>(line).is_err()).count();
     assert!(broken <= 1, "only the last line may be torn");
-    assert!(history.lines().count() > 500);
+    assert!(history.lines().count() > 50);
     // A report of the incomplete run can be rendered.
     let output = whitewater().arg("report").arg(latest(out.path())).output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));

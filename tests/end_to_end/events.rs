@@ -39,7 +39,7 @@ fn a_kill_comes_exactly_before_or_after_a_file_operation() {
     };
     let faults: Vec<String> = moments.iter().enumerate().map(fault).collect();
     let system = SmallSystem::new(STEPS).faults(&Vec::from_iter(faults.iter().map(String::as_str)));
-    system.test("--schedule faults.toml --time-limit 12s", 0);
+    system.test(&format!("--schedule faults.toml {ALL_FAULTS}"), 0);
     let found = fs::read_to_string(system.folder().join("found")).expect("a file");
     assert_eq!(Vec::from_iter(found.lines().skip(1)), moments.map(|(_, left)| left));
 }

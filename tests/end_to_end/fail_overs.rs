@@ -8,12 +8,18 @@ use std::fs;
 const ELECTION: &str = r#"
 import fcntl
 
-def leader():
-    return open("leader").read() if os.path.exists("leader") else ""
+def lease():
+    # The setup of a slow node may remove the file at any moment.
+    try:
+        with open("leader") as file:
+            return file.read(), time.time() - os.fstat(file.fileno()).st_mtime
+    except FileNotFoundError:
+        return "", 0
 
 def stand():
     while True:
-        if leader() == NAME or (time.time() - os.path.getmtime("leader") > 1.5 if leader() else NAME == "FIRST"):
+        leader, age = lease()
+        if leader == NAME or (age > 1.5 if leader else NAME == "FIRST"):
             with open(NAME, "w") as file:
                 file.write(NAME)
             os.replace(NAME, "leader")
@@ -21,7 +27,7 @@ def stand():
 
 def as_leader(answer):
     threading.Thread(target=stand).start()
-    serve(lambda request: answer(request) if leader() == NAME else error(11, "not the leader"))
+    serve(lambda request: answer(request) if lease()[0] == NAME else error(11, "not the leader"))
 
 def shared(request):
     with open("lock", "w") as lock:
@@ -59,13 +65,14 @@ fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
 #[ignore = "needs a sandbox and Python"]
 fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
     let system = system("n1", "shared").node(LEADER);
-    let said = system.test("--nodes 3 --nemesis kill --time-limit 7s", 0);
+    // In a real run, a slow restart would outlast the lease, and so bring a fail-over even in the short test.
+    let said = system.test("--nodes 3 --nemesis kill --time-limit 7s --deterministic", 0);
     assert!(!said.contains("no fail-over"), "{said}");
     let first = &system.results()["faults"][0];
     let length = first["healed"].as_f64().expect("an end") - first["started"].as_f64().expect("a start");
     assert!(first["target"] == "leader" && length > 1.5e9, "{first}");
 
-    let said = system.test("--nodes 3 --nemesis kill --time-limit 1s", 4);
+    let said = system.test("--nodes 3 --nemesis kill --time-limit 1s --deterministic", 4);
     assert!(said.contains("there was no fail-over") && said.contains("raise --time-limit"), "{said}");
 }
 
@@ -94,7 +101,8 @@ def answer(request):
 serve(answer if NAME == "n1" else lambda request: error(11, "not the leader"))"#;
     let system = SmallSystem::new(server).node("fail_over = \"3s\"");
     for concurrency in [2, 3] {
-        let said = system.test(&format!("--nodes 3 --concurrency {concurrency} --nemesis none --time-limit 8s"), 0);
+        let options = format!("--nodes 3 --concurrency {concurrency} --nemesis none --time-limit 8s --deterministic");
+        let said = system.test(&options, 0);
         let results = system.results();
         let windows = results["availability"]["windows"].as_array().expect("windows");
         assert!(windows[10..].iter().any(|window| window["ok"].as_u64() > Some(0)), "{said}");

@@ -87,6 +87,7 @@ for number in range(10**6):
 }
 
 #[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
 fn root_uses_the_folder_of_another_user_and_its_nodes_can_become_that_user() {
     let server = "os.chown(DATA, 1000, 1000)\nos.setgroups([])\nos.setgid(1000)\nos.setuid(1000)\nserve(on_disk())";
     let system = SmallSystem::new(server)

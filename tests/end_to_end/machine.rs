@@ -85,7 +85,8 @@ fn the_doctor_names_what_is_missing_and_how_to_allow_it() {
 fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
     let out = crate::folder();
     let program = out.path().join("whitewater");
-    fs::copy(env!("CARGO_BIN_EXE_whitewater"), &program).unwrap();
+    // A process that another test is starting would inherit a descriptor for writing, and exec would fail with ETXTBSY.
+    assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_whitewater")).arg(&program).status().unwrap().success());
     let mut command = Command::new(&program);
     command.args(["test", "--nemesis", "kill", "--nemesis-interval", "1s", "--time-limit", "5m", "--rate", "150"]);
     let child = command.arg("--out").arg(out.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

@@ -90,7 +90,8 @@ fn founded(program: Option<&str>, options: &str) -> (crate::Folder, Vec<Node>) {
 
 #[test]
 fn rolling_restart_leaves_no_write_without_an_outcome() {
-    let (_folder, mut nodes) = founded(None, "");
+    // With a short timeout, a busy machine would cause elections, which may leave writes without an outcome.
+    let (_folder, mut nodes) = founded(None, "--election-timeout 2s..3s");
     let unknown = while_clients_write(&mut nodes, |nodes| (0..3).for_each(|at| restart(nodes, at, None)));
     assert_eq!(unknown, 0);
     assert_safe(nodes);

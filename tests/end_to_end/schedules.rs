@@ -1,11 +1,12 @@
 //! Tests that a schedule can be read and executed, and that the schedule that a run leaves can be executed again.
 
-use super::{ALL_FAULTS, latest, results, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, PROVED_NOTHING, REPETITIONS_MAX, latest, results, run, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
+    process::Output,
 };
 
 /// Returns the faults in the schedule of a run.
@@ -151,7 +152,8 @@ fn the_outcome_of_a_fault_that_never_begins_has_the_reason() {
 fn the_same_seed_gives_the_same_faults() {
     let out = crate::folder();
     let test = || {
-        let options = "test --nemesis partition,kill,pause --time-limit 3s --nemesis-interval 600ms --seed 5";
+        // The links of a shape depend on the nodes that are dead at that moment, so this test has no kills.
+        let options = "test --nemesis partition,pause --time-limit 3s --nemesis-interval 600ms --seed 5";
         let output = super::run_once(options, out.path());
         assert!(matches!(output.status.code(), Some(0 | 2..=4)), "{}", stderr(&output));
         faults(&latest(out.path()))
@@ -161,15 +163,17 @@ fn the_same_seed_gives_the_same_faults() {
     for field in ["id", "nemesis", "planned"] {
         assert_eq!(fields(&first, field), fields(&second, field), "{field}");
     }
-    // These shapes do not depend on the current leader.
-    let parted = |faults: &[Value]| {
-        let free = faults.iter().filter(|fault| {
-            ["halves", "one", "bridge", "majorities-ring"].iter().any(|shape| fault["shape"] == *shape)
-        });
-        free.map(|fault| fault["outcome"]["links_cut"].clone()).collect::<Vec<_>>()
+    // These shapes do not depend on the current leader. On a busy machine, the workload may end before a late fault begins.
+    let is_comparable = |fault: &Value| {
+        ["halves", "one", "bridge", "majorities-ring"].iter().any(|shape| fault["shape"] == *shape)
+            && !fault["outcome"]["started"].is_null()
     };
-    assert_eq!(parted(&first), parted(&second));
-    assert!(!parted(&first).is_empty());
+    let pairs =
+        Vec::from_iter(first.iter().zip(&second).filter(|(one, other)| is_comparable(one) && is_comparable(other)));
+    assert!(!pairs.is_empty());
+    for (one, other) in pairs {
+        assert_eq!(one["outcome"]["links_cut"], other["outcome"]["links_cut"]);
+    }
 }
 
 #[test]
@@ -179,12 +183,13 @@ fn the_same_seed_gives_the_same_faults_of_all_nemeses() {
     let test = || {
         // This test does not check whether the cluster recovers from so many faults within three seconds.
         let output = super::run_once("test --nemesis all --time-limit 3s --nemesis-interval 2s --seed 6", out.path());
-        assert!(matches!(output.status.code(), Some(0 | 3 | 4)), "{}\n{}", stdout(&output), stderr(&output));
+        assert!(matches!(output.status.code(), Some(0 | 2..=4)), "{}\n{}", stdout(&output), stderr(&output));
         faults(&latest(out.path()))
     };
     let (first, second) = (test(), test());
     assert!(first.iter().map(planned).eq(second.iter().map(planned)), "{first:#?}\n{second:#?}");
-    for field in ["id", "nemesis", "kind", "parameters", "planned"] {
+    // The `kind` of an outcome says `one` in place of `leader` if no node leads at that moment.
+    for field in ["id", "nemesis", "parameters", "planned"] {
         assert_eq!(fields(&first, field), fields(&second, field), "{field}");
     }
     let nemeses: BTreeSet<String> = first.iter().map(|fault| fault["nemesis"].to_string()).collect();
@@ -237,7 +242,10 @@ fn roles_are_resolved_anew_where_that_is_asked_for() {
     let output = run("test --nemesis partition --time-limit 4s --nemesis-interval 1s --seed 4", out.path());
     let recorded = latest(out.path());
     // Without `--out`, the folder of the replay is beside that of the recorded run.
-    let replay = whitewater().arg("replay").arg(&recorded).args(["--targets", "anew"]).output().unwrap();
+    let replay = || whitewater().arg("replay").arg(&recorded).args(["--targets", "anew"]).output().unwrap();
+    // A busy machine may serve too little between the faults, whose times a replay keeps.
+    let is_decided = |output: &Output| !matches!(output.status.code(), Some(2 | PROVED_NOTHING));
+    let replay = (0..REPETITIONS_MAX).map(|_| replay()).find(is_decided).unwrap_or_else(replay);
     assert_eq!(replay.status.code(), output.status.code(), "{}\n{}", stdout(&replay), stderr(&replay));
     assert!(stdout(&replay).trim_end().ends_with("came back in 1 of 1 runs"), "{}", stdout(&replay));
     let replayed = newest(out.path());

@@ -1,18 +1,17 @@
 //! Tests of snapshots with nodes that are killed. Snapshots are taken, sent to nodes that were away, and used at the
 //! next start.
 
-use super::nodes::{Client, Node, Reply, ask_leader, assert_safe, eventually, leader};
+use super::nodes::{Node, Reply, ask_leader, assert_safe, eventually, leader};
 
 /// The number of bytes to write. It is greater than the part of the log that a leader keeps after a snapshot.
 const MUCH: usize = 4 << 20;
 const VALUE: usize = 64 << 10;
 
 /// Writes large values under a few keys, so that the log is much longer than the state.
-fn write_much(node: &Node) {
-    let mut client = Client::connect(node.client).expect("the leader is there");
+fn write_much(nodes: &[Node]) {
     let value = "v".repeat(VALUE);
     for number in 0..MUCH / VALUE {
-        assert_eq!(client.ask(&["SET", &format!("k{}", number % 8), &value]), Some(Reply::text("OK")));
+        assert_eq!(ask_leader(nodes, &["SET", &format!("k{}", number % 8), &value]), Reply::text("OK"));
     }
 }
 
@@ -43,8 +42,8 @@ fn a_node_that_was_away_gets_a_snapshot_and_all_start_from_theirs() {
     let away = nodes.iter().position(|node| node.name != leading).unwrap();
     let had = nodes[away].number("last");
     nodes[away].kill();
-    write_much(leader(&nodes));
-    assert!(leader(&nodes).number("snapshot") > had, "snapshots were taken");
+    write_much(&nodes);
+    eventually("snapshots were taken", || (leader(&nodes).number("snapshot") > had).then_some(()));
 
     nodes[away].start();
     eventually("the node that was away catches up", || has_caught_up(&nodes[away], leader(&nodes)).then_some(()));
@@ -79,7 +78,7 @@ fn a_node_whose_snapshot_is_damaged_does_not_start() {
     let folder = crate::folder();
     let mut nodes = Node::founders(1, folder.path(), "--snapshot-bytes 64KiB");
     start(&mut nodes);
-    write_much(leader(&nodes));
+    write_much(&nodes);
     eventually("a snapshot", || (nodes[0].number("snapshot") > 0).then_some(()));
     nodes[0].kill();
     // Damage the contents of the frame, and not its header. The contents are checked when they are read.
