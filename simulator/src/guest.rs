@@ -47,6 +47,7 @@ pub(crate) enum Request {
     PartAll { splicer: u16 },
     Totals { splicer: u16 },
     LastFrames { splicer: u16 },
+    ChangeSeed { seed: u64 },
 }
 
 /// The requests whose result is a new descriptor.
@@ -150,6 +151,12 @@ pub fn deviation_ns(host: Ipv4Addr, clock: crate::Clock) -> io::Result<i64> {
 /// count from this time of the monotonic clock.
 pub fn open_cues(epoch_ns: u64) -> io::Result<File> {
     NewFile::Cues { epoch_ns }.open()
+}
+
+/// Lets the simulator go on with another seed, as a [cue](crate::Cue) can.
+#[doc(hidden)]
+pub fn change_seed(seed: u64) -> io::Result<()> {
+    Request::ChangeSeed { seed }.send().map(drop)
 }
 
 /// Returns a counter, as of eventfd(2), of the appends that other processes make to files without a [`Watch`]. It does not

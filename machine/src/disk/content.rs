@@ -1,7 +1,9 @@
 //! The bytes of a file, and those that they have replaced since the last sync.
 
+mod lost;
 mod remainder;
 
+pub(super) use lost::{ContentChange, ContentLoss};
 pub(super) use remainder::{Remainder, Share};
 
 use super::backing::Backing;

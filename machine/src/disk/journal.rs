@@ -86,6 +86,24 @@ impl Journal {
         self.entries.iter().filter(|entry| selection.contains(&entry.number)).filter_map(|entry| entry.content)
     }
 
+    /// Returns the number of the entry that was added last.
+    pub fn last_number(&self) -> u64 {
+        self.next - 1
+    }
+
+    /// Returns the numbers of the changes of names and attributes that are not selected, each with its file.
+    pub fn changes_beside(&self, selection: &Selection) -> impl Iterator<Item = (u64, u64)> {
+        self.entries.iter().filter(|entry| !selection.contains(&entry.number)).filter_map(|entry| {
+            let named = entry.names.last().and_then(|name| name.after.or(name.before));
+            Some((entry.number, named.or(entry.attribute.as_ref().map(|it| it.file))?))
+        })
+    }
+
+    /// Adds the entries that the selected ones build on.
+    pub fn completed(&self, selection: &Selection) -> Selection {
+        self.with_causes(|place| selection.contains(&self.entries[place].number))
+    }
+
     pub fn first(&self, count: usize) -> Selection {
         self.entries.iter().take(count).map(|entry| entry.number).collect()
     }

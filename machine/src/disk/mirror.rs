@@ -4,8 +4,9 @@
 //! faults and has made the same change to the [`Volume`]. After a power failure, a new file system gets what the volume has left.
 
 use super::{
-    FileCall, FileSystem, SeenCall, lock,
+    CallResult, FileCall, FileSystem, RecordedCall, SeenCall, lock,
     names::ROOT,
+    recorder::Attempt,
     volume::{Metadata, Volume, durability::Sync},
     watch::{self, Reached},
 };
@@ -137,7 +138,14 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
 
 impl Shared {
     /// Answers the question before a change. A write may be allowed for only so many of its bytes.
-    fn allow(&self, ticket: u32, admitted: Result<Option<u64>, Errno>) {
+    fn allow(&self, ticket: u32, attempt: Option<Attempt>, admitted: Result<Option<u64>, Errno>) {
+        let failure = match admitted {
+            Ok(count) => count.map(|_| CallResult::CutShort),
+            Err(error) => Some(CallResult::Failed(error as i32)),
+        };
+        if let Some((attempt, failure)) = attempt.zip(failure) {
+            self.volume.recorder().note_failure(attempt, failure);
+        }
         match admitted {
             Ok(Some(count)) => self.watch.cut_write(ticket, count),
             _ => self.watch.answer(ticket, admitted.map(drop)),
@@ -147,6 +155,7 @@ impl Shared {
 
 impl Server {
     fn serve(&mut self, Report { ticket, thread, moment, subject, stack, .. }: Report) {
+        self.shared.volume.recorder().stack = stack;
         let reached = (moment != Moment::Past).then(|| lock(&self.shared.reached).remove(&ticket)).flatten();
         if matches!(moment, Moment::After | Moment::Past) {
             let applied = match &subject {
@@ -194,7 +203,9 @@ impl Server {
         }
         let (admitted, reached) = (self.admit(change), self.count(thread, change));
         let half = if let Change::Write { bytes, .. } = change { bytes.len().div_ceil(2) as u64 } else { 0 };
-        let Some((mut reached, file)) = reached else { return self.shared.allow(ticket, admitted) };
+        let may_fail = reached.is_some() || admitted != Ok(None);
+        let attempt = may_fail.then(|| self.attempt(change)).flatten();
+        let Some((mut reached, file)) = reached else { return self.shared.allow(ticket, attempt, admitted) };
         let shared = Arc::clone(&self.shared);
         self.shared.volume.in_background(move || {
             let is_cut = shared.volume.hold_change(&mut reached, file, is_killed);
@@ -202,7 +213,8 @@ impl Server {
             if admitted.is_ok() {
                 lock(&shared.reached).insert(ticket, reached);
             }
-            shared.allow(ticket, admitted);
+            // A call whose process was killed has neither failed nor happened.
+            shared.allow(ticket, attempt.filter(|_| !is_killed(thread)), admitted);
         });
     }
 
@@ -268,6 +280,27 @@ impl Server {
             _ => return None,
         };
         Some((call, self.file(file), name.map(Name::text)))
+    }
+
+    /// Describes a change for the record, in case that it fails.
+    fn attempt(&self, change: &Change) -> Option<Attempt> {
+        let recorder = self.shared.volume.recorder();
+        let of_file = |call, file: u64| recorder.attempt(call, self.file(file), None);
+        let of_name = |call, name: &Name| recorder.attempt(call, self.file(name.0), Some(name.text()));
+        Some(match *change {
+            Change::Make { ref name, .. } => of_name(RecordedCall::Create, name),
+            Change::Link { ref name, .. } => of_name(RecordedCall::Link, name),
+            Change::Remove(ref name) => of_name(RecordedCall::Delete, name),
+            Change::Rename { ref from, ref to, .. } => {
+                of_name(RecordedCall::Rename { from: recorder.path_in(self.file(from.0), from.text()) }, to)
+            }
+            Change::Write { file, offset, ref bytes } => {
+                of_file(RecordedCall::Write { offset, length: bytes.len() as u64 }, file)
+            }
+            Change::SetLength { file, length } => of_file(RecordedCall::Truncate { length }, file),
+            Change::Allocate { file, offset, length, .. } => of_file(RecordedCall::Allocate { offset, length }, file),
+            Change::Close(_) | Change::Sync { .. } | Change::Space => return None,
+        })
     }
 
     /// Returns the traps that a change has reached, and its file or directory.

@@ -15,10 +15,13 @@ mod faults;
 mod file_system;
 mod follow;
 mod journal;
+mod keeping;
 mod loss;
 mod mirror;
 mod names;
 mod node_disk;
+mod record;
+mod recorder;
 mod server;
 mod step;
 #[cfg(test)]
@@ -33,8 +36,12 @@ pub use faults::Space;
 pub use file_system::FileSystem;
 #[doc(hidden)]
 pub use follow::{Follower, SeenCall};
+#[doc(hidden)]
+pub use keeping::Keeping;
 pub use loss::Loss;
 pub use node_disk::NodeDisk;
+#[doc(hidden)]
+pub use record::{CallResult, ChangeId, DataLoss, Extent, FileOperation, FileRecord, LostChange, RecordedCall};
 pub use server::DEVICE;
 #[doc(hidden)]
 pub use server::serve;

@@ -1,8 +1,8 @@
 //! The disk of a node, mounted at its data directory.
 
 use super::{
-    DiskAction, DiskError, DiskStep, FileCall, FileEvent, FileSystem, Follower, Hold, Loss, Refusal, SavedDisk, Space,
-    Unsynced,
+    DiskAction, DiskError, DiskStep, FileCall, FileEvent, FileRecord, FileSystem, Follower, Hold, Loss, Refusal,
+    SavedDisk, Space, Unsynced,
     call::{self, Call},
     lock,
     mirror::Mirror,
@@ -179,6 +179,7 @@ impl NodeDisk {
         }
         self.parts.volume.faults.reset();
         self.parts.volume.usage().note_start();
+        self.parts.volume.recorder().save_around_now();
         Ok(())
     }
 
@@ -345,6 +346,12 @@ impl NodeDisk {
         lock(&self.parts.unsynced).clone()
     }
 
+    /// Returns the file operations around each start of the node, each error and each power failure.
+    #[doc(hidden)]
+    pub fn record(&self) -> FileRecord {
+        self.parts.volume.recorder().record()
+    }
+
     /// Ends all faults, except for a power failure that has begun.
     pub fn mend(&self) {
         self.parts.volume.faults.mend();
@@ -427,7 +434,7 @@ impl Parts {
         // The kernel now writes what memory maps have changed, and forgets all files.
         mount.take().map_or(Ok(()), Mount::end)?;
         self.volume.age(Instant::now());
-        self.volume.lose_power(loss)
+        self.volume.lose_power_on_record(loss)
     }
 }
 

@@ -3,18 +3,21 @@
 mod attribute;
 pub(super) mod durability;
 mod held;
+mod lost;
+mod recording;
 pub(super) mod saved;
 #[cfg(test)]
 mod tests;
 
 use super::{
-    DiskAction, FileSystem, Space,
+    DiskAction, FileSystem, RecordedCall, Space,
     backing::Backing,
     content::Content,
     faults::Faults,
     follow::Follower,
     lock,
     names::{Names, ROOT},
+    recorder::Recorder,
     usage::Usage,
     watch::Watch,
 };
@@ -44,8 +47,9 @@ pub(super) struct Volume {
     // Locked before the state.
     pub watch: Watch,
     pub follower: OnceLock<Follower>,
-    // Locked last.
+    // These two are locked last.
     usage: Mutex<Usage>,
+    recorder: Mutex<Recorder>,
     // Locked before the content of a file, never after it.
     state: Mutex<State>,
 }
@@ -161,6 +165,7 @@ impl Volume {
             watch,
             follower: OnceLock::new(),
             usage,
+            recorder: Mutex::default(),
             state: Mutex::new(state),
         })
     }
@@ -246,6 +251,7 @@ impl Volume {
         state.inodes.insert(file, inode);
         if let Some(name) = name {
             state.names.change(&[(directory, name, Some(file))]);
+            self.record_name(&state, RecordedCall::Create, file, (directory, name));
         }
         state.refer(file)
     }
@@ -258,6 +264,7 @@ impl Volume {
             return Err(Errno::EEXIST);
         }
         state.names.change(&[(directory, name, Some(file))]);
+        self.record_name(&state, RecordedCall::Link, file, (directory, name));
         state.refer(file)
     }
 
@@ -267,6 +274,7 @@ impl Volume {
         let file = state.names.find(directory, name).ok_or(Errno::ENOENT)?;
         state.check_empty(file)?;
         state.names.change(&[(directory, name, None)]);
+        self.record_deletion(&state, file, (directory, name));
         self.note_removal(&mut state, file);
         Ok(())
     }
@@ -282,6 +290,7 @@ impl Volume {
         }
         self.usage().note_change(to.0);
         state.names.change(&[(from.0, from.1, None), (to.0, to.1, Some(file))]);
+        self.record_rename(&state, file, from, to);
         replaced.into_iter().for_each(|file| self.note_removal(&mut state, file));
         Ok(())
     }
@@ -300,6 +309,8 @@ impl Volume {
         let files = [one, other].map(|(directory, name)| state.names.find(directory, name));
         let [Some(first), Some(second)] = files else { return Err(Errno::ENOENT) };
         state.names.change(&[(one.0, one.1, Some(second)), (other.0, other.1, Some(first))]);
+        self.recorder().name(second, one.0, one.1);
+        self.record_rename(&state, first, one, other);
         Ok(())
     }
 
@@ -348,7 +359,13 @@ impl Volume {
     /// Writes bytes for which there is space.
     pub fn write_admitted(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
         let content = self.modified(file)?;
-        lock(&content).write(offset, bytes).map_err(|error| self.errno(&error))
+        let mut content = lock(&content);
+        let length_before = content.length();
+        content.write(offset, bytes).map_err(|error| self.errno(&error))?;
+        let length = bytes.len() as u64;
+        let change = content.last_change(offset..offset + length, length_before);
+        self.record_content(RecordedCall::Write { offset, length }, file, change);
+        Ok(())
     }
 
     /// Returns the number of bytes that a full disk still takes of a write, unless that is none or all of them.
@@ -367,7 +384,12 @@ impl Volume {
         if length > lock(&content).room() {
             self.admit_write(file, true)?;
         }
-        lock(&content).set_length(length).map_err(|error| self.errno(&error))?;
+        let mut content = lock(&content);
+        let length_before = content.length();
+        content.set_length(length).map_err(|error| self.errno(&error))?;
+        let change = content.last_change(length..length_before, length_before);
+        self.record_content(RecordedCall::Truncate { length }, file, change);
+        drop(content);
         self.state().inode(file)?.was_emptied |= length == 0;
         self.note_layout(file);
         Ok(())
@@ -377,6 +399,7 @@ impl Volume {
     pub fn allocate(&self, file: u64, range: Range<u64>, mode: i32) -> Result<(), Errno> {
         let content = self.modified(file)?;
         let mut content = lock(&content);
+        let length_before = content.length();
         if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
             if range.end > content.room() {
                 self.admit_write(file, true)?;
@@ -389,8 +412,10 @@ impl Volume {
         }
         let clears = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
         if clears {
-            content.punch(range).map_err(|error| self.errno(&error))?;
+            content.punch(range.clone()).map_err(|error| self.errno(&error))?;
         }
+        let call = RecordedCall::Allocate { offset: range.start, length: range.end - range.start };
+        self.record_content(call, file, content.last_change(if clears { range } else { 0..0 }, length_before));
         drop(content);
         if grows || clears {
             self.note_layout(file);
@@ -478,7 +503,7 @@ impl Volume {
     fn admit_write(&self, file: u64, is_growth: bool) -> Result<(), Errno> {
         // A mirror has checked the space before the change, which has happened by now.
         if !self.is_mirrored {
-            self.check_space(file, is_growth)?;
+            self.check_space(file, is_growth).inspect_err(|error| self.record_refusal(file, *error))?;
         }
         self.usage().note_change(file);
         Ok(())
@@ -516,6 +541,7 @@ impl Volume {
         let is_left = file != ROOT && state.inodes.get(&file).is_some_and(|inode| inode.references == 0);
         if is_left && !state.names.is_used(file) {
             state.names.forget(file);
+            self.recorder().forget(file);
             state.deleted.remove(&file);
             if let Some(Inode { data: Data::Bytes(_), .. }) = state.inodes.remove(&file) {
                 self.backing.remove(file);

@@ -19,6 +19,8 @@ pub use kernel::{keep_as_log, open_output};
 pub use process::{Ended, OwnEnd, UnexpectedExit};
 pub use processes::{Connect, NodeNetwork, ProcessWorld};
 pub use site::{LastWords, MAIN_PROCESS, NodeSpec, PeerSpec, Site, SiteNode};
+#[doc(hidden)]
+pub use states::OutputStart;
 pub use states::StateChange;
 
 use crate::{

@@ -72,6 +72,7 @@ impl Kernel {
             Request::CutWrite { ticket, count } => self.cut_write(ticket, count),
             Request::AskBeforeWrites { watch } => self.change_watch(watch, |disk| disk.asks_before_writes = true)?,
             Request::AskForStacks { watch } => self.change_watch(watch, |disk| disk.asks_for_stacks = true)?,
+            Request::ChangeSeed { seed } => self.change_seed(seed),
             Request::EndWatch { watch } => self.change_watch(watch, |disk| disk.has_ended = true)?,
             Request::GrownAt { file, length } => {
                 let file = self.inode_in_memory(file)?;

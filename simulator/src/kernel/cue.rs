@@ -42,12 +42,15 @@ impl Kernel {
     pub(super) fn give_cues(&mut self) {
         while let Some((counter, _)) = self.cues.listener.filter(|_| self.cues.due() <= self.now) {
             if let Some(seed) = self.cues.waiting.pop_front().and_then(|cue| cue.seed) {
-                self.rng = Xoshiro256PlusPlus::seed_from_u64(seed);
-                [self.entropy, self.network.rng] =
-                    [(); 2].map(|()| Xoshiro256PlusPlus::seed_from_u64(self.rng.random()));
+                self.change_seed(seed);
             }
             self.alert(counter);
         }
+    }
+
+    pub fn change_seed(&mut self, seed: u64) {
+        self.rng = Xoshiro256PlusPlus::seed_from_u64(seed);
+        [self.entropy, self.network.rng] = [(); 2].map(|()| Xoshiro256PlusPlus::seed_from_u64(self.rng.random()));
     }
 
     /// Notes that the current call has given a file this length.

@@ -37,6 +37,7 @@ impl Volume {
         };
         inode.touches += 1;
         state.names.journal.add_attribute(ChangedAttribute { file, name: name.to_owned(), before });
+        self.record_attribute(&state, file);
         Ok(())
     }
 

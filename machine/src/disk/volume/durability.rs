@@ -5,7 +5,7 @@
 
 use super::{Data, ROOT, State, Volume};
 use crate::disk::{
-    DiskAction, FileSystem, Loss, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection, lock,
+    DiskAction, FileSystem, Loss, RecordedCall, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection, lock,
 };
 use nix::errno::Errno;
 use std::{
@@ -32,6 +32,8 @@ pub(super) struct Survivors {
 
 /// A sync that has begun.
 pub struct Sync {
+    /// Its number in the record, if the node has asked for it.
+    pub(super) operation: Option<u64>,
     file: u64,
     /// The bytes of the file that it concerns, if not all.
     pub range: Option<Range<u64>>,
@@ -61,11 +63,13 @@ impl Volume {
                 if needs_journal { journal.all() } else { Selection::new() }
             }
         };
-        Sync { file, range: None, touches, contents: state.begin_sync(file).into_iter().collect(), entries }
+        let operation = Some(self.recorder().note_sync(RecordedCall::Sync, file));
+        Sync { operation, file, range: None, touches, contents: state.begin_sync(file).into_iter().collect(), entries }
     }
 
     pub fn begin_sync_of_all(&self) -> Sync {
-        self.state().begin_sync_of_all()
+        let sync = self.state().begin_sync_of_all();
+        Sync { operation: Some(self.recorder().note_sync(RecordedCall::SyncAll, ROOT)), ..sync }
     }
 
     /// Lets a sync of the node take its time, and ends it as the faults of the disk demand.
@@ -90,6 +94,7 @@ impl Volume {
 
     /// Ends a sync, which has stored what it had to store, or has failed.
     pub fn end_sync(&self, sync: Sync, is_stored: bool) -> Result<(), Errno> {
+        self.record_end_of_sync(sync.operation, if is_stored { Ok(()) } else { Err(Errno::EIO) });
         let mut state = self.state();
         if is_stored {
             self.store(&mut state, &[], &sync.entries);
@@ -180,7 +185,7 @@ impl Volume {
     }
 
     /// Undoes all other changes that are not stored, and returns what was not synced.
-    fn keep_only(&self, survivors: &Survivors) -> io::Result<Unsynced> {
+    pub(super) fn keep_only(&self, survivors: &Survivors) -> io::Result<Unsynced> {
         let mut state = self.state();
         let unsynced = |(file, path)| {
             let content = state.content(file).ok().and_then(|content| lock(&content).unsynced_bytes());
@@ -252,7 +257,7 @@ impl State {
 
     fn begin_sync_of_all(&self) -> Sync {
         let contents = self.inodes.keys().filter_map(|file| self.begin_sync(*file)).collect();
-        Sync { file: ROOT, range: None, touches: 0, contents, entries: self.names.journal.all() }
+        Sync { operation: None, file: ROOT, range: None, touches: 0, contents, entries: self.names.journal.all() }
     }
 
     fn end_sync(&self, (file, number): (u64, u64), is_stored: bool) {

@@ -29,6 +29,7 @@ impl Volume {
             Release::Killed => Err(Errno::EIO),
             Release::Fail(error) => {
                 self.note_failure(file);
+                self.record_refusal(file, error);
                 Err(error)
             }
             Release::Cut => {
@@ -45,7 +46,10 @@ impl Volume {
             Release::Killed => Err(Errno::EIO),
             Release::Fail(error) => {
                 self.faults.note_failure(true);
-                self.end_sync(sync, false).map_err(|_| error)
+                let operation = sync.operation;
+                let failed = self.end_sync(sync, false).map_err(|_| error);
+                self.record_end_of_sync(operation, failed);
+                failed
             }
         }
     }

@@ -10,8 +10,8 @@ use crate::{
     threads::is_stopped,
     view::Viewer,
     world::{
-        Ended, LastWords, NodeSpec, OwnEnd, ProcessState, StateChange, UnexpectedExit, WorldError, open_output,
-        process::is_crash,
+        Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessState, StateChange, UnexpectedExit, WorldError,
+        open_output, process::is_crash,
     },
 };
 use nix::{
@@ -170,7 +170,7 @@ impl NodeProcess {
         };
         let program = program::readable(&command);
         let launch = Launch::of(self.title.clone(), &command).on(&self.node).in_view(self.address, Viewer::Node);
-        self.record(ProcessState::Running);
+        let _ = self.record.as_ref().map(|path| OutputStart::append(path, process.stdout_from, process.stderr_from));
         let mut child = launcher.spawn(command).map_err(|source| {
             self.record(ProcessState::Dead);
             self.failed_starts.note_error(&launch, &source);

@@ -1,0 +1,112 @@
+//! The file operations of a node around its restarts and the errors of its disk, as the folder of a run has them.
+
+use super::Unsynced;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// All times are in ns of the machine's monotonic clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileRecord {
+    /// In their order. A gap in their numbers stands for operations that were not saved.
+    pub operations: Vec<FileOperation>,
+    pub losses: Vec<DataLoss>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileOperation {
+    /// Counts all operations on this disk.
+    pub number: u64,
+    pub time: u64,
+    #[serde(flatten)]
+    pub call: RecordedCall,
+    /// The number of the file, which stays the same under all its names.
+    pub file: u64,
+    /// The path from the data directory; after a rename, the new one.
+    pub path: String,
+    pub result: CallResult,
+    /// The number of the stack of the call, or 0 if it is not known.
+    pub stack: u64,
+}
+
+/// Offsets and lengths are in bytes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "call", rename_all = "kebab-case")]
+pub enum RecordedCall {
+    Write {
+        offset: u64,
+        length: u64,
+    },
+    Truncate {
+        length: u64,
+    },
+    Allocate {
+        offset: u64,
+        length: u64,
+    },
+    Sync,
+    SyncAll,
+    Create,
+    Link,
+    Rename {
+        from: String,
+    },
+    Delete,
+    SetAttribute,
+    /// A call that has failed, and of which only the file or the directory is known.
+    Other,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CallResult {
+    Done,
+    /// The call has returned this `errno`.
+    Failed(i32),
+    /// A write has taken only a part of its bytes. That part follows as an operation of its own.
+    CutShort,
+    /// A sync has begun, but its node went down before its end.
+    Unfinished,
+}
+
+/// A power failure, or a start after a failed sync.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataLoss {
+    pub time: u64,
+    pub unsynced: Unsynced,
+    /// The oldest first.
+    pub changes: Vec<LostChange>,
+    /// The lost operations by their numbers. A write that a later one has overwritten is here, but is no change of its own.
+    pub operations: BTreeMap<u64, Extent>,
+}
+
+/// The smallest unit that a replay can keep or lose: a change of a name or an attribute, or the sectors and the length
+/// that an operation was the last one to change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ChangeId {
+    /// `None` stands for all operations on the file that are too old for the record.
+    pub operation: Option<u64>,
+    pub file: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostChange {
+    #[serde(flatten)]
+    pub id: ChangeId,
+    /// The last path of the file.
+    pub path: String,
+}
+
+/// The share of an operation that was lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Extent {
+    Whole,
+    Part,
+}
+
+impl FileRecord {
+    pub fn operation(&self, number: u64) -> Option<&FileOperation> {
+        let position = self.operations.binary_search_by_key(&number, |operation| operation.number).ok()?;
+        Some(&self.operations[position])
+    }
+}

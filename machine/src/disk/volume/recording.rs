@@ -1,0 +1,66 @@
+//! Passes the operations of a volume to its [`Recorder`].
+
+use super::{State, Volume};
+use crate::disk::{
+    CallResult, RecordedCall,
+    content::ContentChange,
+    lock,
+    recorder::{Recorder, Trace},
+};
+use nix::errno::Errno;
+use std::{ffi::OsStr, sync::MutexGuard};
+
+/// A directory, and a name in it.
+type Name<'a> = (u64, &'a OsStr);
+
+impl State {
+    fn last_entry(&self) -> Trace {
+        Trace::Entry(self.names.journal.last_number())
+    }
+}
+
+impl Volume {
+    pub fn recorder(&self) -> MutexGuard<'_, Recorder> {
+        lock(&self.recorder)
+    }
+
+    pub(super) fn record_name(&self, state: &State, call: RecordedCall, file: u64, (directory, name): Name) {
+        let mut recorder = self.recorder();
+        recorder.name(file, directory, name);
+        recorder.note(call, file, state.last_entry());
+    }
+
+    pub(super) fn record_rename(&self, state: &State, file: u64, (directory, name): Name, to: Name) {
+        let from = self.recorder().path_in(directory, name);
+        self.record_name(state, RecordedCall::Rename { from }, file, to);
+    }
+
+    pub(super) fn record_deletion(&self, state: &State, file: u64, (directory, name): Name) {
+        self.recorder().note_deletion(file, directory, name, state.last_entry());
+    }
+
+    pub(super) fn record_attribute(&self, state: &State, file: u64) {
+        self.recorder().note(RecordedCall::SetAttribute, file, state.last_entry());
+    }
+
+    /// The caller still holds the content, so the record has the changes of a file in their order.
+    pub(super) fn record_content(&self, call: RecordedCall, file: u64, change: ContentChange) {
+        self.recorder().note(call, file, Trace::Content(change));
+    }
+
+    pub(super) fn record_end_of_sync(&self, operation: Option<u64>, result: Result<(), Errno>) {
+        if let Some(operation) = operation {
+            let result = result.map_or_else(|error| CallResult::Failed(error as i32), |()| CallResult::Done);
+            self.recorder().end_sync(operation, result);
+        }
+    }
+
+    /// A mirror records its failures itself, because it knows their calls.
+    pub(super) fn record_refusal(&self, file: u64, error: Errno) {
+        if !self.is_mirrored {
+            let mut recorder = self.recorder();
+            let attempt = recorder.attempt(RecordedCall::Other, file, None);
+            recorder.note_failure(attempt, CallResult::Failed(error as i32));
+        }
+    }
+}
