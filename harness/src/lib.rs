@@ -60,6 +60,8 @@
 
 mod as_text;
 pub mod assertions;
+#[doc(hidden)]
+pub mod cause;
 pub mod client;
 pub mod cluster;
 mod crash;

@@ -13,6 +13,8 @@ pub use history::HistoryWriter;
 pub use named::{folder_of, missing, read_json};
 pub use subject::Subject;
 pub use whitewater_checker::reader::*;
+#[doc(hidden)]
+pub use whitewater_machine::world::OutputStart;
 pub use whitewater_machine::world::StateChange;
 
 use std::path::{Path, PathBuf};
@@ -74,6 +76,16 @@ impl RunDir {
     /// Returns the path of the [`Certainty`]. Only a deterministic finding of a search has it.
     pub fn certainty(&self) -> PathBuf {
         self.0.join("certainty.json")
+    }
+    /// Returns the path of the result of the replays with which `explain` has looked for lost changes.
+    #[doc(hidden)]
+    pub fn cause(&self) -> PathBuf {
+        self.0.join("cause.json")
+    }
+    /// Returns the path of the last promise of Raft before each restart. Only a run with file operations has it.
+    #[doc(hidden)]
+    pub fn promises(&self) -> PathBuf {
+        self.0.join("promises.json")
     }
     /// Returns the path of the values from which the verdict follows.
     pub fn evidence(&self) -> PathBuf {
@@ -142,6 +154,11 @@ impl RunDir {
     /// Returns the path of the record of when a node ran (see [`StateChange`]).
     pub fn node_states(&self, name: &str) -> PathBuf {
         self.node(name).join("states.jsonl")
+    }
+    /// Returns the path of the record of a node's file operations. Only a run with a violation and served disks has it.
+    #[doc(hidden)]
+    pub fn node_files(&self, name: &str) -> PathBuf {
+        self.node(name).join("files.json")
     }
     /// Returns the path of a node's standard output. It contains the output of all its processes, one after the other.
     pub fn node_stdout(&self, name: &str) -> PathBuf {

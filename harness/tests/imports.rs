@@ -35,11 +35,12 @@ const HARNESS: &[(&str, &str)] = &[
     ("nemesis", "clock cluster disk history net system test world"),
     ("symptom", "checker exit"),
     ("verdict", "checker exit store symptom system test"),
+    ("cause", "checker disk verdict"),
     (
         "runner",
         "assertions checker client cluster disk exit generator history nemesis net outcome points store system test verdict workload world",
     ),
-    ("simulation", "assertions checker exit nemesis runner store system test verdict world"),
+    ("simulation", "assertions checker disk exit nemesis runner store system test verdict world"),
     ("source_lines", "simulation store"),
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),

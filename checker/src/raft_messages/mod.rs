@@ -87,6 +87,8 @@ pub struct RaftMessages {
     /// The greatest commit index that was checked.
     committed: Index,
     findings: Vec<Finding>,
+    /// The last new promise of each process that another one has followed.
+    last_promises: Vec<Message>,
     /// Why messages may be missing, and why they may not be those of one Raft.
     gap: Option<String>,
     confusion: Option<String>,
@@ -125,6 +127,8 @@ struct Peer {
     role: Option<Role>,
     /// Its vote or acknowledgement with the greatest term.
     promise: Option<Message>,
+    /// The last vote or acknowledgement of its present process that did not only repeat the one before.
+    last_promise: Option<Message>,
     /// Its request with the greatest term. A refusal does not count, because it may only repeat the term of its request.
     request: Option<Message>,
     /// The number of its processes so far; 0 if the record does not show them.
@@ -228,6 +232,12 @@ impl RaftMessages {
         if is_request && peer.request.is_none_or(|it| it.term < message.term) {
             peer.request = Some(message);
         }
+        let is_promise = matches!(message.body, Body::Vote { is_granted: true } | Body::Accepted { .. });
+        let is_repeated = |last: Message| last.body == message.body && last.term == message.term;
+        let is_vague = message.body == Body::Accepted { matched: None };
+        if is_promise && (is_vague || !peer.last_promise.is_some_and(is_repeated)) {
+            peer.last_promise = Some(message);
+        }
         // A request for a vote may be recorded after its election.
         if message.term > peer.term
             || peer.role.is_none()
@@ -259,6 +269,7 @@ impl RaftMessages {
     pub fn note_start(&mut self, node: Node, has_lost_data: bool) {
         self.peers[node].role = None;
         self.peers[node].starts += 1;
+        self.last_promises.extend(self.peers[node].last_promise.take());
         if has_lost_data {
             self.note_data_loss(node, 0);
         }

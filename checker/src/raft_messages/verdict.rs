@@ -87,15 +87,19 @@ impl RaftMessages {
         self.terms.values().any(|record| record.leader.is_some() || !record.candidates.is_empty()).then_some(result)
     }
 
+    /// Returns the last vote or acknowledgement before each restart of a node. Times count from `epoch`.
+    #[doc(hidden)]
+    pub fn promises_before_restarts(&self, epoch: u64) -> Vec<WitnessEvent> {
+        self.last_promises.iter().map(|message| self.event(message, epoch)).collect()
+    }
+
+    fn event(&self, message: &Message, epoch: u64) -> WitnessEvent {
+        let ends = [message.from, message.to].map(|node| self.name(node));
+        WitnessEvent::sent(ends, message.time.saturating_sub(epoch), message)
+    }
+
     fn violation(&self, finding: &Finding, epoch: u64) -> Violation {
-        let event = |message: &Message| {
-            WitnessEvent::sent(
-                [message.from, message.to].map(|node| self.name(node)),
-                message.time.saturating_sub(epoch),
-                message,
-            )
-        };
-        let events = Vec::from_iter(finding.proof.iter().map(event));
+        let events = Vec::from_iter(finding.proof.iter().map(|message| self.event(message, epoch)));
         let told = events.iter().map(|event| format!("{} {}.", event.node, event.text));
         Violation {
             property: finding.rule.name.to_owned(),

@@ -273,3 +273,16 @@ fn the_hint_of_a_refusal_shows_a_loss_unless_the_refusal_may_be_older() {
     let repaired = probed.append([1, 3, 1], (0, 0), &[(1, "a")], 1).matched([3, 1, 1], 1);
     assert_eq!(repaired.append([1, 3, 1], (1, 1), &[], 1).ask([3, 1, 1], refusal(1, 0)).broken(), [""; 0]);
 }
+
+#[test]
+fn the_last_new_promise_before_a_restart_is_kept() {
+    let (mut checker, mut reader) = (checker(), JsonReader::new(&BTreeMap::new()));
+    let record = Record::default().elect([1, 2, 1], (0, 0)).append([1, 2, 1], (0, 0), &[(1, "a")], 0);
+    let record = record.matched([2, 1, 1], 1).matched([2, 1, 1], 1);
+    for (time, line) in (0..).zip(&record.0) {
+        reader.read_line(&line.to_string(), |_| time, &mut checker);
+    }
+    [0, 1, 1].into_iter().for_each(|node| checker.note_start(node, false));
+    let promises = checker.promises_before_restarts(0);
+    assert_eq!(Vec::from_iter(promises.iter().map(|event| (event.node.as_str(), event.time))), [("n2", 3)]);
+}

@@ -52,8 +52,9 @@ impl Printed {
                 count => count as u64,
             };
             if self.begun.ends_with(b"\n") || self.begun.len() as u64 >= LINE_BYTES_MAX {
-                // The clock of a node may be wrong.
-                self.reader.read_line(&String::from_utf8_lossy(&self.begun), |_| now, checker);
+                // The clock of a node may be wrong. Only a simulator knows when the line was written.
+                let time = simulator::guest::grown_at(self.file.get_ref(), self.length).unwrap_or(now);
+                self.reader.read_line(&String::from_utf8_lossy(&self.begun), |_| time, checker);
                 self.begun.clear();
             }
         }

@@ -8,11 +8,13 @@ use crate::{
     disk::{Refusal, refusal},
     history::{Fault, Operation, Outcome},
     nemesis::{Family, FaultKind, Need},
+    store::RunDir,
     test::Commands,
     verdict::{Harm, PROCESSES, Trouble},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fs, io,
     time::Duration,
 };
 
@@ -31,6 +33,21 @@ pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
     if let Some(error) = cluster.nodes().iter().find_map(|node| cluster.disk(node)?.blindness()) {
         facts.warnings.push(format!("calls of sync and syncfs stored nothing: this machine refuses seccomp ({error})"));
     }
+}
+
+/// Saves the operations around the restarts and the disk errors of each node, and the promises between them.
+pub(super) fn save_file_operations(cluster: &Cluster, run: &RunDir, epoch: u64) -> io::Result<()> {
+    let mut has_operations = false;
+    for node in cluster.nodes() {
+        if let Some(record) = cluster.disk(node).map(|disk| disk.record()).filter(|it| *it != Default::default()) {
+            fs::write(run.node_files(node), serde_json::to_vec(&record)?)?;
+            has_operations = true;
+        }
+    }
+    if let Some(monitor) = cluster.monitor().filter(|_| has_operations) {
+        fs::write(run.promises(), serde_json::to_vec(&monitor.checker().promises_before_restarts(epoch))?)?;
+    }
+    Ok(())
 }
 
 /// Returns for how long a node has to work after an error to have got over it. One that is stopping still completes some

@@ -161,6 +161,11 @@ async fn begin(
         evidence.conclude(&mut results);
         life.save_verdict(&mut results, &mut evidence)?;
     }
+    if !evidence.accusations.is_empty()
+        && let Err(error) = super::disks::save_file_operations(&cluster, run, results.epoch)
+    {
+        watchers.warn(format!("the file operations of the nodes were not saved: {error}"));
+    }
     Ok(Some(results))
 }
 

@@ -7,6 +7,7 @@ use super::{
     record::PackStep,
 };
 use crate::{
+    disk::Keeping,
     nemesis::Cue,
     program, seed,
     test::{StartTime, Test},
@@ -54,7 +55,11 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         folder: FOLDER.into(),
         folders: vec![host::HOME.into()],
         mounts,
-        files: vec![(JOB.into(), serde_json::to_vec(&job)?), (Cue::FILE.into(), cue_file)],
+        files: vec![
+            (JOB.into(), serde_json::to_vec(&job)?),
+            (Cue::FILE.into(), cue_file),
+            (Keeping::FILE.into(), Keeping::encode(record.keeping.as_ref())?),
+        ],
         is_hidden: Some(project::is_cache),
         cues,
         first_never_spins: true,

@@ -3,6 +3,7 @@
 use super::{COMMAND, Message, Record, StoppedNode, lack, project::Project, stopped};
 use crate::{
     checker::Results,
+    disk::Keeping,
     exit::{Exit, Failure},
     machine::Mend,
     nemesis::PlannedFault,
@@ -102,8 +103,27 @@ impl Simulated {
     /// # Errors
     /// If the run's folder cannot be written, or the program cannot be started.
     pub fn start(test: Test, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
+        Simulated::start_with(test, faults, stop_at_ns, None)
+    }
+
+    /// Starts a replay whose disks keep changes that the original run has lost.
+    ///
+    /// # Errors
+    /// As for [`Simulated::start`].
+    #[doc(hidden)]
+    pub fn start_keeping(test: Test, faults: &[PlannedFault], keeping: &Keeping) -> Result<Simulated, Failure> {
+        Simulated::start_with(test, faults, None, Some(keeping.clone()))
+    }
+
+    fn start_with(
+        test: Test,
+        faults: &[PlannedFault],
+        stop_at_ns: Option<u64>,
+        keeping: Option<Keeping>,
+    ) -> Result<Simulated, Failure> {
         let test = test.completed();
-        let record = Record::new(&test, faults).map_err(Failure::bad_input)?;
+        let mut record = Record::new(&test, faults).map_err(Failure::bad_input)?;
+        record.keeping = keeping;
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
         let saved = save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &record));
         let system = save_system_file(&test, &run);

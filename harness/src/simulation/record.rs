@@ -2,6 +2,7 @@
 
 use super::{JOB, PROGRAM, environment::Environment, host, job::Job, pack::Manifest, project::Project};
 use crate::{
+    disk::Keeping,
     nemesis::PlannedFault,
     program,
     store::{RunDir, read_json},
@@ -35,6 +36,8 @@ pub struct Record {
     below_project: PathBuf,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) pack_step: Option<PackStep>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) keeping: Option<Keeping>,
 }
 
 /// The work of the supervisor with packed files.
@@ -84,6 +87,7 @@ impl Record {
             job,
             below_project,
             pack_step,
+            keeping: None,
         })
     }
 
@@ -158,6 +162,19 @@ impl Record {
         Err(format!("the runs first differ {moment}. {}", self.cause(earlier, [new, old])))
     }
 
+    /// Checks that this run is the same as an earlier one up to the last checkpoint before a time of the monotonic clock.
+    ///
+    /// # Errors
+    /// As for [`Record::repeats`].
+    #[doc(hidden)]
+    pub fn repeats_until(&self, earlier: &Record, epoch: u64, time: u64) -> Result<(), String> {
+        let fingerprints = self.fingerprint.as_ref().zip(earlier.fingerprint.as_ref());
+        match fingerprints.and_then(|(new, old)| new.divergence(old)) {
+            Some([_, by]) if by.as_nanos() as i64 + super::START_NS >= time.cast_signed() => Ok(()),
+            _ => self.repeats(earlier, Some(epoch)).map(drop),
+        }
+    }
+
     fn cause(&self, earlier: &Record, [new, old]: [&Fingerprint; 2]) -> String {
         let is_changed = |(path, hash): &(&String, &String)| new.inputs.get(*path).is_some_and(|now| now != *hash);
         let name = |(path, _): (&String, _)| match path.as_str() {
@@ -165,7 +182,7 @@ impl Record {
             _ => path.clone(),
         };
         // The job has the settings of the simulation, whose paths and format may change without an effect.
-        let changed = old.inputs.iter().filter(is_changed).filter(|(path, _)| *path != JOB);
+        let changed = old.inputs.iter().filter(is_changed).filter(|(path, _)| *path != JOB && *path != Keeping::FILE);
         let (private, public): (Vec<_>, Vec<_>) =
             changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
         let mut changes = Vec::from_iter(public.into_iter().map(name));

@@ -1,0 +1,86 @@
+//! Tests with made-up replays. Each loss has 30 changes, and the one with the number `n` is in the file `n % 3`.
+
+use super::*;
+use crate::disk::{LostChange, Unsynced};
+
+struct MadeUp<F> {
+    shows: F,
+    replays_left: usize,
+}
+
+impl<F: Fn(&Keeping) -> bool> Replayer for MadeUp<F> {
+    type Error = ();
+
+    fn replay(&mut self, keeping: &Keeping) -> Result<Option<Replayed>, ()> {
+        let Some(left) = self.replays_left.checked_sub(1) else { return Ok(None) };
+        self.replays_left = left;
+        Ok(Some(if (self.shows)(keeping) { Replayed::Shown(None) } else { Replayed::Gone }))
+    }
+
+    fn has_time_for(&self, replays: usize) -> bool {
+        replays <= self.replays_left
+    }
+}
+
+fn change(number: u64) -> ChangeId {
+    ChangeId { operation: Some(number), file: number % 3 }
+}
+
+/// Returns whether a replay loses a change of the loss at this time.
+fn loses(keeping: &Keeping, time: u64, number: u64) -> bool {
+    time < keeping.time || time == keeping.time && keeping.lost.contains(&change(number))
+}
+
+/// Investigates losses at the times 0 to 4.
+fn conclusion(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Conclusion {
+    let changes = Vec::from_iter((0..30).map(|number| LostChange { id: change(number), path: String::new() }));
+    let loss =
+        |time| DataLoss { time, unsynced: Unsynced::default(), changes: changes.clone(), operations: BTreeMap::new() };
+    let losses = Vec::from_iter((0..5).map(loss));
+    let losses = Vec::from_iter(losses.iter().map(|loss| NodeLoss { node: "n1", loss }));
+    let subject = Accusation::not_recovered(String::new());
+    investigate(&subject, &losses, &mut MadeUp { shows, replays_left }).expect("no error").conclusion
+}
+
+fn suspect(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Suspect {
+    match conclusion(replays_left, shows) {
+        Conclusion::Suspect(suspect) => *suspect,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn each_single_change_is_found_in_its_loss() {
+    for number in 0..30 {
+        let time = number % 5;
+        let found = suspect(20, |keeping| loses(keeping, time, number));
+        assert!(found.is_proved() && found.is_smallest, "{found:?}");
+        assert_eq!((found.time, found.changes), (time, [change(number)].into()));
+    }
+}
+
+#[test]
+fn changes_that_only_harm_together_are_all_found() {
+    let found = suspect(100, |keeping| [4, 7, 20].iter().all(|number| loses(keeping, 2, *number)));
+    assert_eq!(found.changes, [4, 7, 20].map(change).into());
+}
+
+#[test]
+fn a_violation_that_stays_is_not_blamed_on_the_loss() {
+    assert_eq!(conclusion(1, |_| true), Conclusion::NotTheLoss);
+    assert_eq!(conclusion(100, |keeping| keeping.seed == Some(2)), Conclusion::Unclear);
+}
+
+#[test]
+fn a_violation_that_depends_on_timing_proves_nothing() {
+    assert!(!suspect(1000, |_| false).is_proved());
+    let by_chance = suspect(1000, |keeping| keeping.seed.is_none() && loses(keeping, 4, 9));
+    assert_eq!((by_chance.shown, by_chance.is_proved()), (1, false));
+}
+
+#[test]
+fn with_little_time_a_larger_set_is_proved() {
+    let found = suspect(10, |keeping| loses(keeping, 3, 9));
+    assert!(found.is_proved() && !found.is_smallest && found.changes.contains(&change(9)), "{found:?}");
+    assert_eq!(conclusion(0, |_| true), Conclusion::OutOfTime);
+}
