@@ -299,6 +299,9 @@ pub struct ExplainOptions {
     /// Explain the first violation of this key [default: the first violation of the run]
     #[arg(long, value_name = "KEY")]
     pub key: Option<String>,
+    /// The time for the replays that find the lost writes behind a violation; 0 for none [default: 2m]
+    #[arg(long, value_name = "TIME")]
+    pub budget: Option<Span>,
     /// How to print the explanation
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,

@@ -24,7 +24,9 @@ fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
     assert!(named["nodes_down"].as_array().unwrap().contains(node), "{explained:#}");
 
     let text = explain(&[]);
-    assert!(text.lines().count() <= 25 && text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    let (overview, restarts) = text.split_once("\nrestart ").expect("a restart");
+    assert!(restarts.contains(" went down at "), "{text}");
+    assert!(overview.lines().count() <= 25 && text.lines().all(|line| line.chars().count() <= 80), "{text}");
     let cause = violation["cause"]["text"].as_str().unwrap();
     let page = std::fs::read_to_string(recorded.join("report.html")).unwrap();
     assert!(page.contains(cause), "{cause}");

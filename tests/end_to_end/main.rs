@@ -41,6 +41,8 @@ mod layouts;
 #[cfg(target_arch = "x86_64")]
 mod leases;
 mod log;
+#[cfg(target_arch = "x86_64")]
+mod lost_writes;
 mod machine;
 mod maelstrom;
 mod manual;

@@ -70,16 +70,16 @@ pub fn explain<'a>(
         };
         let fault = fault.filter(|_| once.is_empty())?;
         let text = format!(". A fault that {} was in force then", deed(records, fault, records.node_of(add)));
-        Some(Sign { text, fault: Some(fault) })
+        Some(Sign::circumstantial(text, Some(fault)))
     };
     let since_then = || match answer.node {
         Some(node) => {
-            let Sign { text, fault } = sign::circumstance(records, node, since, answer.period())?;
-            Some(Sign { text: format!(". {node} answered {text}"), fault })
+            let Sign { text, fault, .. } = sign::circumstance(records, node, since, answer.period())?;
+            Some(Sign::circumstantial(format!(". {node} answered {text}"), fault))
         }
         None => {
             let fault = sign::only_fault(records, (since, answer.end))?;
-            Some(Sign { text: format!(". In between, a fault {}", deed(records, fault, None)), fault: Some(fault) })
+            Some(Sign::circumstantial(format!(". In between, a fault {}", deed(records, fault, None)), Some(fault)))
         }
     };
     let restart = answer.node.and_then(|node| restarted(records, node, (since, answer.end), !once.is_empty()));
@@ -96,5 +96,5 @@ fn restarted<'a>(records: &Records<'a>, node: &str, period: (u64, u64), was_once
     let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, None))).unwrap_or_default();
     let so =
         if was_once { format!(". So {node} likely applied it again when it recovered its data") } else { "".into() };
-    Some(Sign { text: format!(". In between, {node} restarted at {times}{after}{so}"), fault })
+    Some(Sign { text: format!(". In between, {node} restarted at {times}{after}{so}"), fault, is_shown: was_once })
 }

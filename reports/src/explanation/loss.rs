@@ -22,14 +22,15 @@ struct Case<'a, 'b> {
 pub fn explain<'a>(records: &Records<'a>, missing: &Missing<'a>) -> Blame<'a> {
     let case = Case { records, missing };
     let answers: Vec<Answer> = missing.missed.iter().chain([&missing.known]).cloned().collect();
-    let blame = (case.acknowledged_in_isolation())
+    let shown = |blame: Blame<'a>| Blame { sign: blame.sign.map(|sign| Sign::shown(sign.text, sign.fault)), ..blame };
+    let blame = (case.acknowledged_in_isolation().map(shown))
         .or_else(|| sign::find(records, missing.missed.as_slice(), &[sign::isolated]))
         .or_else(|| sign::find(records, &answers, &sign::IN_TRACES))
-        .or_else(|| case.crash())
+        .or_else(|| case.crash().map(shown))
         .or_else(|| case.new_leader())
-        .or_else(|| case.second_leader())
+        .or_else(|| case.second_leader().map(shown))
         .or_else(|| case.hit())
-        .or_else(|| case.follower())
+        .or_else(|| case.follower().map(shown))
         .or_else(|| case.without_nodes());
     blame.unwrap_or_else(|| Blame { answer: answers[0].clone(), sign: None })
 }
@@ -73,7 +74,7 @@ impl<'a> Case<'a, '_> {
             _ => String::new(),
         };
         let text = format!("{}{then}. {missed}{later}.{fate}", known.told());
-        Blame { answer: answer.clone(), sign: Some(Sign { text, fault }) }
+        Blame { answer: answer.clone(), sign: Some(Sign::circumstantial(text, fault)) }
     }
 
     /// Returns whether the write was still there so long after a fault that this one cannot have lost it.
@@ -191,7 +192,7 @@ impl<'a> Case<'a, '_> {
         at_write.or_else(|| {
             let (answer, reader) = self.reader()?;
             let since = self.missing.last_seen;
-            let Sign { text, fault } = sign::circumstance(records, reader, since, answer.period())?;
+            let Sign { text, fault, .. } = sign::circumstance(records, reader, since, answer.period())?;
             Some(self.blame(answer, ["", &format!(", {text}")], fault))
         })
     }

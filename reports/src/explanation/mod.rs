@@ -11,9 +11,11 @@
 //! - `missing`, `loss`: whether a write is missing, and what happened to the nodes that had it and lacked it.
 //! - `duplicate`: an element that a read returned twice.
 //! - `outage`: who led while nothing succeeded, and what the errors were.
+//! - `crash`: the restarts, disk faults and file operations before a violation.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
 
+mod crash;
 mod data;
 mod duplicate;
 mod effect;
@@ -30,11 +32,12 @@ mod tests;
 mod text;
 mod violation;
 
+pub use crash::{Crash, Incident, Mark, Step, StepKind};
 pub use log::{LogPosition, NodeLog};
 pub use outage::Outage;
 pub use proof::Proof;
 pub use records::Records;
-pub use text::{describe, describe_fault, no_cause, no_faults};
+pub use text::{CauseRow, describe, describe_fault, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at};
@@ -46,7 +49,7 @@ use harness::{
         history::Operation,
         store::{Certainty, RunDir, read_json},
         test::Test,
-        verdict::Evidence,
+        verdict::{Accusation, Evidence},
     },
 };
 use moment::Moment;
@@ -77,6 +80,9 @@ pub struct Explanation {
     reason: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<ExplainedViolation>,
+    /// The restarts and disk faults before the violation, if there were any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) crash: Option<Crash>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub moment: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -117,6 +123,7 @@ impl Explanation {
             verdict,
             reason,
             violation: None,
+            crash: None,
             moment: None,
             proof: None,
             certain: None,
@@ -143,14 +150,27 @@ impl Explanation {
             results.availability.gaps.iter().find(|gap| (Some(gap.start)..Some(gap.end)).contains(&violation.time));
         let outage = outage.filter(|_| violation.property == AVAILABILITY).map(|gap| (gap.start, gap.end));
         let evidence = Evidence::read(&run.dir, results);
-        let node = evidence.find(checker, violation).and_then(|it| it.origin.node.as_deref());
+        let accusation = evidence.find(checker, violation);
+        let node = accusation.and_then(|it| it.origin.node.as_deref());
         let explained = with_records(run, &moments(violation), |records| {
-            ExplainedViolation::at_node(records, checker, violation, node, outage)
+            let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
+            explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
+            explanation.crash = Crash::of(run, records, violation, &explained, accusation);
+            explained
         });
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);
         Ok(explanation)
+    }
+
+    /// Returns the violation if replays can tell which lost changes cause it, and have not done so. With `has_more_time`,
+    /// a result that was cut short does not count.
+    #[doc(hidden)]
+    pub fn awaits_replays(&self, has_more_time: bool) -> Option<&Accusation> {
+        let crash = self.crash.as_ref()?;
+        let is_open = crash.replays.as_ref().is_none_or(|replays| replays.is_cut_short && has_more_time);
+        crash.subject.as_ref().filter(|_| is_open)
     }
 }
 

@@ -149,6 +149,6 @@ impl Outage {
             _ => None,
         };
         let sentences: Vec<String> = began.into_iter().chain(led).collect();
-        (!sentences.is_empty()).then(|| Sign { text: sentences.join(" "), fault })
+        (!sentences.is_empty()).then(|| Sign::circumstantial(sentences.join(" "), fault))
     }
 }

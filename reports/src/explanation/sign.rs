@@ -35,6 +35,18 @@ pub struct Sign<'a> {
     pub text: String,
     /// The fault that explains it, if the records show which one it is.
     pub fault: Option<&'a Fault>,
+    /// Whether the records show a mistake of the node, and not only that a fault came before its answer.
+    pub is_shown: bool,
+}
+
+impl<'a> Sign<'a> {
+    pub fn shown(text: String, fault: Option<&'a Fault>) -> Sign<'a> {
+        Sign { text, fault, is_shown: true }
+    }
+
+    pub fn circumstantial(text: String, fault: Option<&'a Fault>) -> Sign<'a> {
+        Sign { text, fault, is_shown: false }
+    }
 }
 
 /// The answer that an explanation is about, and the cause in whole sentences, if the records show one.
@@ -118,7 +130,7 @@ pub fn circumstance<'a>(records: &Records<'a>, node: &str, since: u64, (start, e
         let after = fault.map(|fault| format!(", which followed a fault that {}", deed(records, fault, None)));
         (
             (1, restart),
-            Sign { text: format!("after its restart at {}{}", at(restart), after.unwrap_or_default()), fault },
+            Sign::circumstantial(format!("after its restart at {}{}", at(restart), after.unwrap_or_default()), fault),
         )
     });
     let faults = records.in_force((since, end)).filter(|fault| hits(fault, node));
@@ -135,7 +147,7 @@ pub fn circumstance<'a>(records: &Records<'a>, node: &str, since: u64, (start, e
         };
         // A cut that leaves the node with a majority says least about it.
         let is_direct = fault.links_cut.is_empty() || records.isolates(fault, node);
-        ((u8::from(is_direct), time), Sign { text, fault: Some(fault) })
+        ((u8::from(is_direct), time), Sign::circumstantial(text, Some(fault)))
     });
     let signs: Vec<_> = faults.collect();
     signs.into_iter().chain(restart).max_by_key(|(rank, _)| *rank).map(|(_, sign)| sign)
@@ -150,8 +162,8 @@ pub fn only_fault<'a>(records: &Records<'a>, period: (u64, u64)) -> Option<&'a F
 /// Completes a clause about an answer with what had last happened to its node.
 fn completed<'a>(records: &Records<'a>, node: &str, answer: &Answer<'a>, clause: &str) -> Sign<'a> {
     match circumstance(records, node, answer.start, answer.period()) {
-        Some(Sign { text, fault }) => Sign { text: format!("{clause}, {text}."), fault },
-        None => Sign { text: format!("{clause}."), fault: None },
+        Some(Sign { text, fault, .. }) => Sign::shown(format!("{clause}, {text}."), fault),
+        None => Sign::shown(format!("{clause}."), None),
     }
 }
 
@@ -178,7 +190,7 @@ pub fn find_denied<'a>(
             let clause = format!("{node} reported {} as failed, but it took effect", answer.quoted());
             completed(records, node, &answer, &clause)
         }
-        None => Sign { text: format!("{} was reported as failed, but it took effect.", answer.quoted()), fault: None },
+        None => Sign::shown(format!("{} was reported as failed, but it took effect.", answer.quoted()), None),
     };
     Some(Blame { answer, sign: Some(sign) })
 }
@@ -193,7 +205,7 @@ pub fn replaced<'a>(records: &Records<'a>, node: &str, time: u64) -> Option<Sign
     let deed = deed(records, fault, Some(former));
     let text =
         format!("{node} followed {leader}, which had replaced {former} as the leader after a fault that {deed}.");
-    Some(Sign { text, fault: Some(fault) })
+    Some(Sign::circumstantial(text, Some(fault)))
 }
 
 /// The node could not reach a majority.
@@ -208,7 +220,7 @@ pub fn isolated<'a>(records: &Records<'a>, node: &str, answer: &Answer<'a>) -> O
     let deed = deed(records, fault, Some(node));
     let text =
         format!("{node} answered although {why} could not reach a majority of the nodes, under a fault that {deed}.");
-    Some(Sign { text, fault: Some(fault) })
+    Some(Sign::shown(text, Some(fault)))
 }
 
 /// Another node had become the leader.
@@ -234,7 +246,7 @@ fn lost<'a>(records: &Records<'a>, node: &str, answer: &Answer<'a>) -> Option<Si
     let fault = records.killer(node, start);
     let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, None))).unwrap_or_default();
     let text = format!("{node} acknowledged {}, and started at {} without it{after}.", answer.quoted(), at(start));
-    Some(Sign { text, fault })
+    Some(Sign::shown(text, fault))
 }
 
 /// Another node knew more entries to be committed before the read began.

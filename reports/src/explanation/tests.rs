@@ -221,6 +221,7 @@ fn a_leader_that_was_cut_off_answered_a_read() {
     let text = "n1 answered although n2 led term 2 and n1 itself could not reach a majority of the nodes, \
                 under a fault that cut n1 off from n2 and n3.";
     assert_eq!((told(&explained), role(&explained)), (("n1", Some(0), text), Some(State::Leader)));
+    assert!(explained.cause.as_ref().is_some_and(|cause| cause.is_shown));
     assert_eq!(listed(&explained), [0, 1], "the pause came between the write and the read");
 }
 
@@ -303,7 +304,9 @@ fn a_value_that_no_client_wrote_is_not_called_missing() {
     };
     let text =
         "n1 answered `read → 99` at 0.502 s, after its restart at 0.200 s, which followed a fault that killed n1.";
-    assert_eq!(told(&run.explain("Linearizability", &[10, 500])), ("n1", Some(0), text));
+    let explained = run.explain("Linearizability", &[10, 500]);
+    assert_eq!(told(&explained), ("n1", Some(0), text));
+    assert!(explained.cause.is_some_and(|cause| !cause.is_shown), "the restart only came before it");
 }
 
 #[test]

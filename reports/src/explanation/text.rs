@@ -1,7 +1,8 @@
-//! Formats an explanation for a terminal: at most 25 lines of 80 columns.
+//! Formats an explanation for a terminal: at most 25 lines of 80 columns, and after them the restarts and file operations.
 
 use super::{
-    Explanation, NextCommand, Outage,
+    Crash, Explanation, NextCommand, Outage,
+    crash::Replays,
     effect::FaultEffect,
     moment::Moment,
     proof::Proof,
@@ -18,6 +19,15 @@ const LINES_MAX: usize = 25;
 const BESIDE: usize = 14;
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 3;
+/// The greatest number of lines with the words of a program.
+const SAID_MAX: usize = 5;
+
+pub struct CauseRow<'a> {
+    pub name: &'static str,
+    pub text: &'a str,
+    /// Whether the records or replays show that the text names the cause.
+    pub is_cause: bool,
+}
 
 impl Explanation {
     pub fn text(&self) -> String {
@@ -25,7 +35,7 @@ impl Explanation {
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
                 let certain = Vec::from_iter(self.certain.iter().flat_map(|text| row("certain", text, 4)));
-                lines.extend(self::violation(violation, LINES_MAX - certain.len()));
+                lines.extend(self::violation(violation, &self.cause_rows(), LINES_MAX - certain.len()));
                 lines.extend(certain);
             }
             (_, Some(moment), _) => lines.extend(self::moment(moment)),
@@ -45,19 +55,43 @@ impl Explanation {
             }
         }
         lines.truncate(LINES_MAX);
+        lines.extend(self.crash.iter().flat_map(Crash::lines));
         lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
+    }
+
+    /// Returns the rows about the cause of the violation. A proof by replays replaces what the records suggest.
+    pub(crate) fn cause_rows(&self) -> Vec<CauseRow<'_>> {
+        let Some(violation) = &self.violation else { return Vec::new() };
+        let replays = self.crash.as_ref().and_then(|crash| crash.replays.as_ref());
+        if let Some(Replays { cause_text: Some(cause), text, .. }) = replays {
+            return vec![
+                CauseRow { name: "cause", text: cause, is_cause: true },
+                CauseRow { name: "proof", text, is_cause: false },
+            ];
+        }
+        let mut rows = Vec::from_iter(violation.cause.iter().map(|cause| CauseRow {
+            name: if cause.is_shown { "likely cause" } else { "context" },
+            text: &cause.text,
+            is_cause: cause.is_shown,
+        }));
+        rows.extend(replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false }));
+        if rows.is_empty() {
+            rows.push(CauseRow { name: "cause", text: no_cause(violation), is_cause: false });
+        }
+        rows
     }
 }
 
-fn violation(violation: &ExplainedViolation, room: usize) -> Vec<String> {
+fn violation(violation: &ExplainedViolation, causes: &[CauseRow], room: usize) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let node = violation.node.as_ref().map_or_else(|| "not recorded".to_owned(), describe);
-    let cause = violation.cause.as_ref().map_or(no_cause(violation), |cause| &cause.text);
     let mut lines = row("violated", &format!("{}{time}{key}", violation.property), 1);
     lines.extend(row("", &violation.summary, 5));
+    let said = violation.said.iter().zip(["it said"].into_iter().chain(std::iter::repeat("")));
+    lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), |it| outage(it, 4)));
-    let cause = row("likely cause", cause, 7);
+    let cause = Vec::from_iter(causes.iter().flat_map(|cause| row(cause.name, cause.text, 8)));
     // Each fault takes two lines at most, and the number of the others takes one.
     let most = (room.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
     lines.extend(faults(&violation.faults, no_faults(violation), most));
@@ -70,7 +104,7 @@ fn outage(outage: &Outage, error_lines: usize) -> Vec<String> {
 }
 
 /// Returns the sentences for a violation without a cause.
-pub fn no_cause(violation: &ExplainedViolation) -> &'static str {
+fn no_cause(violation: &ExplainedViolation) -> &'static str {
     match violation.is_before_faults {
         true => "The records do not show one. No fault had begun, so it happens without faults.",
         false => "The records do not show one.",

@@ -29,6 +29,8 @@ pub struct ExplainedViolation {
     pub property: String,
     /// The violation in one sentence.
     pub summary: String,
+    /// The lines with which the program itself has given the reason, such as the message of a panic.
+    pub said: Vec<String>,
     /// The time in ns since the start of the run.
     pub time: Option<u64>,
     /// The key of the object, if the violation is about one.
@@ -69,6 +71,8 @@ pub struct Cause {
     pub text: String,
     /// The number of the fault that led to it, if there is one.
     pub fault: Option<u64>,
+    /// Whether the records show a mistake of a node. Otherwise the text only tells what came before the violation.
+    pub is_shown: bool,
 }
 
 impl ExplainedViolation {
@@ -124,6 +128,7 @@ impl ExplainedViolation {
             checker: checker.to_owned(),
             property: violation.property.clone(),
             summary: violation.summary.clone(),
+            said: Vec::new(),
             time: violation.time,
             key,
             node: answer.zip(node).map(|(answer, node)| DecisiveNode {
@@ -136,9 +141,26 @@ impl ExplainedViolation {
             faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(records, fault, node)).collect(),
             outage,
             is_before_faults: records.in_force((0, until)).next().is_none(),
-            cause: sign.map(|sign| Cause { text: sign.text, fault: fault.map(|fault| fault.id) }),
+            cause: sign.map(|sign| Cause {
+                text: sign.text,
+                fault: fault.map(|fault| fault.id),
+                is_shown: sign.is_shown,
+            }),
         }
     }
+}
+
+/// Returns the words of a program that the summary of its violation lacks, in the order in which it has printed them.
+pub(super) fn said(origin: &Origin, violation: &Violation) -> Vec<String> {
+    let mut lines: Vec<&str> = Vec::new();
+    for line in origin.said.lines().map(str::trim).filter(|line| !violation.summary.contains(line)) {
+        if !lines.iter().any(|known| known.contains(line)) {
+            lines.retain(|known| !line.contains(known));
+            lines.push(line);
+        }
+    }
+    lines.sort_by_key(|line| violation.explanation.iter().rposition(|printed| printed.contains(line)));
+    lines.into_iter().map(str::to_owned).collect()
 }
 
 /// Blames the answer that should not have been given, or the last one if there is no sign of that. Also returns the
@@ -167,9 +189,9 @@ fn of_operations<'a>(
         // Of several faults in a long period, the last one is no more likely than the others.
         let only = || {
             sign::only_fault(records, period)?;
-            let Sign { text, fault } =
+            let Sign { text, fault, .. } =
                 sign::circumstance(records, blame.answer.node?, period.0, blame.answer.period())?;
-            Some(Sign { text: format!("{}, {text}.", blame.answer.told()), fault })
+            Some(Sign::circumstantial(format!("{}, {text}.", blame.answer.told()), fault))
         };
         let sign = if blame.sign.is_some() { blame.sign } else { only() };
         Some((Blame { answer: blame.answer, sign }, period))
@@ -204,14 +226,14 @@ fn by_circumstances<'a>(
 ) -> Option<Blame<'a>> {
     let (last, first) = (answers.first()?, answers.iter().map(|answer| answer.end).min()?);
     let of_node = |answer: &Answer<'a>| {
-        let Sign { text, fault } = sign::circumstance(records, answer.node?, first, answer.period())?;
-        Some(Sign { text: format!("{}, {text}.", told(answer)), fault })
+        let Sign { text, fault, .. } = sign::circumstance(records, answer.node?, first, answer.period())?;
+        Some(Sign::circumstantial(format!("{}, {text}.", told(answer)), fault))
     };
     let of_time = || {
         let since = first.min(last.start.saturating_sub(records.recently()));
         let fault = sign::only_fault(records, (since, last.end)).filter(|_| last.node.is_none())?;
         let text = format!("{}, after the start of a fault that {}.", told(last), deed(records, fault, None));
-        Some(Sign { text, fault: Some(fault) })
+        Some(Sign::circumstantial(text, Some(fault)))
     };
     Some(Blame { answer: last.clone(), sign: answers.iter().find_map(of_node).or_else(of_time) })
 }
@@ -231,7 +253,7 @@ fn of_protocol<'a>(records: &Records<'a>, events: &'a [WitnessEvent], time: Opti
         Some(position) if position.is_start => {
             let fault = records.killer(&event.node, event.time);
             let after = fault.map(|fault| format!(", after a fault that {}", deed(records, fault, None)));
-            Some(Sign { text: format!("{} lost data in a restart{}.", event.node, after.unwrap_or_default()), fault })
+            Some(Sign::shown(format!("{} lost data in a restart{}.", event.node, after.unwrap_or_default()), fault))
         }
         Some(position) if position.is_removal => sign::replaced(records, &event.node, event.time),
         _ => None,
@@ -264,10 +286,10 @@ fn of_origin<'a>(records: &Records<'a>, violation: &Violation, node: Option<&'a 
             && records.life(node).restarts((fault.started.unwrap_or(0), end)).is_empty()
     });
     let sign = match killer {
-        Some(fault) => Some(Sign {
-            text: format!("at its start, after a fault that {}", deed(records, fault, None)),
-            fault: killer,
-        }),
+        Some(fault) => Some(Sign::circumstantial(
+            format!("at its start, after a fault that {}", deed(records, fault, None)),
+            killer,
+        )),
         None => violation.time.and_then(|_| sign::circumstance(records, node, start, (start, start))),
     };
     let what = if has_ended { "ended" } else { "did this" };

@@ -2,7 +2,7 @@
 
 use super::violation::anchor;
 use crate::{
-    explanation::{ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, no_cause, no_faults},
+    explanation::{CauseRow, ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, no_faults},
     text::{at, clip},
     wrap::options,
 };
@@ -10,6 +10,8 @@ use maud::{Markup, html};
 
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 4;
+/// The greatest number of lines with the words of a program.
+const SAID_MAX: usize = 8;
 /// The greatest length of a key.
 const KEY: usize = 60;
 
@@ -17,6 +19,14 @@ const KEY: usize = 60;
 pub fn rows(explanation: &Explanation) -> Markup {
     html! {
         @if let Some(violation) = &explanation.violation { (self::violation(violation)) }
+        @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
+            dt { (name[..1].to_uppercase()) (name[1..]) }
+            dd { @if is_cause { strong { (text) } } @else { (text) } }
+        }
+        @if let Some(crash) = &explanation.crash {
+            dt { "Before" }
+            dd { a href="#crash" { (crash.incidents[crash.focus].describe(&crash.node)) } }
+        }
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (certain) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
@@ -32,6 +42,10 @@ fn violation(violation: &ExplainedViolation) -> Markup {
         dd { a href={ "#" (anchor(0)) } { (violation.property)
             @if let Some(time) = violation.time { ", at " (at(time)) } }
             @if let Some(key) = &violation.key { ", on " code { (clip(key, KEY)) } } }
+        @if !violation.said.is_empty() {
+            dt { "It said" }
+            dd { @for line in violation.said.iter().take(SAID_MAX) { div { code { (line) } } } }
+        }
         @if let Some(outage) = &violation.outage { (self::outage(outage)) } @else {
             dt { "Node" }
             dd { @match &violation.node { Some(node) => (describe(node)), None => "not recorded" } }
@@ -40,8 +54,6 @@ fn violation(violation: &ExplainedViolation) -> Markup {
         dd { @if violation.faults.is_empty() { (no_faults(violation)) }
             @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (describe_fault(fault)) } }
             @if violation.faults.len() > FAULTS_MAX { a href="#faults" { "and " (violation.faults.len() - FAULTS_MAX) " more" } } }
-        dt { "Likely cause" }
-        dd { @match &violation.cause { Some(cause) => strong { (cause.text) }, None => (no_cause(violation)) } }
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod appendix;
 mod columns;
+mod crash;
 mod data;
 mod evidence;
 mod explanation;
@@ -79,13 +80,15 @@ fn moments_of(run: &Run) -> Vec<u64> {
 fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
     let has_times = !run.is_timeless();
     let headline = run.results.as_ref().map_or_else(Headline::missing, Headline::new);
+    let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string()).ok();
     let head = html! {
         title { (headline.word) " · " (run.summary_line()) }
         style { (PreEscaped(STYLE)) }
     };
     let body = html! {
         main {
-            (masthead(run, &headline))
+            (masthead(run, &headline, explanation.as_ref()))
+            @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash)) }
             @if has_times { (second::section(run, records)) }
             (violation::section(run))
             (messages::section(run))
@@ -127,9 +130,8 @@ pub fn frame(policy: &str, head: Markup, body: Markup) -> Markup {
     }
 }
 
-fn masthead(run: &Run, headline: &Headline) -> Markup {
+fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -> Markup {
     let tone = Ink::from(headline.tone).class();
-    let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string());
     let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());
     html! {
@@ -138,7 +140,7 @@ fn masthead(run: &Run, headline: &Headline) -> Markup {
             p.reason { (headline.reason) }
             p.line { (run.summary_line()) }
             dl {
-                @if let Ok(explanation) = &explanation { (explanation::rows(explanation)) }
+                @if let Some(explanation) = explanation { (explanation::rows(explanation)) }
                 @if !terms.is_empty() {
                     dt { "Terms" }
                     dd { @for term in &terms { div { (term) } } }

@@ -96,7 +96,7 @@ pub fn run(options: &ReplayOptions) -> Result<Exit, Failure> {
 
 /// The size of the environment can decide when a garbage collector runs, so a replay may need the variables of CI even
 /// if no program uses them. A made-up value can make a program fail, so it is used only if a trial with it is exact.
-fn with_placeholders_if_exact(test: Test, faults: &[PlannedFault], recorded: &Recorded) -> Test {
+pub fn with_placeholders_if_exact(test: Test, faults: &[PlannedFault], recorded: &Recorded) -> Test {
     let Some(earlier) = Record::read(&RunDir::new(&recorded.folder)).ok().filter(Record::has_unset_variables) else {
         return test;
     };

@@ -1,8 +1,10 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
+mod replays;
+
 use crate::{Failure, cli::ExplainOptions, exit::Exit};
 use harness::store::{RunDir, folder_of, missing};
-use reports::{Explanation, Question, text::from_here};
+use reports::{Explanation, Question, text::from_here, wrap::beside};
 
 pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
     let run = RunDir::new(folder_of(&options.run));
@@ -15,8 +17,16 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         (None, None) => Question::Run,
     };
     let name = from_here(&options.run).display().to_string();
-    let explanation = Explanation::read(&run, &question, &name);
-    let explanation = explanation.map_err(|error| Failure::bad_input(format!("{name}: {error}")))?;
+    let read =
+        || Explanation::read(&run, &question, &name).map_err(|error| Failure::bad_input(format!("{name}: {error}")));
+    let mut explanation = read()?;
+    if let Some(subject) = explanation.awaits_replays(options.budget.is_some()).filter(|_| options.key.is_none()) {
+        match replays::find_cause(&run, subject, options.budget.map(|budget| budget.0)) {
+            Ok(()) => explanation = read()?,
+            Err(failure) if failure.exit == Exit::Interrupted => return Ok(Exit::Interrupted),
+            Err(failure) => eprint!("{}", beside("warning: ", &format!("no cause was proved: {}", failure.text))),
+        }
+    }
     options.format.print(&explanation, || explanation.text())?;
     Ok(Exit::Valid)
 }

@@ -1,0 +1,159 @@
+//! Explains a violation after a kill, a power failure or a disk error.
+//!
+//! - `incident`: the restarts and disk faults of a node, with its output.
+//! - `replays`: the lost changes that replays have found.
+//! - `step`: the file operations and acknowledgements before an incident.
+//! - `source`: the source lines of these operations.
+//! - `text`: all this for the terminal.
+
+mod incident;
+mod replays;
+mod source;
+mod step;
+mod text;
+
+pub use incident::Incident;
+pub use replays::Replays;
+pub use step::{Mark, Step, StepKind};
+
+use super::{ExplainedViolation, Records};
+use crate::run::Run;
+use harness::{
+    cause::{Conclusion, Investigation, Suspect},
+    checker::{Violation, Witness},
+    disk::{DataLoss, FileRecord},
+    store::read_json,
+    verdict::Accusation,
+};
+use serde::Serialize;
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Crash {
+    pub node: String,
+    /// The restarts and disk faults of the node before the violation, in their order.
+    pub incidents: Vec<Incident>,
+    /// The position of the incident that the steps lead to.
+    pub focus: usize,
+    pub steps: Vec<Step>,
+    /// The result of the replays in which lost changes were kept.
+    pub replays: Option<Replays>,
+    /// Sentences that say how to get what is missing.
+    pub hints: Vec<String>,
+    /// The violation, if it follows a loss of data that replays can investigate.
+    #[serde(skip)]
+    pub(super) subject: Option<Accusation>,
+}
+
+/// The records of one node.
+struct NodeRecords<'a> {
+    run: &'a Run,
+    records: &'a Records<'a>,
+    node: &'a str,
+    files: FileRecord,
+}
+
+impl<'a> NodeRecords<'a> {
+    fn read(run: &'a Run, records: &'a Records<'a>, node: &'a str) -> NodeRecords<'a> {
+        NodeRecords { run, records, node, files: read_json(&run.dir.node_files(node)).unwrap_or_default() }
+    }
+
+    /// Returns whether the disk has lost anything up to a time, or at all.
+    fn has_loss(&self, until: Option<u64>) -> bool {
+        let is_before = |loss: &&DataLoss| until.is_none_or(|until| self.time(loss.time) <= until);
+        self.files.losses.iter().filter(is_before).any(|loss| !loss.changes.is_empty())
+    }
+
+    /// Converts a time of the machine's clock.
+    fn time(&self, monotonic: u64) -> u64 {
+        monotonic.saturating_sub(self.run.epoch.unwrap_or(0))
+    }
+}
+
+impl Crash {
+    /// Returns `None` if no data was lost before the violation, and none of its nodes had a restart or a disk fault.
+    pub(super) fn of(
+        run: &Run,
+        records: &Records,
+        violation: &Violation,
+        explained: &ExplainedViolation,
+        accusation: Option<&Accusation>,
+    ) -> Option<Crash> {
+        let investigation =
+            read_json::<Investigation>(&run.dir.cause()).ok().filter(|it| Some(&it.subject) == accusation);
+        let suspect = match investigation.as_ref().map(|it| &it.conclusion) {
+            Some(Conclusion::Suspect(suspect)) if suspect.is_proved() => Some(&**suspect),
+            _ => None,
+        };
+        // The loss of one node can make another one fail.
+        let nodes = run.lives.iter().map(|life| life.node.as_str());
+        let losers =
+            Vec::from_iter(nodes.filter(|node| NodeRecords::read(run, records, node).has_loss(explained.time)));
+        let has_loss = !losers.is_empty();
+        let (node, incidents) =
+            accused(run, violation, explained, suspect).into_iter().chain(losers).find_map(|node| {
+                let node = NodeRecords::read(run, records, node);
+                let incidents = node.incidents(explained);
+                (!incidents.is_empty()).then_some((node, incidents))
+            })?;
+        let proof = suspect.and_then(|suspect| suspect.violation.as_ref()).unwrap_or(violation);
+        let promises = node.promises(proof);
+        let focus = focus(&incidents, suspect, &promises);
+        let mut steps = node.steps(&incidents[focus], suspect, promises);
+
+        let is_deterministic = run.test.as_ref().is_some_and(|test| test.deterministic);
+        let mut hints = source::add_frames(run, &mut steps);
+        if !is_deterministic && !steps.is_empty() {
+            if run.dir.raft_messages().exists() {
+                hints.push(
+                    "A printed message has the time at which it was read, and may have been sent earlier.".to_owned(),
+                );
+            }
+            hints.push(
+                "For the source lines, and for replays that find the lost writes that matter, run the test with \
+                 --deterministic."
+                    .to_owned(),
+            );
+        } else if has_loss && investigation.is_none() {
+            hints.push("`explain` finds the lost changes that matter with replays, and adds them here.".to_owned());
+        }
+        Some(Crash {
+            node: node.node.to_owned(),
+            focus,
+            steps,
+            replays: investigation.as_ref().map(|investigation| node.replays(investigation)),
+            hints,
+            subject: accusation.filter(|_| is_deterministic && has_loss).cloned(),
+            incidents,
+        })
+    }
+}
+
+/// Returns the nodes that have a part in a violation, the likeliest first.
+fn accused<'a>(
+    run: &'a Run,
+    violation: &'a Violation,
+    explained: &'a ExplainedViolation,
+    suspect: Option<&'a Suspect>,
+) -> Vec<&'a str> {
+    let mut nodes = Vec::from_iter(suspect.map(|suspect| suspect.node.as_str()));
+    nodes.extend(explained.node.as_ref().map(|node| node.name.as_str()));
+    match &violation.witness {
+        Witness::Operations { operations, .. } => nodes.extend(operations.iter().filter_map(|it| it.node.as_deref())),
+        Witness::Nodes { events } => nodes.extend(events.iter().map(|event| event.node.as_str())),
+        Witness::None => {}
+    }
+    // A check of the whole system names no node.
+    if nodes.is_empty() && explained.outage.is_none() {
+        nodes.extend(run.lives.iter().map(|life| life.node.as_str()));
+    }
+    nodes.dedup();
+    nodes
+}
+
+/// Returns the position of the incident with the proved loss. Otherwise it is the first one after the last promise that
+/// has any after it, or else the last one.
+fn focus(incidents: &[Incident], suspect: Option<&Suspect>, promises: &[Step]) -> usize {
+    let proved = suspect.and_then(|suspect| incidents.iter().position(|it| it.loss_time == Some(suspect.time)));
+    let after = |promise: &Step| incidents.iter().position(|it| it.is_restart && it.time >= promise.time);
+    proved.or_else(|| promises.iter().filter_map(after).max()).unwrap_or(incidents.len() - 1)
+}

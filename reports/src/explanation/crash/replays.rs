@@ -1,0 +1,90 @@
+//! Tells the result of the replays in which lost changes were kept.
+
+use super::{NodeRecords, step::describe};
+use crate::text::{at, listed, plural};
+use harness::{
+    cause::{Conclusion, Investigation, Suspect},
+    disk::LostChange,
+};
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// The greatest number of changes that the text names.
+const NAMED_MAX: usize = 2;
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Replays {
+    pub count: usize,
+    /// The lost changes that are proved to cause the violation. It is empty if there is no such proof.
+    pub cause: Vec<LostChange>,
+    /// A sentence that names them.
+    pub cause_text: Option<String>,
+    /// The result of the replays in words.
+    pub text: String,
+    /// Whether more time could tell more.
+    pub is_cut_short: bool,
+}
+
+impl NodeRecords<'_> {
+    pub(super) fn replays(&self, investigation: &Investigation) -> Replays {
+        let mut cause = Vec::new();
+        let mut cause_text = None;
+        let mut text = match &investigation.conclusion {
+            Conclusion::NotTheLoss => {
+                "The lost data is not the cause: the violation also happens in a replay in which the disks keep it."
+                    .to_owned()
+            }
+            Conclusion::Unclear => "No cause is proved: a replay that keeps the lost data fails, too.".to_owned(),
+            Conclusion::OutOfTime => "No replay has ended in time.".to_owned(),
+            Conclusion::Suspect(suspect) if suspect.is_proved() => {
+                cause = self.changes(suspect);
+                cause_text = Some(self.name(suspect, &cause));
+                self.proof(suspect)
+            }
+            Conclusion::Suspect(suspect) => format!(
+                "No cause is proved. The violation is gone in a replay that keeps the lost data, but the timing may \
+                 have done that: with the likeliest changes of {} lost again, it came back in {} of {}.",
+                suspect.node,
+                suspect.shown,
+                plural(suspect.pairs as u64, "replay", "replays")
+            ),
+        };
+        let is_cut_short = investigation.conclusion.is_cut_short();
+        if is_cut_short {
+            text += " The time ended; a greater --budget may tell more.";
+        }
+        Replays { count: investigation.replays, cause, cause_text, text, is_cut_short }
+    }
+
+    fn changes(&self, suspect: &Suspect) -> Vec<LostChange> {
+        let lost = self.files.losses.iter().filter(|loss| loss.time == suspect.time).flat_map(|loss| &loss.changes);
+        lost.filter(|change| suspect.changes.contains(&change.id)).cloned().collect()
+    }
+
+    fn name(&self, suspect: &Suspect, cause: &[LostChange]) -> String {
+        let name = |change: &LostChange| match change.id.operation.and_then(|number| self.files.operation(number)) {
+            Some(operation) if operation.path == change.path => format!("the {}", describe(operation)),
+            Some(operation) => format!("the {} (later named {})", describe(operation), change.path),
+            None => format!("earlier changes of {}", change.path),
+        };
+        let (named, others) = cause.split_at(cause.len().min(NAMED_MAX));
+        let mut names = Vec::from_iter(named.iter().map(name));
+        if !others.is_empty() {
+            let files = match Vec::from_iter(BTreeSet::from_iter(others.iter().map(|change| change.path.clone()))) {
+                files if files.len() > NAMED_MAX => format!("{} files", files.len()),
+                files => listed(&files),
+            };
+            names.push(format!("{} of {files}", plural(others.len() as u64, "more change", "more changes")));
+        }
+        format!("At {}, {} lost {}.", at(self.time(suspect.time)), suspect.node, listed(&names))
+    }
+
+    fn proof(&self, Suspect { time, changes, pairs, .. }: &Suspect) -> String {
+        let loss = self.files.losses.iter().find(|loss| loss.time == *time);
+        let others = match loss.map_or(0, |loss| loss.changes.len().saturating_sub(changes.len())) {
+            0 => String::new(),
+            count => format!(" All kept the {}.", plural(count as u64, "other lost change", "other lost changes")),
+        };
+        format!("{pairs} replays that lost this showed such a violation, and {pairs} that kept it did not.{others}")
+    }
+}

@@ -1,0 +1,247 @@
+//! Chooses the file operations and the acknowledgements that lead to an incident.
+
+use super::{Incident, NodeRecords, source::Caller};
+use crate::text::{clip, count, plural};
+use harness::{
+    cause::Suspect,
+    checker::{Violation, Witness, WitnessEvent, WitnessOperation},
+    disk::{CallResult, DataLoss, Extent, FileOperation, RecordedCall},
+    history::{Operation, Outcome},
+    store::read_json,
+    test::CommandKind,
+};
+use serde::Serialize;
+use std::{collections::BTreeSet, io};
+
+/// The number of operations that are shown with their neighbours.
+const CENTRAL_MAX: usize = 3;
+/// The number of the last operations that are shown beside those, and without any.
+const LAST: usize = 3;
+const LAST_ALONE: usize = 8;
+const PROMISES_MAX: usize = 2;
+const LETTERS_MAX: usize = 120;
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Step {
+    /// In ns since the start of the run.
+    pub time: u64,
+    pub kind: StepKind,
+    pub text: String,
+    pub mark: Option<Mark>,
+    /// The operation, whose own time is that of the machine's clock.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub operation: Option<FileOperation>,
+    /// Whether the reader should look at this step first.
+    pub is_central: bool,
+    /// The function, file and line of each frame, the program's own ones first.
+    pub frames: Vec<Caller>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum StepKind {
+    Operation,
+    /// Operations that are not shown.
+    Gap,
+    Acknowledgement,
+    /// The node goes down.
+    Down,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Mark {
+    /// Replays have proved that its loss causes the violation.
+    Cause,
+    Lost,
+    PartlyLost,
+    Failed,
+    Unfinished,
+}
+
+impl Mark {
+    pub fn word(self) -> &'static str {
+        match self {
+            Mark::Cause => "LOST, the cause",
+            Mark::Lost => "lost",
+            Mark::PartlyLost => "partly lost",
+            Mark::Failed => "failed",
+            Mark::Unfinished => "did not end",
+        }
+    }
+}
+
+impl Step {
+    fn new(time: u64, kind: StepKind, text: String) -> Step {
+        Step { time, kind, text, mark: None, operation: None, is_central: false, frames: Vec::new() }
+    }
+}
+
+fn promise(time: u64, text: &str) -> Step {
+    Step::new(time, StepKind::Acknowledgement, clip(text, LETTERS_MAX))
+}
+
+fn message(event: &WitnessEvent) -> Step {
+    promise(event.time, &format!("{} {}", event.node, event.text))
+}
+
+/// Returns a text such as `write of 4,096 bytes at 8,192 to test.db`.
+pub(super) fn describe(FileOperation { call, path, result, .. }: &FileOperation) -> String {
+    let range = |offset: &u64, length: &u64| format!("{} at {}", plural(*length, "byte", "bytes"), count(*offset));
+    let call = match call {
+        RecordedCall::Write { offset, length } => format!("write of {} to {path}", range(offset, length)),
+        RecordedCall::Truncate { length } => format!("truncate of {path} to {}", plural(*length, "byte", "bytes")),
+        RecordedCall::Allocate { offset, length } => format!("fallocate of {} in {path}", range(offset, length)),
+        RecordedCall::Sync if path == "." => "sync of the data directory".to_owned(),
+        RecordedCall::Sync => format!("sync of {path}"),
+        RecordedCall::SyncAll => "sync of all files".to_owned(),
+        RecordedCall::Create => format!("creation of {path}"),
+        RecordedCall::Link => format!("link as {path}"),
+        RecordedCall::Rename { from } => format!("rename of {from} to {path}"),
+        RecordedCall::Delete => format!("deletion of {path}"),
+        RecordedCall::SetAttribute => format!("change of an attribute of {path}"),
+        RecordedCall::Other if path == "." => "change in the data directory".to_owned(),
+        RecordedCall::Other => format!("change of {path}"),
+    };
+    match result {
+        CallResult::Failed(errno) => format!("{call}: {}", io::Error::from_raw_os_error(*errno)),
+        CallResult::CutShort => format!("{call}: cut short"),
+        CallResult::Done | CallResult::Unfinished => call,
+    }
+}
+
+impl NodeRecords<'_> {
+    /// Returns the acknowledged writes in the proof of a violation, or the messages that this node sent in it.
+    pub(super) fn promises(&self, violation: &Violation) -> Vec<Step> {
+        match &violation.witness {
+            Witness::Operations { operations, .. } => {
+                let is_update = |it: &&WitnessOperation| {
+                    self.records.operation(it).is_some_and(|known| known.outcome == Outcome::Ok && !known.only_reads())
+                };
+                let updates = operations.iter().filter(is_update);
+                updates.filter_map(|it| Some(promise(it.end?, &format!("a client got ok for {}", it.text)))).collect()
+            }
+            Witness::Nodes { events } => {
+                let sent = events.iter().filter(|event| event.node == self.node && event.message().is_some());
+                sent.map(message).collect()
+            }
+            Witness::None => Vec::new(),
+        }
+    }
+
+    /// Returns no steps if no file operation is recorded.
+    pub(super) fn steps(&self, incident: &Incident, suspect: Option<&Suspect>, mut promises: Vec<Step>) -> Vec<Step> {
+        let all = &self.files.operations;
+        let loss = self.files.losses.iter().find(|loss| Some(loss.time) == incident.loss_time);
+        let is_cause = |it: &FileOperation| {
+            suspect.is_some_and(|suspect| suspect.changes.iter().any(|change| change.operation == Some(it.number)))
+        };
+        let end = if incident.is_restart { incident.time } else { incident.until.unwrap_or(u64::MAX) };
+        promises.retain(|promise| promise.time <= end);
+        promises.sort_by_key(|promise| promise.time);
+        promises.drain(..promises.len().saturating_sub(PROMISES_MAX));
+
+        // The writes through a memory map reach the disk only after the end of their process.
+        let count =
+            all.partition_point(|it| self.time(it.time) <= end || loss.is_some_and(|loss| it.time <= loss.time));
+        let mut central = match incident.is_restart {
+            true => Vec::from_iter((0..count).filter(|position| is_cause(&all[*position]))),
+            false => self.failures_in(incident.time, incident.until),
+        };
+        central.truncate(CENTRAL_MAX);
+        let mut chosen = BTreeSet::from_iter(central.iter().flat_map(|position| around(all, *position)));
+        if incident.is_restart {
+            chosen.extend(count.saturating_sub(if central.is_empty() { LAST_ALONE } else { LAST })..count);
+            chosen.retain(|position| *position < count);
+            if central.is_empty() {
+                // A sync that did not end has changed nothing.
+                let is_done = |position: &usize| all[*position].result == CallResult::Done;
+                central.extend(chosen.iter().copied().rfind(is_done).or(chosen.last().copied()));
+            }
+        }
+        let Some(first_central) = central.first().map(|position| &all[*position]) else { return Vec::new() };
+        if promises.is_empty() && incident.is_restart {
+            let lost = Some(self.time(first_central.time)).filter(|_| is_cause(first_central));
+            promises.extend(self.last_message(end).or_else(|| self.command_around(lost?, end)));
+        }
+        // The operations before and after a promise show whether it came before its sync.
+        for promise in &promises {
+            let next = all[..count].partition_point(|it| self.time(it.time) <= promise.time);
+            if next == count || next > 0 && all[next - 1].number + 1 == all[next].number {
+                chosen.extend(next.saturating_sub(1)..count.min(next + 1));
+            }
+        }
+
+        let mut steps = Vec::new();
+        let mut previous: Option<&FileOperation> = None;
+        for position in chosen {
+            let operation = &all[position];
+            steps.extend(previous.and_then(|previous| self.gap(previous, operation, loss)));
+            steps.push(Step {
+                mark: if is_cause(operation) { Some(Mark::Cause) } else { mark(operation, loss) },
+                operation: Some(operation.clone()),
+                is_central: position == central[0],
+                ..Step::new(self.time(operation.time), StepKind::Operation, describe(operation))
+            });
+            previous = Some(operation);
+        }
+        steps.extend(promises);
+        steps.sort_by_key(|step| step.time);
+        if incident.is_restart {
+            let fault = incident.fault.as_ref().map(|fault| format!(" ({})", fault.fault)).unwrap_or_default();
+            steps.push(Step::new(end, StepKind::Down, format!("{} is down{fault}", self.node)));
+        }
+        steps
+    }
+
+    /// Returns the last vote or acknowledgement of Raft that this node sent before it went down at a time.
+    fn last_message(&self, down: u64) -> Option<Step> {
+        let start = self.records.life(self.node).restarts((0, down)).pop().unwrap_or(0);
+        let sent: Vec<WitnessEvent> = read_json(&self.run.dir.promises()).ok()?;
+        sent.iter().rfind(|event| event.node == self.node && (start..=down).contains(&event.time)).map(message)
+    }
+
+    /// Returns the end of a command that ran on this node at a time, and succeeded before `limit`.
+    fn command_around(&self, time: u64, limit: u64) -> Option<Step> {
+        let is_it = |it: &&Operation| {
+            CommandKind::of(&it.f).is_some()
+                && it.outcome == Outcome::Ok
+                && it.node.as_deref() == Some(self.node)
+                && it.call_time <= time
+                && (time..=limit).contains(&it.last_time())
+        };
+        let command = self.run.operations.iter().rfind(is_it)?;
+        Some(promise(command.last_time(), &format!("{} succeeded", command.f)))
+    }
+
+    fn gap(&self, before: &FileOperation, after: &FileOperation, loss: Option<&DataLoss>) -> Option<Step> {
+        let numbers = Some(before.number + 1..after.number).filter(|numbers| !numbers.is_empty())?;
+        let mut text = plural(numbers.end - numbers.start, "other operation", "other operations");
+        let lost = loss.map_or(0, |loss| loss.operations.range(numbers).count());
+        if lost > 0 {
+            text += &format!(", {} of them lost", count(lost as u64));
+        }
+        Some(Step::new(self.time(before.time), StepKind::Gap, text))
+    }
+}
+
+/// Returns the position of an operation, and those of its neighbours, of the last sync of its file, and of the next
+/// operation on the file that is no write.
+fn around(all: &[FileOperation], position: usize) -> Vec<usize> {
+    let is_same_file = |other: &usize| all[*other].file == all[position].file;
+    let is_write = |other: &usize| matches!(all[*other].call, RecordedCall::Write { .. });
+    let mut chosen = Vec::from_iter(position.saturating_sub(1)..all.len().min(position + 2));
+    chosen.extend((0..position).filter(is_same_file).rfind(|other| all[*other].call == RecordedCall::Sync));
+    chosen.extend((position + 1..all.len()).filter(is_same_file).find(|other| !is_write(other)));
+    chosen
+}
+
+fn mark(operation: &FileOperation, loss: Option<&DataLoss>) -> Option<Mark> {
+    match (operation.result, loss.and_then(|loss| loss.operations.get(&operation.number))) {
+        (CallResult::Failed(_) | CallResult::CutShort, _) => Some(Mark::Failed),
+        (CallResult::Unfinished, _) => Some(Mark::Unfinished),
+        (CallResult::Done, Some(Extent::Whole)) => Some(Mark::Lost),
+        (CallResult::Done, Some(Extent::Part)) => Some(Mark::PartlyLost),
+        (CallResult::Done, None) => None,
+    }
+}

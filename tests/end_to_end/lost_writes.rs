@@ -1,0 +1,113 @@
+//! Tests that `explain` names the file operations behind a violation after a kill, a power failure or a disk error.
+
+use super::{commands::machine, latest, small_system::SmallSystem};
+use serde_json::Value;
+use std::{fs, process::Command};
+
+const POWER: &str = r#"nemesis = "power", kind = "whole", nodes = ["n1"], sync = 0, start = "1s", duration = "100ms""#;
+const OPTIONS: &str = "--schedule faults.toml --time-limit 2s";
+/// Writes three files without a sync. A note outside of the disk tells the check whether that has happened.
+const DRIVER: &str = r#"test -e "$WHITEWATER_NOTES/done" || { echo a >before; echo b >ledger; echo c >after; }
+touch "$WHITEWATER_NOTES/done"; sleep 0.1"#;
+
+fn failed(driver: &str, check: &str, fault: &str) -> SmallSystem {
+    let system = machine("", &[("serial_driver_a", driver), ("eventually_a", check)]).faults(&[fault]);
+    system.test(&format!("--deterministic {OPTIONS}"), 1);
+    system
+}
+
+fn explained(system: &SmallSystem) -> Value {
+    let output = system.command("explain latest --format json --budget 1h").output().expect("the program starts");
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+#[track_caller]
+fn assert_has(said: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(said.contains(part), "no `{part}` in: {said}"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn replays_find_the_lost_file_that_a_check_needs() {
+    let system = failed(DRIVER, "test -s ledger || { echo the ledger is empty; exit 1; }", POWER);
+    let recorded = system.run("explain latest --budget 0", 0);
+    assert_has(
+        &recorded,
+        &["it said the ledger is empty", "2 bytes of ledger", "[lost] write of 2 bytes at 0 to after"],
+    );
+    assert!(!recorded.contains("the cause"), "{recorded}");
+
+    let cause = &explained(&system)["crash"]["replays"]["cause"];
+    assert_eq!(cause.as_array().map(Vec::len), Some(1), "{cause}");
+    let again = system.run("explain latest", 0);
+    assert_has(&again, &["[LOST, the cause] write of 2 bytes at 0 to ledger", "[acknowledged] serial_driver_a"]);
+    assert!(!again.contains("replaying"), "{again}");
+    let page = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a report");
+    assert_has(&page, &["n1 lost the write of 2 bytes at 0 to ledger", r#"<g class="lost cause">"#]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
+    let system = failed(DRIVER, "echo always wrong; exit 1", POWER);
+    assert_has(&system.run("explain latest --budget 1h", 0), &["The lost data is not the cause"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_changed_program_proves_nothing() {
+    let system = failed(DRIVER, "test -s ledger", POWER);
+    let system = system.replace("c/serial_driver_a", "sleep 0.1", "sync; sleep 0.2");
+    assert_has(
+        &system.run("explain latest --budget 1h", 0),
+        &["no cause was proved: a replay does not repeat the run"],
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_write_that_a_full_disk_refused_is_shown() {
+    let full =
+        r#"nemesis = "disk", kind = "full", nodes = ["n1"], refuses = "every-write", start = "1s", duration = "500ms""#;
+    let system = failed(
+        "echo x >>log || touch \"$WHITEWATER_NOTES/hole\"; sleep 0.1",
+        "! test -e \"$WHITEWATER_NOTES/hole\"",
+        full,
+    );
+    assert_has(&system.run("explain latest", 0), &["disk fault The disk of n1", "to log: No space left on device"]);
+}
+
+/// Replaces two files one after the other, and refuses to start if they differ.
+const TWO_STEPS: &str = r#"#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+static int load(const char *name) { int n = 0; FILE *f = fopen(name, "r"); if (f) { fscanf(f, "%d", &n); fclose(f); } return n; }
+static void save(const char *name, int n) { FILE *f = fopen("new", "w"); fprintf(f, "%d", n); fclose(f);
+    rename("new", name); }
+int main(int count, char **arguments) {
+    chdir(arguments[1]);
+    fprintf(stderr, "starting\n");
+    if (load("one") != load("two")) { fprintf(stderr, "the files differ\n"); abort(); }
+    for (int n = 1;; n++) {
+        fprintf(stderr, "saving\n");
+        save("one", n);
+        usleep(100000);
+        save("two", n);
+    }
+}
+"#;
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_kill_between_two_steps_is_shown_with_the_line_of_the_first() {
+    let kill = r#"nemesis = "kill", nodes = ["n1"], start = "1s", when = ["n1 has renamed one"], duration = "100ms""#;
+    let system =
+        machine("node.command = ['./steps', '{data}']\nnode.ready = 'log:saving'", &[("serial_driver_a", "sleep 0.1")]);
+    let system = system.file("steps.c", TWO_STEPS).faults(&[kill]);
+    let compiled = Command::new("cc").current_dir(system.folder()).args(["-g", "-w", "-osteps", "steps.c"]).status();
+    assert!(compiled.expect("a C compiler").success());
+    system.test("--deterministic --schedule faults.toml --time-limit 3s", 1);
+    let said = system.run("explain latest", 0);
+    assert_has(&said, &["it said", "before saving", "after starting after the files differ"]);
+    assert_has(&said, &["rename of new to one", "steps.c:6 in save", "steps.c:13 in main"]);
+}
