@@ -51,6 +51,10 @@ pub struct Fingerprint {
     /// The first thread that the simulator has slowed down notably, with the reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slowed: Option<String>,
+    /// The first thread whose sleeps the simulator has stretched so much that a program may have missed a time limit.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stretched_sleeper: Option<String>,
 }
 
 impl Fingerprint {

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 #include <x86intrin.h>
@@ -228,13 +229,34 @@ static long take_turns(void) {
     return count;
 }
 
-static long sleep_between_writes(void) {
-    long count = 0;
-    for (int file = records(0); count < 100; count++) {
-        if (write(file, &count, 8) != 8) abort();
-        for (int round = 0; round < 6; round++) usleep(20);
-    }
-    return count;
+// These return the average time of a sleep in µs.
+
+static long time_of_sleeps(int count, int length) {
+    long start = now();
+    for (int round = 0; round < count; round++) usleep(length);
+    return (now() - start) / count / 1000;
+}
+
+static long brief_sleeps(void) { return time_of_sleeps(3000, 10); }
+
+static long longer_sleeps(void) { return time_of_sleeps(300, 200); }
+
+static long idle_sleeps(void) {
+    time_of_sleeps(25000, 10);
+    return time_of_sleeps(100, 10);
+}
+
+static void *write_once(void *unused) {
+    if (write(open("/dev/null", O_WRONLY), "x", 1) != 1) abort();
+    return unused;
+}
+
+static long sleeps_after_work_of_another_thread(void) {
+    pthread_t thread;
+    idle_sleeps();
+    pthread_create(&thread, NULL, write_once, NULL);
+    usleep(10000);
+    return brief_sleeps();
 }
 
 static long check_deadline(void) {
@@ -268,10 +290,14 @@ static long repeat_error(void) {
     return 1;
 }
 
+#ifdef AS_GO
+__attribute__((used, section(".go.buildinfo"))) static const char go_version[] = "go";
+#endif
+
 // Sleeps briefly a few times after each wait, as the monitor of Go's runtime does.
 static long monitor(void) {
     for (finish_after(2000); !done; poll(NULL, 0, 3))
-        for (int round = 0; round < 6; round++) usleep(20);
+        for (int round = 0; round < 6; round++) syscall(SYS_nanosleep, &(struct timespec){.tv_nsec = 20000}, NULL);
     return 1;
 }
 
@@ -339,7 +365,10 @@ int main(int count, char **arguments) {
     LOOP(look_up_records);
     LOOP(scan_directory);
     LOOP(take_turns);
-    LOOP(sleep_between_writes);
+    LOOP(brief_sleeps);
+    LOOP(longer_sleeps);
+    LOOP(idle_sleeps);
+    LOOP(sleeps_after_work_of_another_thread);
     LOOP(check_deadline);
     LOOP(reread_file);
     LOOP(print_errors);

@@ -19,10 +19,10 @@ struct Run {
 }
 
 /// Each test has a program of its own, because tests run at the same time.
-fn compile(test: &str, optimization: &str) -> PathBuf {
-    let name = format!("loops-{test}{optimization}");
+fn compile(test: &str, option: &str) -> PathBuf {
+    let name = format!("loops-{test}{option}");
     let mut compiler = Command::new("cc");
-    compiler.current_dir(DIRECTORY).args([optimization, "-pthread", SOURCE, "-o", &name]);
+    compiler.current_dir(DIRECTORY).args([option, "-pthread", SOURCE, "-o", &name]);
     assert!(compiler.status().expect("a C compiler is installed").success());
     Path::new(".").join(name)
 }
@@ -97,7 +97,6 @@ fn calls_that_make_progress_get_no_pauses() {
         let run = simulate(&program, name);
         assert!(run.calls > 50_000 && run.seconds < 0.1, "{name}: {run:?}");
     }
-    assert!(simulate(&program, "sleep_between_writes").seconds < 0.1);
     assert_eq!(simulate(&program, "check_deadline").result, 2_000_000);
 }
 
@@ -109,13 +108,34 @@ fn time_passes_for_a_loop_that_polls_or_prints() {
         ("reread_file", 60_000),
         ("print_errors", 110_000),
         ("repeat_error", 15_000),
-        ("monitor", 1000),
         ("watch_clock", 10_000),
         ("watch_cycles", 100),
     ] {
         let run = simulate_twice(&program, name);
         assert!(run.calls < calls_max && run.seconds >= 2.0, "{name}: {run:?}");
     }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn sleeps_take_as_long_as_on_linux_until_their_process_is_idle() {
+    let program = compile("sleep", "-O2");
+    for (name, microseconds) in [
+        ("brief_sleeps", 60..70),
+        ("longer_sleeps", 250..360),
+        ("idle_sleeps", 550..560),
+        ("sleeps_after_work_of_another_thread", 60..70),
+    ] {
+        let run = simulate(&program, name);
+        assert!(microseconds.contains(&run.result), "{name}: {run:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn only_the_monitor_of_go_gets_longer_sleeps_at_once() {
+    let [in_go, in_c] = ["-DAS_GO", "-O2"].map(|option| simulate(&compile("monitor", option), "monitor"));
+    assert!(in_go.calls < 1000 && in_c.calls > 3000, "{in_go:?} {in_c:?}");
 }
 
 #[test]

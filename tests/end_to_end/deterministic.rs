@@ -6,12 +6,13 @@ use super::{
     small_system::SmallSystem,
     stderr, stdout,
 };
+use harness::{source_lines, store::RunDir};
 use nix::sys::signal::Signal;
 use std::{
     fs,
     io::{BufRead, BufReader},
     path::Path,
-    process::Stdio,
+    process::{Command, Stdio},
 };
 
 const POWER: &str = "nemesis = 'power', kind = 'whole', target = 'all', start = '1s', duration = '100ms'";
@@ -167,11 +168,43 @@ fn a_call_that_the_simulator_lacks_accuses_no_node() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn a_node_that_counts_its_brief_sleeps_is_named_if_it_misses_a_limit() {
-    let delayed = "[ctypes.CDLL(None).usleep(10) for _ in range(3000)] and answer(request)";
-    let system = SmallSystem::new(&format!("import ctypes\nanswer = in_memory()\nserve(lambda request: {delayed})"));
-    let said = system.test("--deterministic --nemesis none --time-limit 2s --recovery 3s", 3);
-    assert!(said.contains("slept briefly 64 times in a row, so the simulator slowed it down"), "{said}");
+fn a_node_that_counts_its_brief_sleeps_is_not_accused_for_the_pauses_of_the_simulator() {
+    let system = |server: &str| SmallSystem::new(&format!("import ctypes\nsleep = ctypes.CDLL(None).usleep\n{server}"));
+    let options = "--deterministic --nemesis none --time-limit 2s --recovery 3s --rate 20";
+    let stepwise = "answer = in_memory()\nserve(lambda request: [sleep(10) for _ in range(300)] and answer(request))";
+    system(stepwise).test(options, 0);
+
+    let idle = "listener = socket.create_server(('', PORT))\nwhile True: sleep(10)";
+    let said = system(idle).test(options, 255);
+    assert!(said.contains("so the simulator stretched its sleeps") && said.contains("does not count"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_file_operations_of_a_mounted_program_have_their_lines() {
+    let source =
+        "#include <stdio.h>\n\nint main(int count, char **names) {\n    return rename(names[1], names[2]);\n}\n";
+    let server =
+        "open(DATA + '/new', 'w').close()\nos.system(f'/opt/tools/move {DATA}/new {DATA}/state')\nserve(on_disk())";
+    let system = SmallSystem::new(server).node("mounts.'/opt/tools' = 'bin'").faults(&[POWER]).file("move.c", source);
+    fs::create_dir(system.folder().join("bin")).unwrap();
+    let compiled = Command::new("cc").args(["-g", "move.c", "-o", "bin/move"]).current_dir(system.folder()).status();
+    assert!(compiled.unwrap().success());
+    system.test(UNDER_POWER, 0);
+
+    let run = RunDir::new(latest(&system.folder().join("runs")));
+    let stacks: serde_json::Value = serde_json::from_slice(&fs::read(run.stacks()).unwrap()).unwrap();
+    let numbers = Vec::from_iter(stacks["frames"].as_object().unwrap().keys().map(|number| number.parse().unwrap()));
+    let frames = source_lines::frames(&run, &numbers);
+    let own = Vec::from_iter(
+        frames.values().flatten().filter(|frame| frame.binary.ends_with("bin/move") && !frame.is_runtime),
+    );
+    let [frame] = own[..] else { panic!("{frames:#?}") };
+    let line = frame.line.as_ref().unwrap();
+    assert!(
+        frame.function.as_deref() == Some("main") && line.file.ends_with("move.c") && line.number == 4,
+        "{frame:?}"
+    );
 }
 
 #[test]

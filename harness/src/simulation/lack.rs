@@ -1,4 +1,5 @@
-//! Tells the failure of a program from one that the simulator has caused, because it lacks a file or a call of Linux.
+//! Tells the failure of a program from one that the simulator has caused, because it lacks a file or a call of Linux, or
+//! has stretched the program's sleeps.
 
 use crate::{
     exit::{Exit, Failure},
@@ -37,9 +38,22 @@ fn blames_kernel(said: &str, call: &str) -> bool {
         || [family, "enosys", "not implemented", "not supported", "unsupported"].iter().any(|it| said.contains(it))
 }
 
+fn stretched(thread: &str) -> String {
+    format!(
+        "{thread} kept sleeping briefly, so the simulator stretched its sleeps. That may be why a time limit was missed: \
+         test it without --deterministic"
+    )
+}
+
 /// Returns the failure of a run without results. If a program needs io_uring, the user has made no mistake.
-pub(super) fn explain(run: &Fingerprint, failure: Failure) -> Failure {
-    if failure.exit == Exit::Interrupted || run.failed_after.values().all(|name| name != IO_URING) {
+pub(super) fn explain(run: &Fingerprint, mut failure: Failure) -> Failure {
+    if failure.exit == Exit::Interrupted {
+        return failure;
+    }
+    if let Some(thread) = &run.stretched_sleeper {
+        failure.text += &format!("\n({})", stretched(thread));
+    }
+    if run.failed_after.values().all(|name| name != IO_URING) {
         return failure;
     }
     Failure::trouble(format!("{}\n({NO_RING})", failure.text))
@@ -57,7 +71,7 @@ fn without_ring(id: u32, evidence: &Evidence) -> Trouble {
 }
 
 /// Adds a trouble for each lack that a process has failed right after, or that a program has named as its cause. Other
-/// lacks get a warning if a program has failed.
+/// lacks get a warning if a program has failed. Stretched sleeps are a trouble only if a limit was missed.
 pub(super) fn add(run: &Fingerprint, evidence: &mut Evidence) {
     for (id, _) in run.failed_after.iter().filter(|(_, name)| *name == IO_URING) {
         let trouble = without_ring(*id, evidence);
@@ -66,6 +80,11 @@ pub(super) fn add(run: &Fingerprint, evidence: &mut Evidence) {
         if is_new || evidence.standing().iter().any(|it| trouble.harm.may_cause(it)) {
             evidence.troubles.push(trouble);
         }
+    }
+    if let Some(thread) = &run.stretched_sleeper
+        && evidence.standing().iter().any(|it| Harm::Limits.may_cause(it))
+    {
+        evidence.troubles.push(Trouble::new(TroubleKind::Simulator, Harm::Limits, stretched(thread)));
     }
     let files = Vec::from_iter(run.missing_files.keys().filter(|path| exists(path)));
     let is_cause = |(id, name): &(&u32, &String)| match run.missing_calls.contains(*name) {

@@ -18,7 +18,7 @@ pub struct Trouble {
 pub enum TroubleKind {
     /// A checker has broken down, or the history is broken.
     Checker,
-    /// The simulator lacks something that a program needs.
+    /// The simulator lacks something that a program needs, or has slowed it down.
     Simulator,
     /// Another part of Whitewater has failed, or the machine.
     Harness,
@@ -51,6 +51,8 @@ pub enum Harm {
         node: Option<String>,
         since: u64,
     },
+    /// The missed limits, because a program was slowed down.
+    Limits,
     /// All from this time on, because data is damaged.
     Everything {
         since: u64,
@@ -88,6 +90,7 @@ impl Harm {
                 };
                 is_failure && is_reached
             }
+            Harm::Limits => accusation.is_limit(),
             Harm::Everything { since } => may_be_from(since),
         }
     }

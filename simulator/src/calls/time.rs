@@ -95,12 +95,9 @@ impl Kernel {
         if !self.call.is_resumed {
             let time = self.memory.read(request)?.to_ns()?;
             let clock = clock(id).ok_or(Stop::Unsupported("with a clock of processor time"))?;
-            if is_absolute {
-                self.set_deadline((clock, time));
-            } else {
-                let pause = self.pause_after_sleep(time);
-                self.set_timeout(Some(time + pause));
-            }
+            let deadline =
+                if is_absolute { (clock, time) } else { (Clock::Monotonic, self.time(Clock::Monotonic) + time) };
+            self.begin_sleep(deadline);
         }
         let waited = self.wait(Restart::Never);
         if matches!(waited, Err(Stop::Signal(_))) && !is_absolute {

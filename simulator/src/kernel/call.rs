@@ -14,6 +14,8 @@ pub struct Call {
     pub deadline: Option<Deadline>,
     /// The true time at which a delay ends.
     pub delayed_until: Option<i64>,
+    /// Whether the call ends at its deadline, even if the thread keeps waiting in vain.
+    pub is_punctual: bool,
     pub progress: Progress,
     /// The file of the call. It stays open even if another thread closes its descriptor.
     pub file: Option<FileId>,

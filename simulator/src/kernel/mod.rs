@@ -15,6 +15,7 @@ mod process;
 pub mod processor;
 mod rdrand;
 mod schedule;
+mod sleep;
 mod spin;
 mod stack;
 mod step;

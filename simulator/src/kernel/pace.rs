@@ -2,7 +2,7 @@
 //!
 //! `schedule.rs` gives the reasons. Only the calls of the thread count here, and never real time.
 
-use super::{Kernel, Kind, Reply, Stop};
+use super::{Kernel, Kind, Reply, Stop, sleep::IdleSleeps};
 use crate::{
     clock::{MICROSECOND, MILLISECOND, SECOND},
     digest,
@@ -49,16 +49,6 @@ const NOTABLE_PAUSES: i64 = SECOND;
 /// After so many calls without work, the simulator reads the paths and offsets of further ones, which takes real time.
 const UNEXAMINED_CALLS: i64 = 64;
 
-/// A sleep below Linux's timer slack cannot be meant as a time. It only lets other threads run.
-const BRIEF_SLEEP: i64 = 50 * MICROSECOND;
-/// So many brief sleeps without work in between have their own length. Each further one is twice as long, up to a limit.
-const BRIEF_SLEEPS_FREE: u32 = 8;
-/// One tick of a kernel with 250 Hz. Without high-resolution timers, each sleep takes that long.
-const BRIEF_SLEEP_PAUSE_MAX: i64 = 4 * MILLISECOND;
-/// After so many brief sleeps without another call, a run that is not valid names the thread. It may be counting its sleeps,
-/// and not waiting for another thread. The monitor thread of Go makes at most 52.
-const NOTABLE_SLEEPS: u32 = 64;
-
 /// Among the readings of the clock in a row, these take twice as long as the one before, from 41 µs to 10 ms.
 const LONG_READINGS: RangeInclusive<usize> = 10..=18;
 /// A process spends at most one of so many parts of its time in long readings, apart from its first ones.
@@ -76,10 +66,8 @@ pub struct Pace {
     silent: i64,
     /// The error messages that it has repeated since it last did work.
     repeats: i64,
-    /// Its brief sleeps since a call last did work or printed. A wait does not start this count again.
-    brief_sleeps: u32,
-    /// Its brief sleeps since it last did anything else than to read the clock.
-    sleeps_in_a_row: u32,
+    /// Its sleeps as Go's monitor since a call last did work or printed. A wait does not start this count again.
+    pub(super) monitor_sleeps: u32,
     /// The bytes of the last call, as a number of further calls.
     weight: i64,
     /// The sum of the pauses, in ns.
@@ -140,19 +128,7 @@ impl Pace {
             Effect::Print => self.silent = 0,
             Effect::Work => self.note_work(),
         }
-        self.brief_sleeps = 0;
-    }
-
-    /// Counts a sleep of this length, and returns by how much it is late.
-    fn count_sleep(&mut self, length: i64) -> i64 {
-        if !(1..BRIEF_SLEEP).contains(&length) {
-            self.sleeps_in_a_row = 0;
-            return 0;
-        }
-        self.sleeps_in_a_row = self.sleeps_in_a_row.saturating_add(1);
-        self.brief_sleeps = self.brief_sleeps.saturating_add(1);
-        let Some(excess) = self.brief_sleeps.checked_sub(BRIEF_SLEEPS_FREE + 1) else { return 0 };
-        BRIEF_SLEEP.saturating_mul(2_i64.saturating_pow(excess)).min(BRIEF_SLEEP_PAUSE_MAX)
+        self.monitor_sleeps = 0;
     }
 
     pub(super) fn note_work(&mut self) {
@@ -204,16 +180,6 @@ impl Kernel {
         Some(pause)
     }
 
-    /// Counts a sleep of the current thread, and returns by how much it is late.
-    pub fn pause_after_sleep(&mut self, length: i64) -> i64 {
-        let pause = self.thread().pace.count_sleep(length);
-        if self.thread().pace.sleeps_in_a_row == NOTABLE_SLEEPS && self.recorder.so_far.slowed.is_none() {
-            let thread = self.describe_thread();
-            self.recorder.so_far.slowed = Some(format!("{thread} slept briefly {NOTABLE_SLEEPS} times in a row"));
-        }
-        pause
-    }
-
     /// Returns for how long the current thread has to pause after its call, if at all.
     pub(super) fn pause_after_call(&mut self) -> Option<i64> {
         // A thread that has paused with a lock now wakes one that waits for it. It must not take the lock again first.
@@ -227,9 +193,6 @@ impl Kernel {
     pub(super) fn note_reply(&mut self, reply: &Reply) {
         if ![SYS_clock_gettime, SYS_gettimeofday, SYS_time].contains(&self.call.number) {
             self.thread().pace.readings = 0;
-            if ![SYS_nanosleep, SYS_clock_nanosleep].contains(&self.call.number) {
-                self.thread().pace.sleeps_in_a_row = 0;
-            }
         }
         let count = *reply.as_ref().unwrap_or(&0);
         let is_passed = *reply == Err(Stop::Pass);
@@ -273,6 +236,9 @@ impl Kernel {
             }
             _ => Effect::None,
         };
+        if !matches!(effect, Effect::None) {
+            self.process().idle_sleeps = IdleSleeps::default();
+        }
         self.thread().pace.note(effect);
     }
 

@@ -1,6 +1,9 @@
 //! The beginning and the end of processes and threads.
 
-use super::{FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, stack::Code, turn::CALL_TIME};
+use super::{
+    FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, sleep::IdleSleeps, stack::Code,
+    turn::CALL_TIME,
+};
 use crate::{
     End,
     calls::{Limits, argument::registers},
@@ -37,6 +40,9 @@ pub struct Process {
     pub missed: Option<Missed>,
     /// The true time by which it has earned the long readings of the clock that it has had.
     pub(super) long_readings_paid_at: i64,
+    pub(super) idle_sleeps: IdleSleeps,
+    /// Whether its program has Go's runtime.
+    pub(super) is_go: bool,
     pub limits: Limits,
     /// Whether it may be in another user namespace than the simulator, and so see other owners of files.
     pub may_have_own_users: bool,
@@ -98,6 +104,8 @@ impl Kernel {
             used: 0,
             missed: None,
             long_readings_paid_at: 0,
+            idle_sleeps: IdleSleeps::default(),
+            is_go: false,
             limits: Limits::default(),
             may_have_own_users: false,
             inspection: None,
@@ -154,11 +162,13 @@ impl Kernel {
         self.memory = Memory(pid);
         self.process().threads = vec![pid];
         self.process().code = None;
+        self.process().is_go = false;
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe"))
             && let Ok(status) = program.metadata()
         {
+            self.process().is_go = linux::elf::has_go(&program);
             self.note_input(&program, &status);
             self.trap_random_instructions();
         }

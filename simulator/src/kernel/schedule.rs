@@ -21,7 +21,8 @@
 //! | a thread that keeps | pauses | see |
 //! | --- | --- | --- |
 //! | yielding, or polling with a short timeout in vain | after 8 calls, up to 2 ms | [`Kernel::back_off`] |
-//! | sleeping for less than 50 µs, also with waits in between, as the monitor of Go's runtime does | after 8 sleeps, up to 4 ms | `pace.rs` |
+//! | sleeping for 20 µs as the monitor of Go's runtime, also with waits in between | after 8 sleeps, up to 4 ms | `sleep.rs` |
+//! | sleeping briefly while its whole process does no work | after 20,000 sleeps, up to 0.5 ms | `sleep.rs` |
 //! | repeating an error message | after 1,000 times, for 1 s in the first 8,000 | `pace.rs` |
 //! | making other calls that find nothing new | after 10,000 calls, for 1 s in the first 42,000 | `pace.rs` |
 //! | printing | after 10,000 calls, for 1 s in the first 73,000 | `pace.rs` |

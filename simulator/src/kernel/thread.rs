@@ -175,6 +175,7 @@ impl Kernel {
             return Err(Stop::Signal(if self.call.deadline.is_some() { Restart::Never } else { restart } as i64));
         }
         match self.time_left() {
+            Some(0) if self.call.is_punctual => return Ok(()),
             Some(0) => return self.back_off(),
             Some(..BACKOFF_MAX) => {}
             _ => self.thread().futile = 0,

@@ -6,6 +6,13 @@ use std::{collections::BTreeMap, ffi::CStr, fs::File, os::unix::fs::FileExt};
 
 /// The start of a 64-bit ELF file.
 const MAGIC: &[u8] = b"\x7fELF\x02";
+/// Only files with Go code have one of these sections. The name depends on the version and on the linker.
+const GO_SECTIONS: [&str; 3] = [".go.buildinfo", ".gopclntab", ".note.go.buildid"];
+
+pub fn has_go(file: &File) -> bool {
+    let sections = Elf::open(file).and_then(|elf| elf.sections()).unwrap_or_default();
+    GO_SECTIONS.iter().any(|name| sections.contains_key(*name))
+}
 
 pub(super) struct Elf<'a> {
     pub file: &'a File,

@@ -5,7 +5,7 @@
 pub mod aio;
 mod call;
 pub mod descriptor;
-mod elf;
+pub mod elf;
 pub mod limit;
 mod memory;
 mod plain;

@@ -1,6 +1,9 @@
 //! Finds the caller of a function: by the call frame information of its file, or in Go by the frame pointer.
 
-use super::{Memory, Pointer, elf::Elf};
+use super::{
+    Memory, Pointer,
+    elf::{self, Elf},
+};
 use gimli::{
     BaseAddresses, CfaRule, EhFrame, EhFrameHdr, LittleEndian, RegisterRule, UnwindContext, UnwindSection, X86_64,
 };
@@ -10,8 +13,6 @@ use std::fs::File;
 
 const WORD_BYTES: u8 = 8;
 const PAGE_BYTES: u64 = 4096;
-/// Only files with Go code have one of these sections. The name depends on the version and on the linker.
-const GO_SECTIONS: [&str; 3] = [".go.buildinfo", ".gopclntab", ".note.go.buildid"];
 
 /// The registers of a function that waits for the end of a call.
 #[derive(Clone, Copy)]
@@ -103,7 +104,7 @@ impl UnwindTable {
             segments: elf.loaded().copied().collect(),
             descriptions: read(".eh_frame").unwrap_or_default(),
             index: read(".eh_frame_hdr").unwrap_or_default(),
-            has_go: GO_SECTIONS.iter().any(|name| sections.contains_key(*name)),
+            has_go: elf::has_go(file),
             layouts: FxHashMap::default(),
         })
     }
