@@ -29,6 +29,7 @@ fn accusation() -> impl Strategy<Value = Accusation> {
 fn trouble() -> impl Strategy<Value = Trouble> {
     let harm = prop_oneof![
         Just(Harm::Nothing),
+        Just(Harm::Limits),
         (1..4u32).prop_map(|id| Harm::Process { id }),
         select(&PATHS[..]).prop_map(|path| Harm::Naming { path: path.to_owned() }),
         identity().prop_map(|identity| Harm::Bug { identity }),
@@ -77,6 +78,7 @@ fn is_beyond(harm: &Harm, Accusation { checker, time, origin, .. }: &Accusation)
                 || time.is_none() && node.is_none() && *since > 0
                 || node.is_some() && *node != origin.node
         }
+        Harm::Limits => !["availability", "recovery"].contains(&checker.as_str()),
         Harm::Everything { since } => is_before(since),
     }
 }
