@@ -18,7 +18,6 @@ const HARNESS: &[(&str, &str)] = &[
     ("clock", ""),
     ("disk", ""),
     ("test", "disk"),
-    ("points", "disk test"),
     ("generator", "history test"),
     ("outcome", "history"),
     ("net", "history test"),
@@ -26,6 +25,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("exit", "checker"),
     ("client", "history net outcome"),
     ("store", "checker history outcome test"),
+    ("points", "disk store test"),
     ("assertions", "checker disk store"),
     ("monitor", "checker client history net store test"),
     ("world", "clock disk history net store test"),
@@ -472,6 +472,8 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/shrink/mod.rs", "kill"),
     // An operation on a file or on a log.
     ("harness/src/nemesis/plan/event.rs", "truncate"),
+    ("harness/src/nemesis/plan/call.rs", "call truncate"),
+    ("machine/src/disk/step.rs", "truncate"),
     ("checker/src/history/trace/line.rs", "truncate"),
     // A thread, the extension of a folder, a word of a program's output, a button, and an option.
     ("machine/src/clock/node_clock.rs", "clock"),

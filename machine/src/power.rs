@@ -10,3 +10,21 @@ pub(crate) enum Supply {
     /// The processes are gone.
     Off,
 }
+
+/// Numbers the boots of a machine.
+#[derive(Default)]
+pub(crate) struct Boots {
+    pub current: u64,
+    /// The number for the next start, if that goes on with an earlier boot.
+    pub kept: Option<u64>,
+    count: u64,
+}
+
+impl Boots {
+    /// Returns the number of the boot that begins.
+    pub fn begin(&mut self) -> u64 {
+        self.current = self.kept.take().unwrap_or(self.count);
+        self.count += 1;
+        self.current
+    }
+}

@@ -35,6 +35,7 @@ pub(crate) enum Request {
     ReadDeviation { host: Ipv4Addr, is_wall: bool },
     Answer { ticket: u32, error: Option<i32> },
     CutWrite { ticket: u32, count: u64 },
+    ReportMapsEarly { watch: RawFd },
     AskBeforeWrites { watch: RawFd },
     AskForStacks { watch: RawFd },
     EndWatch { watch: RawFd },
@@ -259,6 +260,12 @@ impl Watch {
     #[doc(hidden)]
     pub fn cut_write(&self, ticket: u32, count: u64) {
         let _outside = Request::CutWrite { ticket, count }.send();
+    }
+
+    /// Reports the writes through memory maps before each question, which takes time in proportion to the mapped files.
+    #[doc(hidden)]
+    pub fn report_maps_early(&self) -> io::Result<()> {
+        Request::ReportMapsEarly { watch: self.0.as_raw_fd() }.send().map(drop)
     }
 
     /// Reports writes before they happen, too, which takes more time.

@@ -19,6 +19,8 @@ mod comebacks;
 #[cfg(target_arch = "x86_64")]
 mod commands;
 mod compare;
+#[cfg(target_arch = "x86_64")]
+mod crash_points;
 mod described_system;
 mod descriptions;
 mod deterministic;

@@ -10,9 +10,12 @@ pub(crate) use names::Names;
 pub(crate) use recorder::Recorder;
 pub(crate) use states::{Saved, states_in_order};
 
-use crate::disk::{FileCall, Loss};
+use crate::{
+    disk::{FileCall, Loss},
+    store::{RunDir, read_json},
+};
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{fmt, path::Path};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -73,6 +76,13 @@ pub(crate) struct Recording {
     pub states: Vec<TriedState>,
     /// Whether the disk or the notes were too large to be saved at a point.
     pub is_too_large: bool,
+}
+
+impl Recording {
+    /// Reads the recording in the folder of a run. A run that has none has seen no point.
+    pub fn of(run: &Path) -> Recording {
+        read_json(&RunDir::new(run).points()).unwrap_or_default()
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -22,3 +22,23 @@ impl Names {
         Point { file: file.to_owned(), ..*point }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::pattern_of;
+    use std::path::Path;
+
+    #[test]
+    fn temporary_names_are_one_point_and_other_names_and_contexts_are_not() {
+        let mut names = Names::default();
+        let mut fold = |file: &str, context| {
+            names.fold(&Point { call: FileCall::Rename, file: pattern_of(Path::new(file)), context })
+        };
+        let temporary = ["tmp_aB3dEf", "tmp_QwErty", "tmp_000001"].map(|file| fold(file, 1));
+        assert_eq!(BTreeSet::from(temporary).len(), 1);
+        assert_eq!(BTreeSet::from([fold("state", 2), fold("state", 3), fold("CURRENT", 2)]).len(), 3);
+        let letters = BTreeSet::from_iter(('a'..='z').map(|letter| fold(&letter.to_string(), 4)));
+        assert_eq!(letters.len(), FILES_MAX + 1);
+    }
+}

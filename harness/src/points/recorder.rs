@@ -2,7 +2,7 @@
 
 use super::{Names, Passing, Point, Recording, Saved, TriedState, notes::Notes};
 use crate::{
-    disk::{FileCall, NodeDisk, SeenCall, is_meant, pattern_of},
+    disk::{FileCall, Follower, NodeDisk, SeenCall, is_meant, pattern_of},
     lock,
     machine::monotonic_ns,
     seed,
@@ -67,11 +67,12 @@ impl Recorder {
     ) {
         let mut state = lock(&self.0);
         state.epoch = Some(epoch);
+        let saves = walk.is_some();
         state.walk = walk;
         drop(state);
         for (node, disk) in disks {
             let (recorder, node) = (Arc::clone(self), node.clone());
-            disk.follow(Box::new(move |call| lock(&recorder.0).add(&node, call)));
+            disk.follow(Follower { see: Box::new(move |call| lock(&recorder.0).add(&node, call)), saves });
         }
     }
 
@@ -84,8 +85,10 @@ impl Recorder {
         lock(&self.0).epoch = None;
     }
 
-    pub fn take_saved(&self) -> Vec<Saved> {
-        mem::take(&mut lock(&self.0).saved)
+    /// Returns the saved disks, and the number of occurrences of each case.
+    pub fn take_saved(&self) -> (Vec<Saved>, BTreeMap<u32, u64>) {
+        let mut state = lock(&self.0);
+        (mem::take(&mut state.saved), state.cases.clone())
     }
 
     pub fn note_state(&self, state: TriedState) {

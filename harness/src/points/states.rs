@@ -6,14 +6,20 @@ use crate::{
     seed,
     test::Walk,
 };
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    hash::{DefaultHasher, Hash, Hasher},
+};
 
 /// The greatest number of states of one saved disk.
 const STATES_MAX: usize = 8;
 /// The states at a write come so many rounds later. Most of them can also be left at the sync that follows.
 const WRITE_DELAY: usize = 2;
-/// So many cases of one call on one file have their first states before the next ones do.
-const CASES_AT_ONCE: usize = 4;
+/// The numbers of writes to one file, and of extreme states of one case, that share a round.
+const WRITES_AT_ONCE: usize = 4;
+const EXTREMES_AT_ONCE: usize = 3;
+/// A case that has had all of its states comes again so many rounds later, at another occurrence.
+const CYCLE_ROUNDS: usize = 4;
 
 /// The disk and the notes at a crash point.
 pub(crate) struct Saved {
@@ -28,34 +34,58 @@ pub(crate) struct Saved {
 }
 
 impl Saved {
-    /// Returns the crashes that leave different states, from the first one that earlier walks have not tried.
-    fn crashes(&self, walk: &Walk, seed: u64) -> Vec<Crash> {
-        let mut losses = self.disk.losses(seed);
-        losses.retain(|loss| if *loss == Loss::Whole { walk.has_whole_losses } else { walk.has_partial_losses });
-        let crash = |loss| if let Loss::Subset(random) = loss { Crash::PartialLoss(random) } else { Crash::WholeLoss };
-        let mut crashes = Vec::from_iter(losses.into_iter().map(crash));
-        if walk.has_kills {
-            crashes.insert(crashes.len().min(1), Crash::Kill);
+    /// Returns a hash of all that the checks see, given one of the disk.
+    pub fn hash_with(&self, disk: u64) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (disk, &self.notes, self.is_creating).hash(&mut hasher);
+        hasher.finish()
+    }
+
+    /// Returns the crashes that leave different states and that earlier walks have not tried, each after its round. A program
+    /// that relies on an order of its changes usually fails if one sort of them survives without another, so these come early.
+    fn crashes(&self, walk: &Walk, seed: u64) -> Vec<(usize, Crash)> {
+        let kill_round = if self.passing.point.call == FileCall::Sync { 2 } else { 1 };
+        let mut crashes = Vec::from_iter(walk.has_kills.then_some((kill_round, Crash::Kill)));
+        let (mut extremes, mut others) = (0, 0);
+        for (loss, is_extreme) in self.disk.losses(seed) {
+            match loss {
+                Loss::Subset(_) if !walk.has_partial_losses => {}
+                Loss::Subset(random) if is_extreme => {
+                    crashes.push((1 + extremes / EXTREMES_AT_ONCE, Crash::PartialLoss(random)));
+                    extremes += 1;
+                }
+                Loss::Subset(random) => {
+                    crashes.push((2 + others, Crash::PartialLoss(random)));
+                    others += 1;
+                }
+                _ => crashes.extend(walk.has_whole_losses.then_some((0, Crash::WholeLoss))),
+            }
         }
-        let tried = self.tried.checked_rem(crashes.len()).unwrap_or(0);
-        crashes.rotate_left(tried);
-        crashes.truncate(STATES_MAX);
-        crashes
+        crashes.sort_by_key(|(round, _)| *round);
+        let (cycles, next) = (self.tried / crashes.len().max(1), self.tried % crashes.len().max(1));
+        let untried = crashes.into_iter().skip(next).take(STATES_MAX);
+        untried.map(|(round, crash)| (round + cycles * CYCLE_ROUNDS, crash)).collect()
     }
 }
 
-/// Returns the states to check: one of each case before a second one of any.
-pub(crate) fn states_in_order<'a>(all: &'a [Saved], walk: &Walk, seed: u64) -> Vec<(&'a Saved, Crash)> {
+/// Returns the states to check: the first ones of each case before later ones of any. `occurrences` counts those of each case.
+pub(crate) fn states_in_order<'a>(
+    all: &'a [Saved],
+    occurrences: &BTreeMap<u32, u64>,
+    walk: &Walk,
+    seed: u64,
+) -> Vec<(&'a Saved, Crash)> {
     let mut alike = BTreeMap::<_, usize>::new();
     let mut states = Vec::new();
     for saved in all {
         let point = &saved.passing.point;
         let earlier = alike.entry((point.call, &point.file)).or_default();
-        let delay = *earlier / CASES_AT_ONCE + if point.call == FileCall::Write { WRITE_DELAY } else { 0 };
+        let delay = if point.call == FileCall::Write { WRITE_DELAY + *earlier / WRITES_AT_ONCE } else { 0 };
         *earlier += 1;
         let crashes = saved.crashes(walk, seed::derive(seed, &format!("case/{}", saved.case)));
-        states.extend((saved.tried + delay..).zip(crashes).map(|(round, crash)| (round, saved, crash)));
+        states.extend(crashes.into_iter().map(|(round, crash)| (round + delay, saved, crash)));
     }
-    states.sort_by_key(|(round, saved, _)| (*round, saved.passing.point.call));
+    // A later walk may not meet a rare case again.
+    states.sort_by_key(|(round, saved, _)| (*round, occurrences.get(&saved.case), saved.passing.point.call));
     states.into_iter().map(|(_, saved, crash)| (saved, crash)).collect()
 }

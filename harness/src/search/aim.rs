@@ -6,14 +6,19 @@ use super::{
     branches::Origin,
     points::{Key, Way},
 };
-use crate::points::Passing;
+use crate::{disk::FileCall, points::Passing};
 use rand::{RngExt, seq::IndexedRandom};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The number of passings that are kept for a point. Later trials replace them, so that other workloads and faults come up.
 const PASSINGS_MAX: usize = 6;
-/// The shares of the trials that strike a point: while one has had no try, while one lacks a way, and afterwards.
-const SHARES: [f64; 3] = [0.7, 0.45, 0.2];
+/// Points of equal tries take turns by their call and file. A rename has three turns before other calls, and a write after them.
+const RENAME_HEAD_START: i64 = 6;
+/// A counter shows each update that a recovery loses or applies twice. A register overwrites both, and a set hides the second.
+pub(super) const TELLING_WORKLOAD: &str = "counter";
+const TELLING_WEIGHT: f64 = 4.0;
+/// The time for which a trial goes on after its point, about.
+const TAIL_S: f64 = 1.0;
 
 /// A fault at a point.
 pub(super) struct Aimed {
@@ -21,6 +26,8 @@ pub(super) struct Aimed {
     pub way: Way,
     /// The number of earlier trials in this way.
     pub turn: u64,
+    /// Whether it is the first trial at this point.
+    pub is_first: bool,
     pub origin: Origin,
     pub passing: Passing,
 }
@@ -33,6 +40,8 @@ struct Target {
     passings: Vec<(Origin, Passing)>,
     /// The trials that have begun, by their way.
     begun: BTreeMap<Way, u64>,
+    /// The most calls of this sort on such files before a passing.
+    calls: u64,
 }
 
 impl Target {
@@ -43,21 +52,18 @@ impl Target {
 
 impl Aims {
     pub fn add(&mut self, key: Key, origin: &Origin, passing: &Passing, rng: &mut Rng) {
-        let passings = &mut self.0.entry(key).or_default().passings;
+        let Target { passings, calls, .. } = self.0.entry(key).or_default();
+        *calls = passing.number.max(*calls);
         if passings.len() >= PASSINGS_MAX {
-            passings.swap_remove(rng.random_range(0..passings.len()));
+            // The earliest one is the cheapest to reach.
+            passings.sort_by_key(|(_, passing)| passing.time);
+            passings.swap_remove(rng.random_range(1..passings.len()));
         }
         passings.push((Origin::clone(origin), passing.clone()));
     }
 
-    /// Returns a fault in one of these ways, if it is the turn of one. `length` is that of a usual trial.
-    pub fn choose(
-        &self,
-        (variant, table): (&Option<String>, &Points),
-        ways: &[Way],
-        length: Duration,
-        rng: &mut Rng,
-    ) -> Option<Aimed> {
+    /// Returns the next fault in one of these ways.
+    pub fn choose(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Aimed> {
         let targets = || self.0.iter().filter(|((own, _), _)| own == variant);
         let mut of_files = BTreeMap::<_, u64>::new();
         for ((_, point), target) in targets() {
@@ -68,20 +74,26 @@ impl Aims {
             for (position, way) in Way::in_order(point.call).into_iter().enumerate() {
                 let hits = table.row(key).map_or(0, |row| row.tries(way));
                 let tries = target.begun.get(&way).map_or(hits, |begun| hits.max(*begun));
-                // Of equal points, those come first whose call and file have had the fewest trials.
-                let rank = (tries, target.trials(), position, of_files[&(point.call, &point.file)], point.call);
+                // A program that goes on after an error usually does so in its most frequent calls. A crash at a write is
+                // much like one at the sync after it.
+                let head_start = match point.call {
+                    _ if ways == [Way::Error] => i64::from(target.calls.max(1).ilog2()),
+                    FileCall::Rename => RENAME_HEAD_START,
+                    FileCall::Write => -RENAME_HEAD_START,
+                    _ => 0,
+                };
+                let alike = of_files[&(point.call, &point.file)] as i64;
+                let rank = (tries, target.trials(), 2 * alike + 3 * position as i64 - head_start, point.call);
                 candidates.extend(ways.contains(&way).then(|| (rank, rng.random::<u32>(), key, way)));
             }
         }
         let ((turn, trials, ..), _, key, way) = candidates.into_iter().min()?;
-        if !rng.random_bool(SHARES[usize::from(trials > 0).max(2 * usize::from(turn > 0))]) {
-            return None;
-        }
-        let weight = |(_, passing): &(Origin, Passing)| {
-            (0.25 + Duration::from_nanos(passing.time).div_duration_f64(length)).powi(-2)
+        let weight = |(origin, passing): &(Origin, Passing)| {
+            let factor = if origin.0.test.workload == TELLING_WORKLOAD { TELLING_WEIGHT } else { 1.0 };
+            factor * (Duration::from_nanos(passing.time).as_secs_f64() + TAIL_S).powi(-3)
         };
         let (origin, passing) = self.0[key].passings.choose_weighted(rng, weight).ok()?.clone();
-        Some(Aimed { key: key.clone(), way, turn, origin, passing })
+        Some(Aimed { key: key.clone(), way, turn, is_first: trials == 0, origin, passing })
     }
 
     /// Notes that the trial of a fault begins.
@@ -92,5 +104,34 @@ impl Aims {
             target.passings.retain(|(_, passing)| *passing != aimed.passing);
             target.passings.extend(target.passings.is_empty().then(|| (aimed.origin.clone(), aimed.passing.clone())));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{points::Point, seed, series::Proposal, test::Test};
+    use std::{collections::BTreeSet, rc::Rc};
+
+    #[test]
+    fn each_point_has_a_try_before_any_has_two_and_then_each_way() {
+        let (mut aims, mut table) = (Aims::default(), Points::default());
+        let rng = &mut seed::rng(1, "aims");
+        let origin = Rc::new((Proposal::new("", (Test::example(), Vec::new())), true));
+        for (context, call) in (0..12).zip(FileCall::ALL.into_iter().cycle()) {
+            let point = Point { call, file: "log".to_owned(), context };
+            let key = table.add(&None, &point, 0.0).expect("there is room");
+            let number = 1 << context;
+            let passing = Passing { point, node: "n1".to_owned(), time: 0, number, since: 0, number_since: 1 };
+            aims.add(key, &origin, &passing, rng);
+        }
+        let tries = Vec::from_iter((0..36).map(|_| {
+            let aimed = aims.choose(&None, &table, &[Way::Kill, Way::Power, Way::Error], rng).expect("a fault");
+            aims.begin(&aimed);
+            (aimed.key.1.context, aimed.way)
+        }));
+        assert_eq!(BTreeSet::from_iter(tries[..12].iter().map(|(context, _)| context)).len(), 12);
+        assert_eq!(BTreeSet::from_iter(&tries).len(), 36);
+        assert!(aims.choose(&Some("other".to_owned()), &table, &[Way::Kill], rng).is_none());
     }
 }

@@ -49,6 +49,7 @@ impl Comparison {
         let real = (0..real_runs).map(|_| Test {
             deterministic: false,
             later_seed: None,
+            awaits_files: false,
             network: self.network,
             ..calm.clone()
         });
@@ -95,7 +96,7 @@ impl Search<'_> {
     /// Runs a short form of this deterministic test in both ways. Returns why the search cannot trust simulations.
     pub(super) fn compare_first(&mut self, test: &Test) -> Result<Option<String>, Failure> {
         let Some(comparison) = &mut self.comparison else { return Ok(None) };
-        let time_limit_ms = FIRST_MS.max(test.election_timeout_ms_min + 1);
+        let time_limit_ms = FIRST_MS.min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
         let runs = comparison.run(&Test { time_limit_ms, ..test.clone() }, 0..1, 1);
         let mut reason = None;
         if let [simulated, real] = &runs[..] {
@@ -114,11 +115,20 @@ impl Search<'_> {
     }
 
     /// Returns the outcome of a deterministic trial without what only simulations show, and its evidence.
-    pub(super) fn compared(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(Outcome, Evidence), Failure> {
+    pub(super) fn compared(
+        &mut self,
+        proposal: &Proposal,
+        outcome: &Outcome,
+        needs_fault: bool,
+    ) -> Result<(Outcome, Evidence), Failure> {
         let run = RunDir::new(outcome.folder.as_ref().unwrap_or(&proposal.test.out));
         let (mut outcome, mut evidence) = (outcome.clone(), evidence_of(outcome, run.path()));
         // Operations and messages prove a violation in whatever world they are recorded.
         let suspects = evidence.standing().into_iter().filter(|it| it.is_of_program() || it.is_limit());
+        if let Some(comparison) = self.comparison.as_mut().filter(|_| needs_fault) {
+            let new = Vec::from_iter(suspects.clone().filter(|bug| !comparison.has_compared(bug)));
+            comparison.known.extend(new.into_iter().map(|bug| (bug.origin.identity.clone(), None)));
+        }
         self.compare(&proposal.test, suspects.cloned().collect())?;
         let known = self.comparison.iter().flat_map(|comparison| &comparison.known);
         let limits = known.filter_map(|(_, trouble)| trouble.clone());

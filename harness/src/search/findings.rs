@@ -19,6 +19,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     mem,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 /// A candidate is tried only if so many trials of its length fit into the rest of the share, one after the other.
@@ -131,6 +132,14 @@ impl Search<'_> {
         if finding.cases[position].observed.symptom.checker == AvailabilityRule.name() {
             let whole = round.length * rounds;
             round.length += test.fail_over() * MORE_FAIL_OVERS;
+            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
+        }
+        // A node that stays down until the checks needs time for its commands before the next round.
+        let lasting =
+            round.faults.iter().filter(|it| it.awaits_node()).map(|it| Duration::from_nanos(it.end_ns - it.start_ns));
+        if let Some(lasting) = lasting.max().filter(|lasting| *lasting >= round.length) {
+            let whole = round.length * rounds;
+            round.length += lasting + test.fail_over();
             rounds = (whole.div_duration_f64(round.length) as u32).max(1);
         }
         if position == 0 {

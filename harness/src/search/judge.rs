@@ -52,17 +52,23 @@ impl Search<'_> {
         let all = outcome.results.iter().flat_map(|results| Observed::of(&evidence, results, variant));
         let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
-        let recording: Recording = read_json(&RunDir::new(run).points()).unwrap_or_default();
+        let recording = Recording::of(run);
         self.end_walk(&task, proposal, &recording, &mut violations);
         let has_crash = violations.iter().any(Observed::is_crash);
         self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty());
         self.count_gaps(&evidence, outcome);
         let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
-        let is_origin = is_clean && task.is_drawn() && proposal.test.is_cued();
+        let is_origin =
+            is_clean && (task.is_drawn() || matches!(task, Task::Measure { .. })) && proposal.test.is_cued();
         let origin = is_origin.then(|| Rc::new((proposal.clone(), task.is_bearable())));
         // The last lines of a node that has crashed would lead later trials to the same crash.
         if !has_crash {
-            self.note_moments(&task, proposal, outcome, origin.as_ref().filter(|_| proposal.test.walk.is_none()));
+            self.note_moments(
+                &task,
+                proposal,
+                outcome,
+                origin.as_ref().filter(|_| task.is_drawn() && proposal.test.walk.is_none()),
+            );
         }
         self.note_points(&task, (proposal, outcome), &recording, origin.as_ref());
         self.add_findings(&violations, &mut shown);

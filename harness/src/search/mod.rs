@@ -28,6 +28,7 @@ mod moments;
 mod observed;
 mod outages;
 mod planner;
+#[allow(clippy::disallowed_methods)]
 mod point_trials;
 mod points;
 mod printed;

@@ -21,15 +21,24 @@ use crate::{
 use rand::RngExt;
 use std::time::Duration;
 
+/// The shares of the time for crash points: while one has had no try, while one lacks a way, and afterwards.
+pub(super) const SHARE_NEW: f64 = 0.75;
+const SHARE_LACKING: f64 = 0.5;
+pub(super) const SHARE_LATER: f64 = 0.25;
+/// Until this time, or this part of the budget, new points come before all other trials.
+const HEAD_START: Duration = Duration::from_secs(15);
+const HEAD_START_PARTS: u32 = 4;
 /// The share of the power failures that hit all nodes, so that none can repair another.
 const OF_ALL: f64 = 0.4;
 /// The shares of the trials in which the leader is away afterwards, and in which the node gets requests while it catches up over
 /// slow links.
-const LEADER_AWAY: f64 = 0.35;
+const LEADER_AWAY: f64 = 0.3;
 const LAGGING: f64 = 0.4;
+/// The share of these in which the node is killed again before it has caught up.
+const CRASHING_AGAIN: f64 = 0.6;
 /// The share of the trials that end with a restart of all nodes. After an error, a node has not read its files yet.
-const RESTARTING: f64 = 0.2;
-const RESTARTING_AFTER_ERROR: f64 = 0.7;
+const RESTARTING: f64 = 0.1;
+const RESTARTING_AFTER_ERROR: f64 = 0.5;
 /// The time by which a counted call may come later than in its walk, and the time for the commands after its fault.
 pub(super) const MARGIN: Duration = Duration::from_millis(300);
 pub(super) const AFTERWARDS: Duration = Duration::from_secs(1);
@@ -72,17 +81,36 @@ impl Search<'_> {
         ways.retain(|way| {
             kind_of(&kinds, *way, 0).is_some() && (*way == Way::Error || !self.walks.cover_crashes(space))
         });
-        let table = (&space.usual.variant, &self.state.coverage.points);
-        let aimed = self.aims.choose(table, &ways, space.length(profile), rng)?;
+        let aimed = self.aims.choose(&space.usual.variant, &self.state.coverage.points, &ways, rng)?;
+        let share = match aimed.turn {
+            0 if aimed.is_first => SHARE_NEW,
+            0 => SHARE_LACKING,
+            _ => SHARE_LATER,
+        };
+        if !self.has_time_for_points(share) {
+            return None;
+        }
         let kind = kind_of(&kinds, aimed.way, aimed.turn)?;
         let (Proposal { test, faults, .. }, _) = &*aimed.origin;
-        let round = match test.walk {
-            Some(_) => after_walk(&aimed, kind, rng),
-            None => space.at_point(&aimed, kind, &kinds, profile, rng)?,
+        let round = match space.profile.has_server {
+            true => space.at_point(&aimed, kind, &kinds, profile, rng)?,
+            false => on_one_machine(&aimed, kind, rng),
         };
         let is_new = |fault: &&PlannedFault| fault.kind == kind && faults.iter().all(|it| it.random != fault.random);
         let fault = round.faults.iter().filter(is_new).find(|fault| fault.awaits_node())?.id;
         Some((saved::trial(test, &round, 1), Task::AtPoint(Box::new(aimed), fault)))
+    }
+
+    /// Returns whether walks and trials at points have had less than this share of the time so far.
+    pub(super) fn has_time_for_points(&self, share: f64) -> bool {
+        let running = self.running.values().filter(|trial| trial.task.is_drawn());
+        let running = running.map(|trial| (trial.task.is_at_points(), trial.expected.max(trial.start.elapsed())));
+        let times = Vec::from_iter(running.chain([(true, self.at_points), (false, self.at_random)]));
+        let all: Duration = times.iter().map(|(_, time)| time).sum();
+        let at_points: Duration = times.iter().filter(|(is_at_points, _)| *is_at_points).map(|(_, time)| time).sum();
+        let has_head_start =
+            share == SHARE_NEW && self.start.elapsed() < HEAD_START.min(self.budget / HEAD_START_PARTS);
+        has_head_start || at_points <= all.mul_f64(share)
     }
 
     /// Adds the points of a trial to the table, and counts its fault at one. Later trials may repeat an `origin`.
@@ -113,17 +141,21 @@ impl Search<'_> {
     }
 }
 
-/// Returns the faults of a walk with one more at a point. Saving the disk has taken time there, so the call is counted.
-fn after_walk(Aimed { origin, passing, turn, .. }: &Aimed, kind: &'static FaultKind, rng: &mut Rng) -> Round {
+/// Returns the faults of a trial without a server. Each later command opens the store anew, so no other fault has to follow.
+fn on_one_machine(Aimed { origin, passing, turn, .. }: &Aimed, kind: &'static FaultKind, rng: &mut Rng) -> Round {
     let (Proposal { test, faults, .. }, _) = &**origin;
-    let latest = Duration::from_nanos(passing.time) + MARGIN;
+    let mut faults = beginning(faults, passing.time);
+    // A walk has taken time to save the disk, so only its calls are the same.
+    let call = if test.walk.is_some() { passing.counted() } else { passing.exact(Some(&passing.node)) };
+    let latest = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
     let mut fault = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
-    fault.await_call(&passing.counted(), *turn);
+    fault.await_call(&call, *turn);
     // An error has to last until its call, while a crash begins there.
-    let duration = if kind.traits.at_call == Some(AtCall::Error) { latest } else { MARGIN / 10 };
+    let duration = if kind.traits.at_call == Some(AtCall::Error) { latest - call.from } else { MARGIN / 10 };
     fault.end_ns = duration.as_millis() as u64 * 1_000_000;
     fault.id = faults.len() as u64;
-    Round { faults: faults.iter().cloned().chain([fault]).collect(), length: latest + AFTERWARDS }
+    faults.push(fault);
+    Round { faults, length: latest + AFTERWARDS }
 }
 
 impl Space {
@@ -168,14 +200,20 @@ impl Timeline<'_> {
         let mut fault = placed(self.fault(kind, hit)?);
         fault.await_call(&passing.exact((!is_for_any).then_some(node)), *turn);
         // A node that is back at once is still a part of the step in which it was hit.
-        let length = if *way == Way::Error { self.time(0.3, 1.0) } else { self.time(0.02, 1.0) };
+        let length = if *way == Way::Error { self.time(0.3, 1.0) } else { self.time(0.01, 0.5) };
         let number = self.add(fault, Duration::ZERO, length);
         let mut lasting = length + self.inputs.start;
         let choice: f64 = self.rng.random();
         if choice < LEADER_AWAY && !is_of_all {
             lasting = self.remove_leader(number, length).unwrap_or(lasting);
         } else if choice < LEADER_AWAY + LAGGING {
-            lasting += self.time(1.0, 2.0);
+            lasting += self.time(0.6, 1.5);
+            let again = kind_for(self.inputs.kinds, AtCall::Kill).filter(|_| self.rng.random_bool(CRASHING_AGAIN));
+            if let Some(again) = again.and_then(|kind| self.fault(kind, Hit::Nodes(vec![node.clone()]))) {
+                let (start, length) = (self.time(0.3, 1.0), self.time(0.01, 0.05));
+                self.add(PlannedFault { when: vec![Wait::Healed(number)], ..placed(again) }, start, length);
+                lasting += start + self.inputs.start;
+            }
             let lag = self.lag(node).map(placed);
             let burst =
                 self.best(Purpose::Load, |_| true).and_then(|it| self.fault(it, Hit::Chosen(Aim::Nodes(Target::All))));
@@ -183,7 +221,7 @@ impl Timeline<'_> {
                 self.add(PlannedFault { when: vec![Wait::Begun(number)], ..fault }, Duration::ZERO, lasting);
             }
         }
-        let end = Duration::from_millis(passing.time / 1_000_000) + lasting + self.time(1.0, 2.0);
+        let end = Duration::from_millis(passing.time / 1_000_000) + lasting + self.time(0.5, 1.2);
         let is_restarting = self.rng.random_bool(if *way == Way::Error { RESTARTING_AFTER_ERROR } else { RESTARTING });
         Some(if is_restarting { self.restart_all(end) } else { end })
     }

@@ -87,6 +87,9 @@ pub struct Search<'a> {
     pub(super) branches: Branches,
     pub(super) aims: Aims,
     pub(super) walks: Walks,
+    /// The time of the drawn trials: of walks and those at crash points, and of all others.
+    pub(super) at_points: Duration,
+    pub(super) at_random: Duration,
     /// The trials that ended during an outage, each with a longer load.
     pub(super) longer: Vec<Proposal>,
     /// The kinds of faults that the next trials draw before any other.
@@ -146,6 +149,8 @@ impl<'a> Search<'a> {
             branches: Branches::default(),
             aims: Aims::default(),
             walks: Walks::default(),
+            at_points: Duration::ZERO,
+            at_random: Duration::ZERO,
             longer: Vec::new(),
             untried: Vec::new(),
             replays: BTreeMap::new(),

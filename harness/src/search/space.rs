@@ -2,8 +2,8 @@
 //! variant sets.
 
 use super::{
-    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, branches::Point, cause, effort::Effort,
-    load::MOVING_CLIENTS, multiple, saved,
+    Episodes, Load, Measurements, Moments, Planner, Purpose, Rng, Settings, aim::TELLING_WORKLOAD, branches::Point,
+    cause, effort::Effort, load::MOVING_CLIENTS, multiple, saved,
 };
 use crate::{
     disk,
@@ -14,7 +14,7 @@ use crate::{
     series::Proposal,
     shrink::cut::beginning_before,
     system::{NodePart, Profile, System},
-    test::{ANY_READS, Equipment, KeepData, Test, VALUE_BYTES},
+    test::{ANY_READS, Equipment, KeepData, NetworkKind, Test, VALUE_BYTES},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::{fs::OpenOptions, sync::Arc, time::Duration};
@@ -91,7 +91,9 @@ impl Space {
 
     /// Returns a trial of three nodes without faults.
     fn small(&self, seed: u64, length: Duration, rate: Option<f64>) -> Result<Proposal, Failure> {
-        let workload = self.workloads.first().cloned();
+        // The first trials at crash points repeat this one.
+        let telling = self.workloads.iter().find(|name| *name == TELLING_WORKLOAD && self.has_points());
+        let workload = telling.or(self.workloads.first()).cloned();
         let time_limit = Some(self.at_least(length));
         // Each start of a client program is costly in a simulation.
         let has_few_clients = self.usual.deterministic && self.profile.conventions.has_client_programs;
@@ -103,7 +105,16 @@ impl Space {
         // These trials only measure. They may be too short for each function, and no verdict rests on them.
         Ok(Proposal::new(
             "trial",
-            (Test { nemesis: Vec::new(), functions: Vec::new(), pacing: None, ..test }, Vec::new()),
+            (
+                Test {
+                    nemesis: Vec::new(),
+                    functions: Vec::new(),
+                    pacing: None,
+                    awaits_files: self.has_points(),
+                    ..test
+                },
+                Vec::new(),
+            ),
         ))
     }
 
@@ -159,7 +170,10 @@ impl Space {
 
     /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
-        let Some(kind) = self.measuring_kind() else { return self.small(seed, LEARNING * 2, None) };
+        let Some(kind) = self.measuring_kind() else {
+            // Without a server, commands cost much, and there is nothing to elect.
+            return self.small(seed, if self.profile.has_server { LEARNING * 2 } else { LEARNING / 2 }, None);
+        };
         let limit = self.usual.fail_over();
         let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(MEASURING_RATE));
         let test = self.small(seed, LEARNING / 2 + limit, rate)?.test;
@@ -275,12 +289,20 @@ impl Space {
             faults = beginning_before(&all, end);
             test = Test { nemesis: PlannedFault::families(&faults), time_limit_ms: end.as_millis() as u64, ..test };
         }
-        let has_points = self.can_branch() && self.kinds.iter().any(|kind| kind.traits.at_call.is_some());
-        test.awaits_files = can_serve_disks(&test) && (rng.random_bool(WATCHED) || has_points);
+        test.awaits_files = can_serve_disks(&test) && rng.random_bool(WATCHED) || self.has_points();
         test.keep_data = self.keep_data(&test);
         // A simulation would spend more time on these checks than it saves.
         test.fail_fast = !test.deterministic && (test.fail_fast || Duration::from_millis(test.time_limit_ms) > LONG);
         Ok((Proposal::new("trial", (test, faults)), is_bearable))
+    }
+
+    /// Returns whether the search tries crash points.
+    fn has_points(&self) -> bool {
+        let has_disks = !self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));
+        has_disks
+            && self.usual.network == NetworkKind::Sandbox
+            && self.can_branch()
+            && self.kinds.iter().any(|kind| kind.traits.at_call.is_some())
     }
 
     /// Returns whether trials can go on from the moments of others.

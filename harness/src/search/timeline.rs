@@ -135,7 +135,7 @@ impl<'a> Timeline<'a> {
     /// Draws a fault without times with which a node hears the others late.
     pub fn lag(&mut self, node: &str) -> Option<PlannedFault> {
         let kind = self.best(Purpose::Lag, |kind| matches!(kind.traits.varies, Some((_, Variation::Delay))))?;
-        let delay = self.time(0.15, 0.6);
+        let delay = self.time(0.08, 0.3);
         self.fault_with(kind, Hit::Links(self.links_to(&[node.to_owned()])), Some(Value::Time(delay)))
     }
 

@@ -11,8 +11,9 @@ use super::{
     walks::Suspicion,
 };
 use crate::{
-    exit::Failure,
+    exit::{Exit, Failure},
     nemesis::{self, PlannedFault},
+    points::Recording,
     seed,
     series::{Outcome, Proposal, Strategy},
     test::Equipment,
@@ -110,6 +111,19 @@ impl Task {
     /// Returns whether the trial has new faults.
     pub fn is_drawn(&self) -> bool {
         matches!(self, Task::Explore { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
+    }
+
+    pub fn is_at_points(&self) -> bool {
+        matches!(self, Task::AtPoint(..) | Task::Walk)
+    }
+
+    /// Returns whether a violation in the trial needs its crash or error: the same run was clean without that.
+    fn needs_fault(&self, outcome: &Outcome) -> bool {
+        match self {
+            Task::AtPoint(..) | Task::Suspicion(_) => outcome.exit == Exit::Violation,
+            Task::Walk => outcome.folder.as_deref().is_some_and(|run| !Recording::of(run).states.is_empty()),
+            _ => false,
+        }
     }
 
     /// Returns whether the trial examines the result of an earlier one.
@@ -336,10 +350,15 @@ impl Strategy for Search<'_> {
             self.slowness = slowness.midpoint(self.slowness);
         }
         self.spend_share(&task, took);
+        if task.is_at_points() {
+            self.at_points += took;
+        } else if task.is_drawn() {
+            self.at_random += took;
+        }
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.left().is_zero() {
             *self.state.unchecked.entry(CUT_SHORT.to_owned()).or_default() += 1;
         }
-        let outcome = &self.excused(proposal, outcome)?;
+        let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
         // The end of a trial deletes its history.
         self.measured = self.state.profile.is_none().then(|| Measured::of(outcome, took));
         let end = self.end_trial(task, proposal, outcome)?;

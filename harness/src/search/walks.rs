@@ -3,7 +3,7 @@
 
 use super::{
     Observed, Rng, Search, Space, State,
-    point_trials::{AFTERWARDS, MARGIN, kind_for},
+    point_trials::{AFTERWARDS, MARGIN, SHARE_LATER, SHARE_NEW, kind_for},
     saved,
     trials::Task,
 };
@@ -19,14 +19,13 @@ use rand::{RngExt, seq::IndexedRandom};
 use std::{collections::BTreeMap, rc::Rc, time::Duration};
 
 /// The lengths of the workloads of the first walks. Later ones draw theirs from these.
-const LENGTHS_S: [u64; 4] = [2, 4, 8, 16];
+const LENGTHS_S: [u64; 5] = [2, 3, 3, 6, 12];
 /// The number of states in the first walk, and the range for later ones, whose checks should take this CPU time.
 const STATES_FIRST: usize = 24;
 const STATES_MIN: usize = 8;
 const STATES_MAX: usize = 200;
 const CHECKS_CPU: Duration = Duration::from_secs(4);
-/// The share of the trials that are walks once each case has had so many states. Until then, one walk always runs.
-const LATER_SHARE: f64 = 0.25;
+/// Walks have the share of new points until each case has had so many states.
 const STATES_WANTED: usize = 3;
 /// The share of the later walks with a crash in their workload, after which they see the points of a recovery.
 const RECOVERING: f64 = 0.5;
@@ -54,8 +53,8 @@ struct Known {
     walks: usize,
     /// For each case, the number of its states so far, and of its occurrences in the last walk that had it.
     cases: BTreeMap<u32, (usize, u64)>,
-    /// Whether the last walk has left a case with too few states, or had too much data.
-    has_more: bool,
+    /// Whether the last walk has left a case with too few states, and whether it had too much data.
+    lacks_states: bool,
     is_too_large: bool,
     passings: Vec<Passing>,
 }
@@ -87,7 +86,7 @@ impl Walks {
     /// Returns whether the kills and the power failures at points are left to walks.
     pub fn cover_crashes(&self, space: &Space) -> bool {
         let known = self.variants.get(&space.usual.variant);
-        self.work_for(space) && known.is_none_or(|it| !it.is_too_large && (it.has_more || it.walks < LENGTHS_S.len()))
+        self.work_for(space) && known.is_none_or(|it| !it.is_too_large && it.has_more())
     }
 
     /// Returns the expected CPU time of the checks of a walk.
@@ -102,6 +101,10 @@ impl Walks {
 }
 
 impl Known {
+    fn has_more(&self) -> bool {
+        self.lacks_states || self.walks < LENGTHS_S.len()
+    }
+
     /// Returns the orders for the known cases. Those with the fewest states are saved, each at a random occurrence.
     fn orders(&self, wanted: usize, rng: &mut Rng) -> BTreeMap<u32, KnownCase> {
         let mut cases =
@@ -125,7 +128,7 @@ impl Search<'_> {
         let (rng, unknown) = (&mut seed::rng(seed, "walk"), Known::default());
         let known = self.walks.variants.get(&space.usual.variant).unwrap_or(&unknown);
         let is_running = self.running.values().any(|trial| matches!(trial.task, Task::Walk));
-        let is_due = known.has_more || known.walks < LENGTHS_S.len() || rng.random_bool(LATER_SHARE);
+        let is_due = self.has_time_for_points(if known.has_more() { SHARE_NEW } else { SHARE_LATER });
         if !self.walks.work_for(space) || is_running || !is_due {
             return Ok(None);
         }
@@ -200,7 +203,7 @@ impl Search<'_> {
             }
         }
         let lacks_states = recording.cases.iter().any(|(case, _)| known.cases[case].0 < STATES_WANTED);
-        known.has_more = lacks_states && !recording.states.is_empty();
+        known.lacks_states = lacks_states && !recording.states.is_empty();
         known.is_too_large = recording.is_too_large;
         known.passings.clone_from(&recording.passings);
         if recording.is_too_large {

@@ -10,12 +10,16 @@ use super::{
 };
 use crate::{
     exit::{Exit, Failure},
+    points::Recording,
     series::{Outcome, Proposal, Series, Strategy},
     simulation::Record,
     store::RunDir,
     verdict::TroubleKind,
 };
-use std::time::{Duration, Instant};
+use std::{
+    rc::Rc,
+    time::{Duration, Instant},
+};
 
 /// A shorter search has no time to find out whether its system can be simulated.
 pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
@@ -168,6 +172,15 @@ impl<'a> Search<'a> {
         let clean = probe.ended.first().filter(|(outcome, _)| obstacle.is_none() && outcome.exit == Exit::Valid);
         self.measured = clean.map(|(outcome, took)| Measured::of(outcome, *took));
         self.has_served |= clean.is_some();
+        if let Some((outcome @ Outcome { folder: Some(run), .. }, _)) = clean {
+            let origin = Rc::new((trial.clone(), true));
+            self.note_points(
+                &Task::Measure { is_bearable: true },
+                (&trial, outcome),
+                &Recording::of(run),
+                Some(&origin),
+            );
+        }
         Ok(obstacle)
     }
 
@@ -183,10 +196,20 @@ impl<'a> Search<'a> {
     /// Notes a deterministic trial that the simulator could not serve, or cannot repeat. The user has not asked for a
     /// simulation, so its failure only proves nothing. Returns the outcome as it counts.
     pub(super) fn excused(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<Outcome, Failure> {
+        self.excused_unless(false, proposal, outcome)
+    }
+
+    /// The same, but a bug that `needs_fault` is not compared with runs without faults.
+    pub(super) fn excused_unless(
+        &mut self,
+        needs_fault: bool,
+        proposal: &Proposal,
+        outcome: &Outcome,
+    ) -> Result<Outcome, Failure> {
         if self.simulated.is_none() || !proposal.test.deterministic {
             return Ok(outcome.clone());
         }
-        let (mut outcome, evidence) = self.compared(proposal, outcome)?;
+        let (mut outcome, evidence) = self.compared(proposal, outcome, needs_fault)?;
         let is_interrupted = outcome.exit == Exit::Interrupted || evidence.is_interrupted;
         let failure = match evidence.troubles.iter().find(|it| it.kind == TroubleKind::Simulator) {
             None if outcome.exit == Exit::Trouble && outcome.results.is_none() => Some(outcome.reason.clone()),

@@ -109,10 +109,11 @@ impl Content {
         self.length.max(self.reserved)
     }
 
-    /// Returns the part of a write that the blocks of the file still hold, in bytes, unless that is none or all of it.
+    /// Returns the part of a write that the blocks of the file still hold, in bytes, if the write reaches their end. FUSE may
+    /// have split it there.
     pub fn part_that_fits(&self, offset: u64, count: u64) -> Option<u64> {
         let fitting = self.room().next_multiple_of(BLOCK_BYTES).saturating_sub(offset);
-        (1..count).contains(&fitting).then_some(fitting)
+        ((1..=count).contains(&fitting) && offset + count > self.room()).then_some(fitting)
     }
 
     pub fn reserve(&mut self, length: u64) {

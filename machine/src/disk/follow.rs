@@ -3,13 +3,16 @@
 use super::{FileCall, SavedDisk, mirror::adopt_metadata, volume::Volume};
 use std::{
     collections::BTreeMap,
-    fs::{self, File},
-    io,
+    fs, io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
-pub type Follower = Box<dyn Fn(&SeenCall<'_>) + Send + Sync>;
+pub struct Follower {
+    pub see: Box<dyn Fn(&SeenCall<'_>) + Send + Sync>,
+    /// Whether it calls [`SeenCall::save`].
+    pub saves: bool,
+}
 
 /// A call that is about to change a disk. No other call on that disk ends while the follower looks at it.
 pub struct SeenCall<'a> {
@@ -42,15 +45,13 @@ impl SeenCall<'_> {
     /// # Errors
     /// If a file cannot be read.
     pub fn save(&self) -> io::Result<SavedDisk> {
-        let mut regular = Vec::new();
-        for (file, path) in self.volume.paths() {
+        for (file, path) in self.volume.changed_since_save() {
             // Another thread may have changed a name, and wait for the volume to follow.
-            let path = self.mounted.join(path);
-            let real = fs::symlink_metadata(&path).ok().filter(|real| self.numbers.get(&real.ino()) == Some(&file));
-            let Some(real) = real else { continue };
-            adopt_metadata(self.volume, file, &real)?;
-            regular.extend(real.is_file().then_some((file, path)));
+            let real = fs::symlink_metadata(self.mounted.join(path));
+            if let Some(real) = real.ok().filter(|real| self.numbers.get(&real.ino()) == Some(&file)) {
+                adopt_metadata(self.volume, file, &real)?;
+            }
         }
-        self.volume.save(regular.into_iter().filter_map(|(file, path)| Some((file, File::open(path).ok()?))))
+        self.volume.save()
     }
 }

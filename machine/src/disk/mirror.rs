@@ -4,7 +4,9 @@
 //! faults and has made the same change to the [`Volume`]. After a power failure, a new file system gets what the volume has left.
 
 use super::{
-    CallResult, FileCall, FileSystem, RecordedCall, SeenCall, lock,
+    CallResult, FileCall, FileSystem, RecordedCall, SeenCall,
+    demand::Demand,
+    lock,
     names::ROOT,
     recorder::Attempt,
     volume::{Metadata, Volume, durability::Sync},
@@ -54,6 +56,8 @@ struct Server {
     path: PathBuf,
     /// The syncs that have begun, by their ticket.
     syncs: BTreeMap<u32, Sync>,
+    /// For each thread so far, whether it is one of the harness.
+    are_own: BTreeMap<u32, bool>,
 }
 
 impl Mirror {
@@ -66,11 +70,18 @@ impl Mirror {
         let files = files.collect::<io::Result<_>>()?;
         let shared =
             Arc::new(Shared { volume: Arc::clone(volume), watch: Watch::begin(path)?, reached: Mutex::default() });
-        let mut server = Server { shared: Arc::clone(&shared), files, path: path.to_owned(), syncs: BTreeMap::new() };
+        let mut server = Server {
+            shared: Arc::clone(&shared),
+            files,
+            path: path.to_owned(),
+            syncs: BTreeMap::new(),
+            are_own: BTreeMap::new(),
+        };
         shared.watch.ask_for_stacks()?;
-        if volume.follower.get().is_some() || volume.watch.awaits_write() {
+        if volume.watch.awaits_write() {
             shared.watch.ask_before_writes()?;
         }
+        shared.serve_follower()?;
         let server = thread::Builder::new().name("mirror".to_owned()).spawn(move || {
             let shared = Arc::clone(&server.shared);
             shared
@@ -84,6 +95,10 @@ impl Mirror {
     /// Lets the faults refuse writes from now on.
     pub fn ask_before_writes(&self) -> io::Result<()> {
         self.shared.watch.ask_before_writes()
+    }
+
+    pub fn serve_follower(&self) -> io::Result<()> {
+        self.shared.serve_follower()
     }
 
     pub fn unmount(self) -> io::Result<()> {
@@ -137,6 +152,13 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
 }
 
 impl Shared {
+    /// Asks for the reports that the follower needs, if there is one.
+    fn serve_follower(&self) -> io::Result<()> {
+        let Some(follower) = self.volume.follower.get() else { return Ok(()) };
+        self.watch.ask_before_writes()?;
+        if follower.saves { self.watch.report_maps_early() } else { Ok(()) }
+    }
+
     /// Answers the question before a change. A write may be allowed for only so many of its bytes.
     fn allow(&self, ticket: u32, attempt: Option<Attempt>, admitted: Result<Option<u64>, Errno>) {
         let failure = match admitted {
@@ -176,7 +198,7 @@ impl Server {
         }
         match (moment, subject) {
             (Moment::Before, Subject::Change(change)) => {
-                self.tell_follower(&change, stack);
+                self.tell_follower(thread, &change, stack);
                 self.decide(ticket, thread, &change);
             }
             (Moment::Before, Subject::Attribute { file, name, value }) => {
@@ -201,15 +223,18 @@ impl Server {
             Change::Rename { ref to, .. } if self.shared.volume.is_killed_before(self.name(to)) => return,
             _ => {}
         }
-        let (admitted, reached) = (self.admit(change), self.count(thread, change));
+        let demand = self.demand(change);
         let half = if let Change::Write { bytes, .. } = change { bytes.len().div_ceil(2) as u64 } else { 0 };
-        let may_fail = reached.is_some() || admitted != Ok(None);
-        let attempt = may_fail.then(|| self.attempt(change)).flatten();
-        let Some((mut reached, file)) = reached else { return self.shared.allow(ticket, attempt, admitted) };
+        let Some((mut reached, file)) = self.count(thread, change) else {
+            let admitted = demand.admit(&self.shared.volume);
+            let attempt = (admitted != Ok(None)).then(|| self.attempt(change)).flatten();
+            return self.shared.allow(ticket, attempt, admitted);
+        };
+        let attempt = self.attempt(change);
         let shared = Arc::clone(&self.shared);
         self.shared.volume.in_background(move || {
             let is_cut = shared.volume.hold_change(&mut reached, file, is_killed);
-            let admitted = is_cut.and_then(|is_cut| Ok(admitted?.or(is_cut.then_some(half))));
+            let admitted = is_cut.and_then(|is_cut| Ok(demand.admit(&shared.volume)?.or(is_cut.then_some(half))));
             if admitted.is_ok() {
                 lock(&shared.reached).insert(ticket, reached);
             }
@@ -218,13 +243,14 @@ impl Server {
         });
     }
 
-    fn tell_follower(&self, change: &Change, stack: u64) {
+    fn tell_follower(&mut self, thread: u32, change: &Change, stack: u64) {
         let volume = &self.shared.volume;
         if let Some(follower) = volume.follower.get()
+            && !*self.are_own.entry(thread).or_insert_with(|| watch::is_own(thread))
             && let Some((call, file, name)) = self.call(change)
             && let Some(path) = volume.path_of(file, name)
         {
-            follower(&SeenCall { call, path, stack, file, volume, mounted: &self.path, numbers: &self.files });
+            (follower.see)(&SeenCall { call, path, stack, file, volume, mounted: &self.path, numbers: &self.files });
         }
     }
 
@@ -244,25 +270,22 @@ impl Server {
         (self.file(name.0), name.text())
     }
 
-    /// Returns whether there is space for a change, or for only so many bytes of a write.
-    fn admit(&self, change: &Change) -> Result<Option<u64>, Errno> {
-        let volume = &self.shared.volume;
-        if let Change::Write { file, offset, bytes } = change
-            && let count @ Some(_) = volume.cut_for_space(self.file(*file), *offset, bytes.len() as u64)
-        {
-            return Ok(count);
+    fn demand(&self, change: &Change) -> Demand {
+        match *change {
+            Change::Space => Demand::Question,
+            Change::Make { ref name, .. } | Change::Link { ref name, .. } => {
+                Demand::Name { directory: self.file(name.0) }
+            }
+            Change::Write { file, offset, ref bytes } => {
+                Demand::Write { file: self.file(file), offset, count: bytes.len() as u64 }
+            }
+            Change::SetLength { file, length } => Demand::Room { file: self.file(file), length },
+            Change::Allocate { mode, .. } if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => Demand::Nothing,
+            Change::Allocate { file, offset, length, .. } => {
+                Demand::Room { file: self.file(file), length: offset + length }
+            }
+            _ => Demand::Nothing,
         }
-        let grows = |file, end| volume.room(self.file(file)).is_ok_and(|room| end > room);
-        let (file, is_growth) = match *change {
-            Change::Space if !volume.report_space() => return Err(Errno::ENOSPC),
-            Change::Make { ref name, .. } | Change::Link { ref name, .. } => (name.0, true),
-            Change::Write { file, offset, ref bytes } => (file, grows(file, offset + bytes.len() as u64)),
-            Change::SetLength { file, length } if grows(file, length) => (file, true),
-            Change::Allocate { mode, .. } if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 => return Ok(None),
-            Change::Allocate { file, offset, length, .. } if grows(file, offset + length) => (file, true),
-            _ => return Ok(None),
-        };
-        volume.check_space(self.file(file), is_growth).map(|()| None)
     }
 
     /// Returns the call that makes a change, with its file, or with its directory and the name there.

@@ -11,6 +11,7 @@
 mod backing;
 mod call;
 mod content;
+mod demand;
 mod faults;
 mod file_system;
 mod follow;

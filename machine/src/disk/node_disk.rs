@@ -46,8 +46,8 @@ pub struct NodeDisk {
 
 /// Returns the processes of the node.
 type Processes = Box<dyn Fn() -> Vec<u32> + Send + Sync>;
-/// Passes a change of the power on to the rest of the node's machine.
-type PowerListener = Box<dyn Fn(Supply) -> io::Result<()> + Send + Sync>;
+/// Passes a change of the power, with the number of the boot, on to the rest of the node's machine.
+type PowerListener = Box<dyn Fn(Supply, u64) -> io::Result<()> + Send + Sync>;
 
 struct Parts {
     volume: Arc<Volume>,
@@ -314,7 +314,11 @@ impl NodeDisk {
     #[doc(hidden)]
     pub fn follow(&self, follower: Follower) {
         let _has_one = self.parts.volume.follower.set(follower);
-        self.ask_before_writes();
+        if let Some(Mount::Mirror(mirror)) = &*lock(&self.parts.mount)
+            && let Err(error) = mirror.serve_follower()
+        {
+            self.parts.volume.error.note(&error);
+        }
     }
 
     /// Replaces all data with a copy, as a kill leaves it, or a power failure with this loss. No process may use the disk.
@@ -366,7 +370,10 @@ impl NodeDisk {
 
 impl Parts {
     fn report(&self, supply: Supply) {
-        if let Some(Err(error)) = self.power_listener.get().map(|listener| listener(supply)) {
+        let mut boots = lock(&self.volume.boots);
+        let boot = if supply == Supply::On { boots.begin() } else { boots.current };
+        drop(boots);
+        if let Some(Err(error)) = self.power_listener.get().map(|listener| listener(supply, boot)) {
             self.volume.error.note(&error);
         }
     }

@@ -21,7 +21,7 @@ use super::{
     usage::Usage,
     watch::Watch,
 };
-use crate::own_failure::FirstError;
+use crate::{own_failure::FirstError, power::Boots};
 use nix::{errno::Errno, libc, unistd::Whence};
 use std::{
     collections::BTreeMap,
@@ -47,7 +47,9 @@ pub(super) struct Volume {
     // Locked before the state.
     pub watch: Watch,
     pub follower: OnceLock<Follower>,
-    // These two are locked last.
+    // These four are locked last.
+    pub boots: Mutex<Boots>,
+    last_copy: Mutex<saved::LastCopy>,
     usage: Mutex<Usage>,
     recorder: Mutex<Recorder>,
     // Locked before the content of a file, never after it.
@@ -63,6 +65,8 @@ struct State {
     setup_mark: Option<PathBuf>,
     /// The deleted files that a power failure could bring back, each with the bytes that it takes.
     deleted: BTreeMap<u64, u64>,
+    /// Counts the times at which the stored data may have changed.
+    stores: u64,
 }
 
 #[derive(Clone)]
@@ -154,6 +158,7 @@ impl Volume {
             next: ROOT + 1,
             setup_mark: None,
             deleted: BTreeMap::new(),
+            stores: 0,
         };
         let (faults, watch, usage) = Default::default();
         Ok(Volume {
@@ -164,6 +169,8 @@ impl Volume {
             faults,
             watch,
             follower: OnceLock::new(),
+            boots: Mutex::default(),
+            last_copy: Mutex::default(),
             usage,
             recorder: Mutex::default(),
             state: Mutex::new(state),
@@ -368,7 +375,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Returns the number of bytes that a full disk still takes of a write, unless that is none or all of them.
+    /// Returns the number of bytes that a full disk still takes of a write, if it cuts the write short.
     pub fn cut_for_space(&self, file: u64, offset: u64, count: u64) -> Option<u64> {
         if self.faults.space() != Space::NoGrowth {
             return None;

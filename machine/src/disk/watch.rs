@@ -106,8 +106,7 @@ impl Watch {
         state.traps.retain(|trap| !trap.waiter.is_closed());
         let action = call.action().filter(|_| state.seen.is_some());
         let is_watched = action.is_some() || state.traps.iter().any(|trap| trap.call == call);
-        // The harness itself changes files, too, when it damages them.
-        if !is_watched || Path::new(&format!("/proc/self/task/{thread}")).exists() {
+        if !is_watched || is_own(thread) {
             return None;
         }
         let path = path()?;
@@ -163,6 +162,11 @@ pub fn pattern_of(path: &Path) -> String {
 fn is_temporary(word: &str) -> bool {
     let is_mixed = word.chars().skip(1).any(char::is_uppercase) && word.chars().any(char::is_lowercase);
     word.len() == "XXXXXX".len() && is_mixed
+}
+
+/// Returns whether a thread belongs to the harness, which changes files when it damages or erases them.
+pub(super) fn is_own(thread: u32) -> bool {
+    Path::new(&format!("/proc/self/task/{thread}")).exists()
 }
 
 /// Returns whether SIGKILL is pending for a thread, or `None` if there is no such thread.

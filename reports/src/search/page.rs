@@ -133,7 +133,7 @@ fn crash_points(state: &State) -> Markup {
             details {
                 summary { (sentence) ". One call has a row for each context in which it was made." }
                 table.events {
-                    tr { th { "call" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
+                    tr { th { "call and file" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
                     @for row in state.coverage.points.rows() {
                         tr {
                             td { (row.point) @if let Some(variant) = &row.variant { " (" (variant) ")" } }

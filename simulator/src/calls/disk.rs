@@ -24,6 +24,7 @@ pub struct Disk {
     reports: Vec<u8>,
     pub has_ended: bool,
     pub asks_before_writes: bool,
+    pub reports_maps_early: bool,
     pub asks_for_stacks: bool,
     /// The hosts that have changed a file.
     pub users: BTreeSet<HostId>,
@@ -107,6 +108,9 @@ impl Kernel {
         subject: Subject,
         stack: u64,
     ) {
+        if moment == Moment::Before && self.disks.0.get(&device).is_some_and(|disk| disk.reports_maps_early) {
+            self.write_back(device, None, super::map::WHOLE);
+        }
         let Some(disk) = self.disks.0.get_mut(&device).filter(|disk| !disk.has_ended) else { return };
         if let Subject::Change(Change::Write { file, .. }) = subject {
             disk.written.insert(file);

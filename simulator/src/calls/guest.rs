@@ -70,6 +70,7 @@ impl Kernel {
             Request::Answer { ticket, error: None } => self.answer(ticket, Ok(())),
             Request::Answer { ticket, error: Some(code) } => self.answer(ticket, Err(Errno::from_raw(code))),
             Request::CutWrite { ticket, count } => self.cut_write(ticket, count),
+            Request::ReportMapsEarly { watch } => self.change_watch(watch, |disk| disk.reports_maps_early = true)?,
             Request::AskBeforeWrites { watch } => self.change_watch(watch, |disk| disk.asks_before_writes = true)?,
             Request::AskForStacks { watch } => self.change_watch(watch, |disk| disk.asks_for_stacks = true)?,
             Request::ChangeSeed { seed } => self.change_seed(seed),

@@ -79,7 +79,7 @@ impl PlannedFault {
             let event = Event::File(FileEvent { action, is_done: false, file: file.to_owned() });
             self.when.push(Wait::Event { node: node.map(str::to_owned), event, times: passing });
         } else {
-            self.parameters.set_name(BEFORE_WRITE.name, &format!("{file} {passing} times"));
+            self.parameters.set_name(BEFORE_WRITE.name, &format!("`{file}` {passing} times"));
         }
     }
 
@@ -97,5 +97,37 @@ impl PlannedFault {
         self.when.iter().any(|wait| wait.event().is_some())
             || self.awaited_write().is_some()
             || self.kind.traits.at_call == Some(AtCall::Error)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nemesis::FAMILIES;
+    use proptest::{prelude::*, test_runner::RngSeed};
+
+    fn kill() -> PlannedFault {
+        let mut kinds = FAMILIES.iter().flat_map(|family| family.kinds);
+        let kind = kinds.find(|kind| kind.traits.at_call == Some(AtCall::Kill)).expect("a kind kills");
+        PlannedFault::at_once(kind, "n1", 0, &Test::example())
+    }
+
+    #[test]
+    fn a_write_is_named_with_or_without_its_number() {
+        for (text, expected) in [("*.log", ("*.log", 1)), (" `a b`  12 times", ("a b", 12)), ("times", ("times", 1))] {
+            let mut fault = kill();
+            fault.parameters.set_name(BEFORE_WRITE.name, text);
+            assert_eq!(fault.awaited_write(), Some(expected));
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+        #[test]
+        fn any_file_survives_a_schedule(file in "( |`|é|3 times|\\*){1,6}", passing in 1..3_u64) {
+            let mut fault = kill();
+            fault.await_call(&AwaitedCall { node: None, call: FileCall::Write, file: &file, from: Duration::ZERO, passing }, 0);
+            prop_assert_eq!(fault.awaited_write(), Some((file.as_str(), passing)));
+        }
     }
 }

@@ -5,37 +5,31 @@ use super::CommandRunner;
 use crate::{
     history::ProcessId,
     lock,
-    points::{Saved, TriedState, states_in_order},
+    points::{Crash, Saved, TriedState, states_in_order},
     runner::{Clients, assertions},
     test::{CommandKind::*, Walk},
     world::ProcessState,
 };
-use std::{
-    collections::BTreeSet,
-    hash::{DefaultHasher, Hash, Hasher},
-    io, slice,
-};
+use std::{collections::BTreeSet, io, slice};
 
 impl<'a> CommandRunner<'a> {
     /// Checks the states of a walk, unless the run has a violation without them.
     pub(super) async fn walk(&self, walk: &Walk, clients: &Clients, process: &mut ProcessId) -> io::Result<()> {
-        let (all, cluster) = (self.points.take_saved(), self.cluster);
+        let cluster = self.cluster;
+        let (all, occurrences) = self.points.take_saved();
         if self.has_failed(clients).await {
             return Ok(());
         }
         let mut checked = BTreeSet::new();
-        for (saved, crash) in states_in_order(&all, walk, cluster.test().seed) {
+        let mut stored = BTreeSet::new();
+        for (saved, crash) in states_in_order(&all, &occurrences, walk, cluster.test().seed) {
             if checked.len() >= walk.states_max || *self.interrupt.borrow() {
                 break;
             }
-            let node = &saved.passing.node;
-            let Some(disk) = cluster.disk(node) else { continue };
-            if cluster.state(node) != ProcessState::Dead {
-                cluster.kill(node).await.map_err(io::Error::other)?;
-            }
-            let mut hasher = DefaultHasher::new();
-            (disk.load(&saved.disk, crash.loss())?, &saved.notes, saved.is_creating).hash(&mut hasher);
-            let checked_at = checked.insert(hasher.finish()).then(|| clients.clock.now());
+            // Many points share the state in which all is lost that was not synced, and this shows without building it.
+            let is_new = crash != Crash::WholeLoss || stored.insert(saved.hash_with(saved.disk.stores()));
+            let is_new = is_new && checked.insert(saved.hash_with(self.load(saved, crash).await?));
+            let checked_at = is_new.then(|| clients.clock.now());
             let has_hung = checked_at.is_some() && !self.check_state(saved, clients, process).await?;
             let passing = saved.passing.clone();
             self.points.note_state(TriedState { passing, case: saved.case, crash, checked_at, has_hung });
@@ -45,6 +39,15 @@ impl<'a> CommandRunner<'a> {
         }
         let mut dead = cluster.nodes().iter().filter(|node| cluster.state(node) == ProcessState::Dead);
         dead.try_for_each(|node| cluster.restart(node).map(drop)).map_err(io::Error::other)
+    }
+
+    /// Puts a state on the disk of its node, and returns its hash.
+    async fn load(&self, saved: &Saved, crash: Crash) -> io::Result<u64> {
+        let node = &saved.passing.node;
+        if self.cluster.state(node) != ProcessState::Dead {
+            self.cluster.kill(node).await.map_err(io::Error::other)?;
+        }
+        self.cluster.disk(node).expect("it was saved from there").load(&saved.disk, crash.loss())
     }
 
     /// Starts the node on the state that its disk has, and runs the checks. Returns false if one of them did not end.

@@ -99,6 +99,7 @@ impl Volume {
         if is_stored {
             self.store(&mut state, &[], &sync.entries);
         }
+        state.stores += 1;
         for (file, number) in sync.contents {
             match (&sync.range, state.content(file)) {
                 (Some(range), Ok(content)) => lock(&content).end_sync_of_range(number, range, is_stored),
@@ -197,8 +198,10 @@ impl Volume {
         state.undo_attributes();
         state.names.lose_power();
         state.deleted.clear();
+        state.stores += 1;
         for (file, inode) in &mut state.inodes {
             inode.references = 0;
+            inode.touches += 1;
             inode.stored_touches = inode.touches;
             inode.was_emptied = false;
             if let Data::Bytes(content) = &inode.data {
@@ -211,6 +214,7 @@ impl Volume {
 
     fn store(&self, state: &mut State, contents: &[(u64, u64)], entries: &Selection) {
         let entries = state.names.journal.take(entries);
+        state.stores += u64::from(!entries.is_empty() || !contents.is_empty());
         for content in entries.iter().filter_map(|entry| entry.content).chain(contents.iter().copied()) {
             state.end_sync(content, true);
         }

@@ -8,15 +8,14 @@ use crate::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::File,
     hash::{DefaultHasher, Hash, Hasher},
-    io,
+    io, mem,
     os::unix::fs::FileExt,
+    path::PathBuf,
     sync::{Arc, Mutex},
     time::Instant,
 };
 
-const PAGE_BYTES: usize = 4096;
 /// The number of random losses among which the different ones are looked for. The rarest extreme of one file comes once in 20.
 const DRAWS: u64 = 96;
 
@@ -27,20 +26,33 @@ type Parts = Vec<(u64, Vec<u8>)>;
 pub struct SavedDisk {
     file_system: FileSystem,
     state: State,
-    files: BTreeMap<u64, Parts>,
-    /// The writes through memory maps that had not been reported.
-    mapped: BTreeMap<u64, Parts>,
+    files: BTreeMap<u64, Arc<Parts>>,
+    new_bytes: u64,
+    boot: u64,
+}
+
+/// The files of the last copy. The next one shares those that have not changed.
+#[derive(Default)]
+pub(super) struct LastCopy {
+    /// Each file with the number of its changes by then.
+    files: BTreeMap<u64, (u64, Arc<Parts>)>,
+    paths: BTreeMap<u64, PathBuf>,
 }
 
 impl SavedDisk {
-    /// Returns the memory that the copy takes.
+    /// Returns the memory that the copy takes besides that of earlier ones.
     pub fn bytes(&self) -> u64 {
-        self.files.values().flatten().map(|(_, bytes)| bytes.len() as u64).sum()
+        self.new_bytes
     }
 
-    /// Returns losses that leave different states. Those come first that keep all or nothing of the names, of the overwrites of
-    /// a file, and of its new length; then those that keep parts, and then all others.
-    pub fn losses(&self, seed: u64) -> Vec<Loss> {
+    /// Returns a number that is the same for two copies of a disk if they have stored the same.
+    pub fn stores(&self) -> u64 {
+        self.state.stores
+    }
+
+    /// Returns losses that leave different states, each with whether it is *extreme*: it keeps all or nothing of the names, of
+    /// the overwrites of each file, and of its new length. These come first, then those that keep parts in a new way.
+    pub fn losses(&self, seed: u64) -> Vec<(Loss, bool)> {
         let drawn = (0..DRAWS).map(|draw| Loss::Subset(seed::derive(seed, &format!("loss/{draw}")) >> 1));
         let (mut shapes, mut plans, mut ranked) = (BTreeSet::new(), Vec::new(), Vec::new());
         for loss in [Loss::Whole].into_iter().chain(drawn) {
@@ -53,7 +65,7 @@ impl SavedDisk {
             }
         }
         ranked.sort_by_key(|(is_repeated, parts, _)| (*is_repeated, *parts));
-        ranked.into_iter().map(|(.., loss)| loss).collect()
+        ranked.into_iter().map(|(is_repeated, parts, loss)| (loss, !is_repeated && parts == 0)).collect()
     }
 
     fn shape(&self, Survivors { entries, files }: &Survivors) -> Vec<Share> {
@@ -97,35 +109,39 @@ impl Volume {
         [state.names.journal.len() > 0, has_grown, is_dirty(file), has_others]
     }
 
-    /// Copies the file system. `used` has the files as their programs see them.
-    pub fn save(&self, used: impl Iterator<Item = (u64, File)>) -> io::Result<SavedDisk> {
-        self.age(Instant::now());
-        let state = self.state().copy();
-        let mut files = BTreeMap::new();
-        for file in state.regular_files() {
-            files.insert(file, data_of(&*self.backing.file(file)?)?);
-        }
-        let mut mapped = BTreeMap::new();
-        for (file, used) in used {
-            let parts = data_of(&used)?;
-            if files.get(&file).is_some_and(|known| *known != parts) {
-                mapped.insert(file, self.differences(file, &parts)?);
-            }
-        }
-        Ok(SavedDisk { file_system: self.file_system, state, files, mapped })
+    /// Returns the files whose bytes or path have changed since the last copy.
+    pub fn changed_since_save(&self) -> BTreeMap<u64, PathBuf> {
+        let (state, last) = (self.state(), lock(&self.last_copy));
+        let mut paths = state.names.paths();
+        paths.retain(|file, path| {
+            let is_written = last.files.get(file).is_some_and(|(touches, _)| *touches != state.inodes[file].touches);
+            is_written || last.paths.get(file) != Some(path)
+        });
+        paths
     }
 
-    /// Returns the pages that differ from those of a file.
-    fn differences(&self, file: u64, parts: &Parts) -> io::Result<Parts> {
-        let mut differences = Parts::new();
-        for (start, bytes) in parts {
-            let known = self.read(file, *start, bytes.len())?;
-            let pages = bytes[..known.len()].chunks(PAGE_BYTES).zip(known.chunks(PAGE_BYTES));
-            for (offset, (page, known)) in (*start..).step_by(PAGE_BYTES).zip(pages) {
-                differences.extend((page != known).then(|| (offset, page.to_vec())));
-            }
+    pub fn save(&self) -> io::Result<SavedDisk> {
+        self.age(Instant::now());
+        let state = self.state().copy();
+        let mut last = lock(&self.last_copy);
+        let mut known = mem::take(&mut last.files);
+        let (mut files, mut new_bytes) = (BTreeMap::new(), 0);
+        for file in state.regular_files() {
+            let touches = state.inodes[&file].touches;
+            let parts = match known.remove(&file).filter(|(known, _)| *known == touches) {
+                Some((_, parts)) => parts,
+                None => {
+                    let parts = data_of(&*self.backing.file(file)?)?;
+                    new_bytes += parts.iter().map(|(_, bytes)| bytes.len() as u64).sum::<u64>();
+                    Arc::new(parts)
+                }
+            };
+            last.files.insert(file, (touches, Arc::clone(&parts)));
+            files.insert(file, parts);
         }
-        Ok(differences)
+        last.paths = state.names.paths();
+        let boot = lock(&self.boots).current;
+        Ok(SavedDisk { file_system: self.file_system, state, files, new_bytes, boot })
     }
 
     /// Replaces everything with a copy, after a power failure if there is a loss. The kernel must have forgotten all files.
@@ -139,13 +155,10 @@ impl Volume {
             file.set_len(lock(&*state.content(*number)?).length())?;
             parts.iter().try_for_each(|(offset, bytes)| file.write_all_at(bytes, *offset))?;
         }
-        for (file, parts) in &saved.mapped {
-            let content = state.content(*file)?;
-            parts.iter().try_for_each(|(offset, bytes)| lock(&content).write(*offset, bytes))?;
-        }
         if loss.is_none() {
             self.store_all(&mut state);
         }
+        lock(&self.boots).kept = loss.is_none().then_some(saved.boot);
         drop(state);
         self.lose_power(loss.unwrap_or(Loss::Whole)).map(drop)
     }

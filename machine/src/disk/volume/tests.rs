@@ -46,7 +46,12 @@ fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String 
             _ => panic!("{step}"),
         }
     }
+    let saved = volume.save().unwrap();
     volume.lose_power(loss).unwrap();
+    let direct = volume.fingerprint().unwrap();
+    volume.load(&saved, None).unwrap();
+    volume.load(&saved, Some(loss)).unwrap();
+    assert_eq!(volume.fingerprint().unwrap(), direct, "a saved disk loses the same");
     let Some(file) = find(path) else { return "-".to_owned() };
     let tag = volume.attribute(file, OsStr::new(TAG)).unwrap_or_default();
     String::from_utf8([volume.read(file, 0, usize::MAX).unwrap(), tag].concat()).unwrap()

@@ -40,7 +40,7 @@ use crate::{
     power::Supply,
     view::{self, Registration},
 };
-use boot::Boots;
+use boot::BootIds;
 use bridge::Bridge;
 use mounts::Host;
 use obstacle::{CREATE_BRIDGE, CREATE_DEVICE, SERVE_DISK};
@@ -106,10 +106,10 @@ pub fn open(
             let failed = |source| WorldError::File { node: name.clone(), path: node.data.clone(), source };
             let disk = kernel().create_disk(file_system, &node.data, namespace).map_err(failed)?;
             let tell_links = network.switch.power_of(name);
-            let boots = Boots::new(name, network.client_ip(name), site.seed);
-            disk.report_power(Box::new(move |supply| {
+            let boots = BootIds::new(name, network.client_ip(name), site.seed);
+            disk.report_power(Box::new(move |supply, boot| {
                 tell_links(supply);
-                if supply == Supply::On { boots.add() } else { Ok(()) }
+                if supply == Supply::On { boots.set(boot) } else { Ok(()) }
             }));
             devices.disks.insert(name.clone(), disk);
         }

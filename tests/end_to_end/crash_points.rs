@@ -1,0 +1,164 @@
+//! Faults at single calls on a disk, and the search through all such calls.
+
+use super::{ALL_FAULTS, PROVED_NOTHING, commands::machine, search::state, small_system::SmallSystem, stdout};
+use serde_json::Value;
+use std::fs;
+
+const SEARCH: &str = "search --system system.toml --deterministic --seed 1";
+
+/// Returns a machine whose driver counts in two files. It replaces them in this order, and `index` must never be ahead.
+fn counter(order: &str, notes: &str) -> SmallSystem {
+    let driver = format!(
+        "n=$(($(cat data) + 1))
+for file in {order}; do echo $n >new && sync new && mv new $file && sync . || exit; done
+echo $n >{notes}/done"
+    );
+    let check = format!(
+        "test $(cat index) -le $(cat data) || {{ echo the index is ahead of the data; exit 1; }}
+test ! -s {notes}/done || test $(cat data) -ge $(cat {notes}/done) || {{ echo a count is lost; exit 1; }}"
+    );
+    machine("", &[("first_a", "echo 0 >data; echo 0 >index"), ("serial_driver_a", &driver), ("eventually_a", &check)])
+}
+
+fn points(system: &SmallSystem) -> Vec<Value> {
+    state(system.folder())["coverage"]["points"].as_array().expect("a list").clone()
+}
+
+/// Searches with growing budgets until the summary is complete enough. None of them may have a finding.
+fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&str) -> bool) -> String {
+    let summaries = ["12s", "40s", "3m"].into_iter().map(|budget| {
+        let _absent = fs::remove_dir_all(system.folder().join("runs"));
+        let output = system.command(&format!("{SEARCH} {options} --budget {budget}")).output().expect("it starts");
+        assert!(matches!(output.status.code(), Some(0 | PROVED_NOTHING)), "{}", stdout(&output));
+        stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ")
+    });
+    summaries.into_iter().find(|summary| is_enough(summary)).expect("a budget is enough")
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_crash_between_two_renames_is_found_by_a_walk_and_its_run_replays() {
+    let system = counter("index data", "$WHITEWATER_NOTES");
+    let said = system.run(&format!("{SEARCH} --nemesis kill,power --jobs 1 --budget 5m --fail-fast"), 1);
+    assert!(said.contains("the index is ahead") && said.contains(" 1 fault;"), "{said}");
+    assert!(said.contains("1 finding in 3 trials"), "one measures, one walks, and one confirms: {said}");
+    system.run("replay runs/search/findings/1/run", 1);
+
+    // The saved test passes after the repair, although its node was down until the checks.
+    let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
+    let rounds = saved.lines().find(|line| line.starts_with("rounds")).expect("it has rounds");
+    let system = system.file("saved.toml", &saved.replace(rounds, "rounds = 2"));
+    let system = system.replace("c/serial_driver_a", "index data", "data index");
+    system.run("test --schedule saved.toml --time-limit 6s", 0);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_correct_store_is_tried_at_each_point_in_each_way() {
+    let system = counter("data index", "$WHITEWATER_NOTES");
+    let is_complete = |point: &Value| ["kills", "power_failures", "errors"].iter().all(|way| point[way] != 0);
+    let has_rename = |file: &str| {
+        let is_it = |it: &&Value| it["point"]["call"] == "rename" && it["point"]["file"] == file;
+        points(&system).iter().filter(is_it).any(is_complete)
+    };
+    let said =
+        search_without_finding(&system, "--nemesis kill,power,disk", |_| has_rename("data") && has_rename("index"));
+    assert!(said.contains(&format!("{} crash points: ", points(&system).len())), "{said}");
+    assert!(!said.contains("a crash state had"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
+    // A walk cannot restore these notes, so its states seem to have lost counts.
+    let system = counter("data index", "/tmp");
+    search_without_finding(&system, "--nemesis kill,power", |said| said.contains("a run with the same crash did not"));
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn faults_hit_the_creation_of_a_store_only_if_its_file_allows_that() {
+    let first = "test -e header || { : >header; echo 1 >>header; sync header; }";
+    let check =
+        "test $WHITEWATER_FIRST = unfinished -a ! -e header || test -s header || { echo the header is empty; exit 1; }";
+    let scripts = [("first_a", first), ("serial_driver_a", "echo x >>log; sync log"), ("eventually_a", check)];
+    let system = machine("commands.faults_in_first = true", &scripts);
+    let said = system.run(&format!("{SEARCH} --nemesis kill,power --budget 5m --fail-fast"), 1);
+    assert!(said.contains("the header is empty"), "{said}");
+
+    let system = machine("", &scripts);
+    search_without_finding(&system, "--nemesis kill,power", |said| said.contains(", 0 not at all"));
+
+    let first = "echo 1 >new && sync new && mv new header && sync .";
+    let kill = r#"nemesis = "kill", nodes = ["n1"], when = "n1 is about to rename header", start = 0, duration = "1s""#;
+    let scripts = [("first_a", first), ("serial_driver_a", "test -s header"), ("eventually_a", check)];
+    let system = machine("commands.faults_in_first = true", &scripts).faults(&[kill]);
+    system.test("--deterministic --schedule faults.toml --time-limit 3s", 0);
+    let first = &system.results()["stats"]["operations"]["first_a"];
+    assert_eq!((&first["info"], &first["ok"]), (&1.into(), &1.into()), "it runs again, and no driver runs before");
+}
+
+/// Runs a driver once that writes three times, syncs and renames. Returns the results of these calls. FUSE splits a write
+/// that begins within a page, so only the second one ends within a page.
+fn results_of_calls(fault: &str, duration: &str, world: &str) -> String {
+    let driver = r#"#!/usr/bin/python3 -S
+import errno, os, time
+time.sleep(0.5)
+log = os.open("log", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+write = lambda count: lambda: os.write(log, b"x" * count)
+for call in write(8192), write(3000), write(5000), lambda: os.fsync(log), lambda: os.rename("log", "old"):
+    try:
+        result = call()
+    except OSError as error:
+        result = errno.errorcode[error.errno]
+    with open(os.environ["WHITEWATER_NOTES"] + "/results", "a") as notes:
+        print(result, file=notes)
+"#;
+    let fault = format!(r#"{fault}, nodes = ["n1"], start = 0, duration = "{duration}""#);
+    let system = machine("", &[("singleton_driver_a", "")]).file("c/singleton_driver_a", driver).faults(&[&fault]);
+    let options = format!("test --system system.toml --schedule faults.toml {ALL_FAULTS} {world}");
+    let output = system.command(&options).output().expect("it starts");
+    assert!(matches!(output.status.code(), Some(0 | PROVED_NOTHING)), "{}", stdout(&output));
+    let results = fs::read_to_string(system.folder().join("runs/latest/commands/notes/results")).expect("the notes");
+    Vec::from_iter(results.lines()).join(" ")
+}
+
+#[test]
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn one_chosen_call_fails_and_the_program_goes_on() {
+    let fail = r#"nemesis = "disk", kind = "fail-call""#;
+    let full = r#"nemesis = "disk", kind = "full", refuses = "growth""#;
+    for (fault, expected) in [
+        (format!(r#"{fail}, call = "write", passing = 2, error = "io""#), "8192 EIO 5000 None None"),
+        (format!(r#"{fail}, call = "write", passing = 1, error = "short""#), "4096 ENOSPC 5000 None None"),
+        (format!(r#"{fail}, call = "sync", passing = 1, error = "no-space""#), "8192 3000 5000 ENOSPC None"),
+        (format!(r#"{fail}, call = "rename", file = "old", passing = 1, error = "io""#), "8192 3000 5000 None EIO"),
+        (r#"nemesis = "kill", before_write = "log 2 times""#.to_owned(), "8192"),
+        (format!(r#"{full}, before_write = "log 3 times""#), "8192 3000 1096 None None"),
+    ] {
+        assert_eq!(results_of_calls(&fault, "5s", "--deterministic"), expected, "{fault}");
+        // On a busy machine, a short fault may end before the driver has begun.
+        let mut real = ["1500ms", "10s", "1m"].into_iter().map(|duration| results_of_calls(&fault, duration, ""));
+        assert!(real.any(|results| results == expected), "{fault}");
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_server_is_struck_between_two_file_operations_that_follow_each_other_at_once() {
+    // Now and then, the store replaces its log by a copy. It deletes the old one first.
+    let system = super::search::single(
+        "import itertools, shutil
+log, answer, count = DATA + '/log', on_disk(), itertools.count(1)
+def compacting(request):
+    global answer
+    if next(count) % 20 == 0:
+        shutil.copy(log, DATA + '/copy'); os.unlink(log); os.rename(DATA + '/copy', log)
+        answer = on_disk()
+    return answer(request)
+serve(compacting)",
+    );
+    system.run(&format!("{SEARCH} --workload set --nemesis kill --jobs 1 --budget 10m --fail-fast"), 1);
+    let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
+    assert!(points(&system).iter().any(is_hit), "{:?}", points(&system));
+}
