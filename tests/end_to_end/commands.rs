@@ -127,7 +127,7 @@ fn sqlite_keeps_its_commits_only_if_it_syncs() {
     system.run(&format!("{test} --variant off"), 1);
     let junit = fs::read_to_string(latest(&system.folder().join("runs")).join("junit.xml")).expect("a file");
     assert!(junit.contains("failed by itself"), "{junit}");
-    assert!(system.run("explain latest", 0).contains("cut the power"));
+    assert!(system.run("explain latest --budget 0", 0).contains("cut the power"));
     assert!(system.run("replay latest", 1).contains("exact: the same fingerprint"));
 }
 

@@ -143,7 +143,7 @@ fn a_finding_is_shrunk_exactly_and_a_repaired_program_gets_other_seeds() {
     let pause = "nemesis = 'pause', target = 'all', start = '300ms', duration = '100ms'";
     let system = SmallSystem::new("serve(on_disk(lambda log: None))").faults(&[pause, POWER]);
     system.test(UNDER_POWER, 1);
-    assert!(system.run("explain latest", 0).contains("replay latest --stop-at"));
+    assert!(system.run("explain latest --budget 0", 0).contains("replay latest --stop-at"));
     assert!(system.run("compare latest latest", 254).contains("its times are virtual"));
     let said = system.run("shrink latest", 1);
     let (_, command) = said.rsplit_once(" test ").unwrap();
