@@ -3,7 +3,7 @@
 mod lost;
 mod remainder;
 
-pub(super) use lost::{ContentChange, ContentLoss};
+pub(super) use lost::{ContentChange, ContentLoss, Piece};
 pub(super) use remainder::{Remainder, Share};
 
 use super::backing::Backing;

@@ -79,7 +79,7 @@ pub struct DataLoss {
     pub operations: BTreeMap<u64, Extent>,
 }
 
-/// The smallest unit that a replay can keep or lose: a change of a name or an attribute, or the sectors and the length
+/// The smallest unit that a replay can keep or lose: a change of a name or an attribute, or the bytes and the length
 /// that an operation was the last one to change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ChangeId {

@@ -1,10 +1,10 @@
 //! The sectors and the length that a file loses in a power failure, and the operations that have changed them.
 
-use super::{Content, Remainder, SECTOR_BYTES};
+use super::{Content, Remainder, SECTOR_BYTES, ZEROS};
 use crate::disk::Extent;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    mem,
+    io, mem,
     ops::Range,
 };
 
@@ -17,6 +17,18 @@ pub struct ContentChange {
     is_resize: bool,
 }
 
+/// Some bytes inside of one sector.
+pub struct Piece {
+    pub sector: u64,
+    bytes: Range<u64>,
+}
+
+impl Piece {
+    pub fn whole(sector: u64) -> Piece {
+        Piece { sector, bytes: sector * SECTOR_BYTES..(sector + 1) * SECTOR_BYTES }
+    }
+}
+
 pub struct ContentLoss {
     /// The lost sectors of each group of changes that is not stored.
     groups: BTreeMap<u64, BTreeSet<u64>>,
@@ -24,6 +36,8 @@ pub struct ContentLoss {
     cut: Option<u64>,
     /// The lost sectors that no operation has claimed yet.
     pub unclaimed: BTreeSet<u64>,
+    /// The claimed bytes of the lost sectors of which earlier operations may claim others.
+    shared: BTreeMap<u64, Vec<Range<u64>>>,
     /// Whether the length is lost, and no operation has claimed that yet.
     pub has_length: bool,
 }
@@ -32,8 +46,8 @@ pub struct ContentLoss {
 pub struct Claim {
     /// `None` if it has lost nothing.
     pub extent: Option<Extent>,
-    /// The lost sectors that it was the last one to change, and the same for the length.
-    pub sectors: Vec<u64>,
+    /// The lost bytes that it was the last one to change, and the same for the length.
+    pub pieces: Vec<Piece>,
     pub has_length: bool,
 }
 
@@ -57,19 +71,36 @@ impl Content {
         let unclaimed = BTreeSet::from_iter(groups.values().flatten().chain(failed).copied());
         let has_length = remainder.length != self.length;
         let cut = Some(remainder.length).filter(|length| *length < self.length);
-        (has_length || !unclaimed.is_empty()).then_some(ContentLoss { groups, cut, unclaimed, has_length })
+        (has_length || !unclaimed.is_empty()).then_some(ContentLoss {
+            groups,
+            cut,
+            unclaimed,
+            shared: BTreeMap::new(),
+            has_length,
+        })
     }
 
-    /// Lets a power failure keep these sectors, too, and the length if `has_length` is set.
-    pub fn spare(&mut self, sectors: &[u64], has_length: bool, remainder: &mut Remainder) {
-        for sector in sectors {
+    /// Lets a power failure keep a piece, too. With `is_alone`, it keeps no other bytes of that sector: two appends often
+    /// share a sector, and the loss of the second one must not damage the first.
+    pub fn spare(
+        &mut self,
+        Piece { sector, bytes }: &Piece,
+        is_alone: bool,
+        remainder: &mut Remainder,
+    ) -> io::Result<()> {
+        remainder.length = remainder.length.max(self.length.min(bytes.end));
+        if !is_alone {
             self.failed.remove(sector);
             remainder.sectors.insert(*sector);
-            remainder.length = remainder.length.max(self.length.min((sector + 1) * SECTOR_BYTES));
+            return Ok(());
         }
-        if has_length {
-            remainder.length = self.length;
+        let new = self.read(bytes.start, (bytes.end - bytes.start) as usize)?;
+        let start = (bytes.start % SECTOR_BYTES) as usize;
+        let replaced = self.changes.values_mut().filter_map(|changes| changes.sectors.get_mut(sector));
+        for old in replaced.chain(self.failed.get_mut(sector)) {
+            old.get_or_insert_with(|| Box::from(ZEROS))[start..start + new.len()].copy_from_slice(&new);
         }
+        Ok(())
     }
 }
 
@@ -78,12 +109,11 @@ impl ContentLoss {
     pub fn claim(&mut self, ContentChange { group, bytes, is_resize }: &ContentChange) -> Claim {
         let first = bytes.start / SECTOR_BYTES;
         let all = first..if bytes.is_empty() { first } else { bytes.end.div_ceil(SECTOR_BYTES) };
-        let sectors = Vec::from_iter(self.unclaimed.range(all.clone()).copied());
-        sectors.iter().for_each(|sector| _ = self.unclaimed.remove(sector));
+        let pieces = Vec::from_iter(all.clone().filter_map(|sector| self.claim_piece(*group, bytes, sector)));
         let has_length = *is_resize && mem::take(&mut self.has_length);
 
         let unstored = self.groups.get(group);
-        let lost = unstored.map_or(0, |lost| lost.range(all.clone()).count()).max(sectors.len()) as u64;
+        let lost = unstored.map_or(0, |lost| lost.range(all.clone()).count()).max(pieces.len()) as u64;
         let cut = self.cut.filter(|cut| unstored.is_some() && *cut < bytes.end);
         let extent = match cut {
             None if lost == 0 && !has_length => None,
@@ -91,6 +121,24 @@ impl ContentLoss {
             _ if lost == all.end - all.start => Some(Extent::Whole),
             _ => Some(Extent::Part),
         };
-        Claim { extent, sectors, has_length }
+        Claim { extent, pieces, has_length }
+    }
+
+    fn claim_piece(&mut self, group: u64, changed: &Range<u64>, sector: u64) -> Option<Piece> {
+        let whole = Piece::whole(sector).bytes;
+        let bytes = changed.start.max(whole.start)..changed.end.min(whole.end);
+        if !self.unclaimed.remove(&sector) {
+            let is_unstored = self.groups.get(&group).is_some_and(|lost| lost.contains(&sector));
+            let covers = |later: &Range<u64>| later.start <= bytes.start && bytes.end <= later.end;
+            if !is_unstored || self.shared.get(&sector)?.iter().any(covers) {
+                return None;
+            }
+        }
+        if bytes == whole {
+            self.shared.remove(&sector);
+        } else {
+            self.shared.entry(sector).or_default().push(bytes.clone());
+        }
+        Some(Piece { sector, bytes })
     }
 }

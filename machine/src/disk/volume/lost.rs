@@ -2,7 +2,10 @@
 
 use super::{State, Volume, durability::Survivors};
 use crate::disk::{
-    ChangeId, DataLoss, Extent, Loss, LostChange, Unsynced, content::ContentLoss, keeping::LossMoment, lock,
+    ChangeId, DataLoss, Extent, Loss, LostChange, Unsynced,
+    content::{ContentLoss, Piece},
+    keeping::LossMoment,
+    lock,
     recorder::Trace,
 };
 use std::{
@@ -14,7 +17,7 @@ use std::{
 #[derive(Default)]
 struct Parts {
     entries: Vec<u64>,
-    sectors: Vec<u64>,
+    pieces: Vec<Piece>,
     has_length: bool,
 }
 
@@ -36,7 +39,7 @@ impl Volume {
         let mut survivors = state.plan_loss(self.file_system, loss);
         let Attribution { changes, operations } = state.attribute(&survivors, self);
         if let Some(only) = &moment.only {
-            state.keep_all_but(only, &changes, &mut survivors);
+            state.keep_all_but(only, &changes, &mut survivors)?;
         }
         drop(state);
         // The power failure deletes files, and their paths with them.
@@ -82,8 +85,8 @@ impl State {
                     let Some(loss) = contents.get_mut(&file) else { continue };
                     let claim = loss.claim(change);
                     found.operations.extend(claim.extent.map(|extent| (number, extent)));
-                    if claim.has_length || !claim.sectors.is_empty() {
-                        let parts = Parts { entries: Vec::new(), sectors: claim.sectors, has_length: claim.has_length };
+                    if claim.has_length || !claim.pieces.is_empty() {
+                        let parts = Parts { entries: Vec::new(), pieces: claim.pieces, has_length: claim.has_length };
                         found.changes.insert(id, parts);
                     }
                 }
@@ -95,20 +98,37 @@ impl State {
         }
         for (file, loss) in contents.into_iter().filter(|(_, loss)| loss.has_length || !loss.unclaimed.is_empty()) {
             let parts = found.changes.entry(ChangeId { operation: None, file }).or_default();
-            parts.sectors.extend(loss.unclaimed);
+            parts.pieces.extend(loss.unclaimed.into_iter().map(Piece::whole));
             parts.has_length = loss.has_length;
         }
         found
     }
 
-    fn keep_all_but(&self, lost: &BTreeSet<ChangeId>, changes: &BTreeMap<ChangeId, Parts>, survivors: &mut Survivors) {
+    fn keep_all_but(
+        &self,
+        lost: &BTreeSet<ChangeId>,
+        changes: &BTreeMap<ChangeId, Parts>,
+        survivors: &mut Survivors,
+    ) -> io::Result<()> {
+        let mut lost_sectors = BTreeSet::new();
+        for (id, parts) in changes.iter().filter(|(id, _)| lost.contains(id)) {
+            lost_sectors.extend(parts.pieces.iter().map(|piece| (id.file, piece.sector)));
+        }
         for (id, parts) in changes.iter().filter(|(id, _)| !lost.contains(id)) {
             survivors.entries.extend(&parts.entries);
-            if let (Ok(content), Some(remainder)) = (self.content(id.file), survivors.files.get_mut(&id.file)) {
-                lock(&content).spare(&parts.sectors, parts.has_length, remainder);
+            let (Ok(content), Some(remainder)) = (self.content(id.file), survivors.files.get_mut(&id.file)) else {
+                continue;
+            };
+            let mut content = lock(&content);
+            for piece in &parts.pieces {
+                content.spare(piece, lost_sectors.contains(&(id.file, piece.sector)), remainder)?;
+            }
+            if parts.has_length {
+                remainder.length = content.length();
             }
         }
         survivors.entries = self.names.journal.completed(&survivors.entries);
+        Ok(())
     }
 }
 
@@ -136,8 +156,8 @@ mod tests {
         volume.write(db, 0, &[2; 512]).unwrap();
         volume.write(db, 0, &[3; 1024]).unwrap();
         volume.set_length(db, 1536).unwrap();
-        volume.write(wal, 0, &[4; 4096]).unwrap();
-        volume.write(wal, 4096, &[5; 100]).unwrap();
+        volume.write(wal, 0, &[4; 4000]).unwrap();
+        volume.write(wal, 4000, &[5; 100]).unwrap();
         volume.write(make("new"), 0, &[6; 10]).unwrap();
         volume.rename((ROOT, "new".as_ref()), (ROOT, "state".as_ref())).unwrap();
         volume.lose_power_at(loss, &LossMoment { time: 0, only }).unwrap();
@@ -161,7 +181,7 @@ mod tests {
     #[test]
     fn losing_all_changes_is_the_original_loss_and_losing_none_keeps_everything() {
         let everything =
-            files(&[("db", &[&[3; 1024], &[1; 512]]), ("wal", &[&[4; 4096], &[5; 100]]), ("state", &[&[6; 10]])]);
+            files(&[("db", &[&[3; 1024], &[1; 512]]), ("wal", &[&[4; 4000], &[5; 100]]), ("state", &[&[6; 10]])]);
         let losses = (0..40).flat_map(|seed| [Loss::Torn(seed), Loss::Subset(seed)]).chain([Loss::Whole]);
         for loss in losses {
             for file_system in [FileSystem::Ext4, FileSystem::Posix, FileSystem::Ordered] {
@@ -174,10 +194,10 @@ mod tests {
     }
 
     #[test]
-    fn single_changes_can_be_lost_alone() {
+    fn single_changes_can_be_lost_alone_even_if_they_share_a_sector() {
         let changes = cut(FileSystem::Ext4, Loss::Whole, None).0.changes;
         let only = changes.iter().map(|change| change.id).filter(|id| [Some(7), Some(10)].contains(&id.operation));
-        let expected = files(&[("db", &[&[3; 1024], &[1; 512]]), ("wal", &[&[4; 4096]]), ("new", &[&[6; 10]])]);
+        let expected = files(&[("db", &[&[3; 1024], &[1; 512]]), ("wal", &[&[4; 4000]]), ("new", &[&[6; 10]])]);
         assert_eq!(cut(FileSystem::Ext4, Loss::Whole, Some(only.collect())).1, expected);
     }
 }

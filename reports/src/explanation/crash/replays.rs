@@ -4,7 +4,7 @@ use super::{NodeRecords, step::describe};
 use crate::text::{at, listed, plural};
 use harness::{
     cause::{Conclusion, Investigation, Suspect},
-    disk::LostChange,
+    disk::{Extent, FileOperation, LostChange},
 };
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -62,9 +62,14 @@ impl NodeRecords<'_> {
     }
 
     fn name(&self, suspect: &Suspect, cause: &[LostChange]) -> String {
+        let loss = self.files.losses.iter().find(|loss| loss.time == suspect.time);
+        let describe = |operation: &FileOperation| match loss.and_then(|loss| loss.operations.get(&operation.number)) {
+            Some(Extent::Part) => format!("a part of the {}", describe(operation)),
+            _ => format!("the {}", describe(operation)),
+        };
         let name = |change: &LostChange| match change.id.operation.and_then(|number| self.files.operation(number)) {
-            Some(operation) if operation.path == change.path => format!("the {}", describe(operation)),
-            Some(operation) => format!("the {} (later named {})", describe(operation), change.path),
+            Some(operation) if operation.path == change.path => describe(operation),
+            Some(operation) => format!("{} (later named {})", describe(operation), change.path),
             None => format!("earlier changes of {}", change.path),
         };
         let (named, others) = cause.split_at(cause.len().min(NAMED_MAX));
