@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::{
     collections::BTreeSet,
     fs,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Command, Output},
 };
 
@@ -14,6 +14,15 @@ fn init(folder: &Path, arguments: &[&str]) -> String {
     let output = whitewater().arg("init").args(arguments).current_dir(folder).output().expect("the program starts");
     assert_exit(&output, 0);
     stdout(&output)
+}
+
+/// Writes the example for PostgreSQL, and returns its system file. On a busy machine, `initdb` needs more than the usual limit.
+fn init_postgres(folder: &Path) -> PathBuf {
+    init(folder, &["postgres"]);
+    let system = folder.join("postgres.toml");
+    let text = fs::read_to_string(&system).expect("the example");
+    fs::write(&system, text.replace("[node]\n", "[node]\nstart_limit = '3m'\n")).expect("a file");
+    system
 }
 
 #[track_caller]
@@ -161,8 +170,8 @@ fn the_client_for_node_js_works() {
 #[ignore = "needs a sandbox, FUSE, PostgreSQL and psycopg2"]
 fn repeatable_read_of_postgres_is_snapshot_isolation_and_not_serializable() {
     let folder = crate::folder();
-    init(folder.path(), &["postgres"]);
-    let (system, out) = (folder.path().join("postgres.toml"), folder.path().join("runs"));
+    let system = init_postgres(folder.path());
+    let out = folder.path().join("runs");
     // Write skew needs transactions that overlap, so the rate is that of the example.
     let options = "--variant repeatable-read --nemesis kill,power --rate 500 --time-limit 15s --seed 5";
     let test = format!("test --system {} {options}", system.display());
@@ -181,8 +190,8 @@ fn repeatable_read_of_postgres_is_snapshot_isolation_and_not_serializable() {
 #[ignore = "needs a sandbox, FUSE, PostgreSQL and psycopg2"]
 fn postgres_without_synchronous_commit_loses_commits() {
     let folder = crate::folder();
-    init(folder.path(), &["postgres"]);
-    let (system, out) = (folder.path().join("postgres.toml"), folder.path().join("runs"));
+    let system = init_postgres(folder.path());
+    let out = folder.path().join("runs");
     let text = fs::read_to_string(&system).expect("the example");
     let careless = text.replace(r#""--deadlock_timeout"#, r#""--synchronous_commit=off", "--deadlock_timeout"#);
     fs::write(&system, careless).expect("a file");
