@@ -141,7 +141,7 @@ impl<R: Replayer> Replays<'_, R> {
         let mut suspect = Suspect {
             node: node.to_owned(),
             time: loss.time,
-            changes,
+            changes: loss.with_later_appends(changes),
             is_smallest: !self.is_cut_short,
             pairs: 0,
             shown: 0,
@@ -205,7 +205,7 @@ impl<R: Replayer> Replays<'_, R> {
         lost: BTreeSet<ChangeId>,
         seed: Option<u64>,
     ) -> Result<Option<Replayed>, R::Error> {
-        let keeping = Keeping { time: loss.time, lost, seed };
+        let keeping = Keeping { time: loss.time, lost: loss.with_later_appends(lost), seed };
         if let Some(known) = self.known.get(&keeping) {
             return Ok(Some(known.clone()));
         }

@@ -474,6 +474,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/nemesis/plan/event.rs", "truncate"),
     ("harness/src/nemesis/plan/call.rs", "call truncate"),
     ("machine/src/disk/step.rs", "truncate"),
+    ("machine/src/disk/record.rs", "call"),
+    ("reports/src/html/crash.rs", "truncate"),
+    ("reports/src/explanation/crash/incident.rs", "call"),
     ("checker/src/history/trace/line.rs", "truncate"),
     // A thread, the extension of a folder, a word of a program's output, a button, and an option.
     ("machine/src/clock/node_clock.rs", "clock"),
@@ -481,6 +484,8 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/system/described/verdict.rs", "corrupt"),
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),
+    // The label of each line about a node that was started again.
+    ("reports/src/explanation/crash/text.rs", "restart"),
     // A setting, and a field of a request for a vote.
     ("plan/src/planner.rs", "rate"),
     ("checker/src/raft_messages/decode/json/mod.rs", "transfer"),

@@ -107,10 +107,15 @@ fn a_long_backtrace_does_not_hide_which_bug_a_command_has_met() {
 fn one_message_from_a_driver_and_from_a_check_is_one_finding() {
     let damaged = "echo \"page $$ of the store is damaged\"; exit 1";
     let system = machine("", &[IDLE, ("parallel_driver_write", damaged), ("anytime_read", damaged)]);
-    // With `--fail-fast`, the trial may end before both commands were drawn.
-    system.run("search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis kill --budget 15s", 1);
-    let findings = &json(&system.folder().join("runs/search/search.json"))["findings"];
-    assert_eq!((findings.as_array().map(Vec::len), findings[0]["cases"].as_array().map(Vec::len)), (Some(1), Some(2)));
+    // With `--fail-fast`, or on a busy machine, the search may end before both commands were drawn.
+    let mut counts = ["8s", "30s", "2m"].into_iter().map(|budget| {
+        let options = format!("--deterministic --seed 1 --jobs 1 --nemesis kill --budget {budget} --out {budget}");
+        system.run(&format!("search --system system.toml {options}"), 1);
+        let findings = &json(&system.folder().join(budget).join("search/search.json"))["findings"];
+        assert_eq!(findings.as_array().map(Vec::len), Some(1));
+        findings[0]["cases"].as_array().map(Vec::len)
+    });
+    assert!(counts.any(|cases| cases == Some(2)));
 }
 
 #[test]

@@ -26,13 +26,13 @@ fn points(system: &SmallSystem) -> Vec<Value> {
 
 /// Searches with growing budgets until the summary is complete enough. None of them may have a finding.
 fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&str) -> bool) -> String {
-    let summaries = ["12s", "40s", "3m"].into_iter().map(|budget| {
+    let mut summaries = ["12s", "40s", "3m"].into_iter().map(|budget| {
         let _absent = fs::remove_dir_all(system.folder().join("runs"));
         let output = system.command(&format!("{SEARCH} {options} --budget {budget}")).output().expect("it starts");
         assert!(matches!(output.status.code(), Some(0 | PROVED_NOTHING)), "{}", stdout(&output));
         stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ")
     });
-    summaries.into_iter().find(|summary| is_enough(summary)).expect("a budget is enough")
+    summaries.find(|summary| is_enough(summary)).expect("a budget is enough")
 }
 
 #[test]

@@ -33,7 +33,11 @@ fn loses(keeping: &Keeping, time: u64, number: u64) -> bool {
 
 /// Investigates losses at the times 0 to 4.
 fn conclusion(replays_left: usize, shows: impl Fn(&Keeping) -> bool) -> Conclusion {
-    let changes = Vec::from_iter((0..30).map(|number| LostChange { id: change(number), path: String::new() }));
+    let changes = Vec::from_iter((0..30).map(|number| LostChange {
+        id: change(number),
+        path: String::new(),
+        is_ordered_append: false,
+    }));
     let loss =
         |time| DataLoss { time, unsynced: Unsynced::default(), changes: changes.clone(), operations: BTreeMap::new() };
     let losses = Vec::from_iter((0..5).map(loss));

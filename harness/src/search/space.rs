@@ -40,6 +40,8 @@ pub(super) const SIMULATED_RATE_MAX: f64 = 200.0;
 /// The rate of the simulation that measures a system, which is about the mean of the drawn rates.
 const MEASURING_RATE: f64 = 50.0;
 const MEASURING_NODES: usize = 3;
+/// The number of commands that the first trial starts on one machine, on average.
+const FIRST_COMMANDS: f64 = 5.0;
 /// The length of a deterministic trial in fail-overs, and the share of that for which a branch goes on after its moment.
 const SIMULATED_FAIL_OVERS: u32 = 8;
 const BRANCH_SHARE: f64 = 0.3;
@@ -168,12 +170,16 @@ impl Space {
         self.is_free("rate")
     }
 
+    /// Returns the length of a first trial without faults. Without a server, each command costs much, and a few are enough.
+    fn calm_length(&self) -> Duration {
+        let rate = self.usual.rate.filter(|rate| *rate > 0.0 && !self.profile.has_server);
+        let seconds = rate.map_or(f64::MAX, |rate| FIRST_COMMANDS / rate);
+        Duration::from_secs_f64(seconds.clamp(0.5, 2.0))
+    }
+
     /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
-        let Some(kind) = self.measuring_kind() else {
-            // Without a server, commands cost much, and there is nothing to elect.
-            return self.small(seed, if self.profile.has_server { LEARNING * 2 } else { LEARNING / 2 }, None);
-        };
+        let Some(kind) = self.measuring_kind() else { return self.small(seed, self.calm_length(), None) };
         let limit = self.usual.fail_over();
         let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(MEASURING_RATE));
         let test = self.small(seed, LEARNING / 2 + limit, rate)?.test;

@@ -2,7 +2,7 @@
 
 use super::Unsynced;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// All times are in ns of the machine's monotonic clock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +94,8 @@ pub struct LostChange {
     pub id: ChangeId,
     /// The last path of the file.
     pub path: String,
+    /// Whether it is an append that the file system cannot keep without the earlier ones.
+    pub is_ordered_append: bool,
 }
 
 /// The share of an operation that was lost.
@@ -102,6 +104,21 @@ pub struct LostChange {
 pub enum Extent {
     Whole,
     Part,
+}
+
+impl DataLoss {
+    /// Adds the appends that cannot survive without these changes. A hole in a log would hide the records after it, and the
+    /// append before the hole would get the blame for them.
+    pub fn with_later_appends(&self, mut lost: BTreeSet<ChangeId>) -> BTreeSet<ChangeId> {
+        let mut cut_files = BTreeSet::new();
+        for LostChange { id, .. } in self.changes.iter().filter(|change| change.is_ordered_append) {
+            if lost.contains(id) || cut_files.contains(&id.file) {
+                cut_files.insert(id.file);
+                lost.insert(*id);
+            }
+        }
+        lost
+    }
 }
 
 impl FileRecord {

@@ -14,7 +14,7 @@ pub struct ContentChange {
     /// The number of the group of changes that it is in.
     group: u64,
     bytes: Range<u64>,
-    is_resize: bool,
+    pub is_resize: bool,
 }
 
 /// Some bytes inside of one sector.

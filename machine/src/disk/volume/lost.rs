@@ -2,7 +2,7 @@
 
 use super::{State, Volume, durability::Survivors};
 use crate::disk::{
-    ChangeId, DataLoss, Extent, Loss, LostChange, Unsynced,
+    ChangeId, DataLoss, Extent, FileSystem, Loss, LostChange, RecordedCall, Unsynced,
     content::{ContentLoss, Piece},
     keeping::LossMoment,
     lock,
@@ -19,6 +19,7 @@ struct Parts {
     entries: Vec<u64>,
     pieces: Vec<Piece>,
     has_length: bool,
+    is_append: bool,
 }
 
 #[derive(Default)]
@@ -43,7 +44,12 @@ impl Volume {
         }
         drop(state);
         // The power failure deletes files, and their paths with them.
-        let changes = changes.into_keys().map(|id| LostChange { id, path: self.recorder().path(id.file) }).collect();
+        let describe = |(id, parts): (ChangeId, Parts)| LostChange {
+            id,
+            path: self.recorder().path(id.file),
+            is_ordered_append: parts.is_append && self.file_system == FileSystem::Ext4,
+        };
+        let changes = changes.into_iter().map(describe).collect();
         let unsynced = self.keep_only(&survivors)?;
 
         let state = self.state();
@@ -86,7 +92,13 @@ impl State {
                     let claim = loss.claim(change);
                     found.operations.extend(claim.extent.map(|extent| (number, extent)));
                     if claim.has_length || !claim.pieces.is_empty() {
-                        let parts = Parts { entries: Vec::new(), pieces: claim.pieces, has_length: claim.has_length };
+                        let is_append = change.is_resize && matches!(noted.operation.call, RecordedCall::Write { .. });
+                        let parts = Parts {
+                            entries: Vec::new(),
+                            pieces: claim.pieces,
+                            has_length: claim.has_length,
+                            is_append,
+                        };
                         found.changes.insert(id, parts);
                     }
                 }
@@ -135,7 +147,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::{FileSystem, names::ROOT, volume::Metadata};
+    use crate::disk::{names::ROOT, volume::Metadata};
     use nix::libc;
     use std::path::PathBuf;
 
@@ -176,6 +188,16 @@ mod tests {
         assert_eq!(loss.operations, (3..=10).map(|number| (number, Extent::Whole)).collect());
         assert_eq!(Vec::from_iter(loss.changes.iter().flat_map(|it| it.id.operation)), Vec::from_iter(4..=10));
         assert_eq!(loss.changes.last().unwrap().path, "state");
+    }
+
+    #[test]
+    fn ext4_keeps_no_append_without_the_earlier_ones() {
+        for (file_system, expected) in [(FileSystem::Ext4, &[4, 6, 7][..]), (FileSystem::Posix, &[4, 6])] {
+            let (loss, _) = cut(file_system, Loss::Whole, None);
+            let chosen = loss.changes.iter().map(|it| it.id).filter(|id| [Some(4), Some(6)].contains(&id.operation));
+            let lost = loss.with_later_appends(chosen.collect());
+            assert_eq!(Vec::from_iter(lost.iter().flat_map(|id| id.operation)), expected);
+        }
     }
 
     #[test]
