@@ -111,7 +111,7 @@ impl State {
         let passed = calls.of_points.entry(folded.clone()).or_default();
         *passed += 1;
         // Early passings are cheap to reach again, and later ones have more data.
-        let is_noted = passed.is_power_of_two() && passed.trailing_zeros() % 2 == 0;
+        let is_noted = passed.is_power_of_two() && passed.trailing_zeros().is_multiple_of(2);
         if is_noted && self.recording.passings.len() < PASSINGS_MAX {
             self.recording.passings.push(calls.passing(node, &point));
         }
