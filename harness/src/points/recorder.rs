@@ -95,6 +95,11 @@ impl Recorder {
         lock(&self.0).recording.states.push(state);
     }
 
+    /// Notes that a check of the last state did not end.
+    pub fn note_hang(&self) {
+        lock(&self.0).recording.states.last_mut().into_iter().for_each(|state| state.has_hung = true);
+    }
+
     pub fn take_recording(&self) -> Recording {
         let mut state = lock(&self.0);
         Recording { cases: Vec::from_iter(mem::take(&mut state.cases)), ..mem::take(&mut state.recording) }

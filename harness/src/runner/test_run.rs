@@ -238,6 +238,11 @@ impl TestRun<'_> {
                 () = told(&self.interrupt), if self.test.deterministic => {}
             }
         }
+        // Also after an interruption: only this file tells the failures in a walk from those of the run itself.
+        let recording = self.points.take_recording();
+        if !recording.passings.is_empty() {
+            lived = lived.and(save(self.run.points(), &recording));
+        }
         let lived = lived.and(clients.history.sync().map_err(|error| self.history_error(error)));
         if lived.is_err() || progress.not_recovered.is_none() && progress.workload_end.is_none() {
             // The faults have not been returned, so take them from the log.
@@ -264,9 +269,7 @@ impl TestRun<'_> {
         if self.cluster.mistake().await.is_some() {
             return Ok(());
         }
-        self.recover(clients, worked, progress).await?;
-        let recording = self.points.take_recording();
-        if recording.passings.is_empty() { Ok(()) } else { save(self.run.points(), &recording) }
+        self.recover(clients, worked, progress).await
     }
 
     async fn interrupted_for(&self, duration: Duration) {

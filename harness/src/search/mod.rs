@@ -29,6 +29,7 @@ mod observed;
 mod outages;
 mod planner;
 #[allow(clippy::disallowed_methods)]
+mod point_share;
 mod point_trials;
 mod points;
 mod printed;
@@ -44,6 +45,7 @@ mod space;
 mod state;
 mod story;
 mod strike;
+mod suspicions;
 mod timeline;
 #[allow(clippy::disallowed_methods)]
 mod trials;

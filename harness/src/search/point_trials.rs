@@ -5,6 +5,7 @@ use super::{
     Episodes, Measurements, Rng, Search, Space,
     aim::Aimed,
     branches::{Origin, beginning},
+    point_share::Progress,
     points::Way,
     saved,
     timeline::{Hit, Timeline},
@@ -21,13 +22,6 @@ use crate::{
 use rand::RngExt;
 use std::time::Duration;
 
-/// The shares of the time for crash points: while one has had no try, while one lacks a way, and afterwards.
-pub(super) const SHARE_NEW: f64 = 0.75;
-const SHARE_LACKING: f64 = 0.5;
-pub(super) const SHARE_LATER: f64 = 0.25;
-/// Until this time, or this part of the budget, new points come before all other trials.
-const HEAD_START: Duration = Duration::from_secs(15);
-const HEAD_START_PARTS: u32 = 4;
 /// The share of the power failures that hit all nodes, so that none can repair another.
 const OF_ALL: f64 = 0.4;
 /// The shares of the trials in which the leader is away afterwards, and in which the node gets requests while it catches up over
@@ -72,7 +66,7 @@ fn kind_of(kinds: &[&'static FaultKind], way: Way, turn: u64) -> Option<&'static
 }
 
 impl Search<'_> {
-    /// Draws a trial at a point, if it is the turn of one. Also returns the number of its fault there.
+    /// Draws a trial at a point, if it is the turn of one.
     pub(super) fn draw_at_point(&self, space: &Space, seed: u64) -> Option<(Proposal, Task)> {
         let rng = &mut seed::rng(seed, "point");
         let profile = self.state.profile.as_ref().filter(|_| space.can_branch())?;
@@ -82,12 +76,12 @@ impl Search<'_> {
             kind_of(&kinds, *way, 0).is_some() && (*way == Way::Error || !self.walks.cover_crashes(space))
         });
         let aimed = self.aims.choose(&space.usual.variant, &self.state.coverage.points, &ways, rng)?;
-        let share = match aimed.turn {
-            0 if aimed.is_first => SHARE_NEW,
-            0 => SHARE_LACKING,
-            _ => SHARE_LATER,
+        let progress = match aimed.turn {
+            0 if aimed.is_first => Progress::NewPoints,
+            0 => Progress::NewWays,
+            _ => Progress::Repeating,
         };
-        if !self.has_time_for_points(share) {
+        if !self.has_time_for_points(progress) {
             return None;
         }
         let kind = kind_of(&kinds, aimed.way, aimed.turn)?;
@@ -99,18 +93,6 @@ impl Search<'_> {
         let is_new = |fault: &&PlannedFault| fault.kind == kind && faults.iter().all(|it| it.random != fault.random);
         let fault = round.faults.iter().filter(is_new).find(|fault| fault.awaits_node())?.id;
         Some((saved::trial(test, &round, 1), Task::AtPoint(Box::new(aimed), fault)))
-    }
-
-    /// Returns whether walks and trials at points have had less than this share of the time so far.
-    pub(super) fn has_time_for_points(&self, share: f64) -> bool {
-        let running = self.running.values().filter(|trial| trial.task.is_drawn());
-        let running = running.map(|trial| (trial.task.is_at_points(), trial.expected.max(trial.start.elapsed())));
-        let times = Vec::from_iter(running.chain([(true, self.at_points), (false, self.at_random)]));
-        let all: Duration = times.iter().map(|(_, time)| time).sum();
-        let at_points: Duration = times.iter().filter(|(is_at_points, _)| *is_at_points).map(|(_, time)| time).sum();
-        let has_head_start =
-            share == SHARE_NEW && self.start.elapsed() < HEAD_START.min(self.budget / HEAD_START_PARTS);
-        has_head_start || at_points <= all.mul_f64(share)
     }
 
     /// Adds the points of a trial to the table, and counts its fault at one. Later trials may repeat an `origin`.

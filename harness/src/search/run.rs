@@ -11,6 +11,7 @@ use super::{
     findings::Shrinking,
     learning::Measured,
     outages::Replays,
+    point_share::Spent,
     saved,
     trials::{self, Running, Task},
     variants::whole_seconds,
@@ -87,9 +88,7 @@ pub struct Search<'a> {
     pub(super) branches: Branches,
     pub(super) aims: Aims,
     pub(super) walks: Walks,
-    /// The time of the drawn trials: of walks and those at crash points, and of all others.
-    pub(super) at_points: Duration,
-    pub(super) at_random: Duration,
+    pub(super) spent: Spent,
     /// The trials that ended during an outage, each with a longer load.
     pub(super) longer: Vec<Proposal>,
     /// The kinds of faults that the next trials draw before any other.
@@ -149,8 +148,7 @@ impl<'a> Search<'a> {
             branches: Branches::default(),
             aims: Aims::default(),
             walks: Walks::default(),
-            at_points: Duration::ZERO,
-            at_random: Duration::ZERO,
+            spent: Spent::default(),
             longer: Vec::new(),
             untried: Vec::new(),
             replays: BTreeMap::new(),

@@ -8,7 +8,7 @@ use super::{
     effort::{self, CUT_SHORT, Effort},
     learning::Measured,
     outages::Replay,
-    walks::Suspicion,
+    suspicions::Suspicion,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -113,10 +113,6 @@ impl Task {
         matches!(self, Task::Explore { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
     }
 
-    pub fn is_at_points(&self) -> bool {
-        matches!(self, Task::AtPoint(..) | Task::Walk)
-    }
-
     /// Returns whether a violation in the trial needs its crash or error: the same run was clean without that.
     fn needs_fault(&self, outcome: &Outcome) -> bool {
         match self {
@@ -194,7 +190,7 @@ impl Search<'_> {
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let aimed = self.draw_walk(space, seed)?.or_else(|| self.draw_at_point(space, seed));
+            let aimed = self.draw_for_points(space, seed)?;
             let (trial, task) = match aimed.or_else(|| self.draw_branch(space, seed)) {
                 Some(aimed) => aimed,
                 None => {
@@ -350,11 +346,7 @@ impl Strategy for Search<'_> {
             self.slowness = slowness.midpoint(self.slowness);
         }
         self.spend_share(&task, took);
-        if task.is_at_points() {
-            self.at_points += took;
-        } else if task.is_drawn() {
-            self.at_random += took;
-        }
+        self.spent.add(&task, took);
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.left().is_zero() {
             *self.state.unchecked.entry(CUT_SHORT.to_owned()).or_default() += 1;
         }

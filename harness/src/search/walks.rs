@@ -1,22 +1,22 @@
-//! Walks: on one machine, one trial records the workload, and checks many crash states for the price of one start each. A state
-//! that fails only raises a suspicion. It becomes a finding when a run with a real fault at that point fails, too.
+//! Walks: on one machine, one trial records the workload, and checks many crash states for the price of one start each.
 
 use super::{
-    Observed, Rng, Search, Space, State,
-    point_trials::{AFTERWARDS, MARGIN, SHARE_LATER, SHARE_NEW, kind_for},
-    saved,
+    Rng, Search, Space,
+    point_share::Progress,
+    point_trials::{MARGIN, kind_for},
+    suspicions::Suspicions,
     trials::Task,
 };
 use crate::{
     exit::Failure,
-    nemesis::{AtCall, FaultKind, PlannedFault, Round},
-    points::{Crash, Passing, Recording, TriedState},
+    nemesis::{AtCall, PlannedFault},
+    points::{Passing, Recording, TriedState},
     seed,
     series::Proposal,
     test::{CommandKind::*, KnownCase, Test, Walk},
 };
 use rand::{RngExt, seq::IndexedRandom};
-use std::{collections::BTreeMap, rc::Rc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 /// The lengths of the workloads of the first walks. Later ones draw theirs from these.
 const LENGTHS_S: [u64; 5] = [2, 3, 3, 6, 12];
@@ -29,19 +29,13 @@ const CHECKS_CPU: Duration = Duration::from_secs(4);
 const STATES_WANTED: usize = 3;
 /// The share of the later walks with a crash in their workload, after which they see the points of a recovery.
 const RECOVERING: f64 = 0.5;
-/// After so many suspicions that no run has confirmed, and none that one has, the checks seem to need more than the disk and the
-/// notes. Each point then gets runs of its own.
-const REFUTED_MAX: u32 = 3;
 
-const UNCONFIRMED: &str = "a crash state failed its check, and there was no time to repeat that crash";
 const TOO_LARGE: &str = "the data was too large to be saved at each crash point";
 
 #[derive(Default)]
 pub(super) struct Walks {
     variants: BTreeMap<Option<String>, Known>,
-    suspicions: Vec<Suspicion>,
-    confirmed: u32,
-    refuted: u32,
+    pub suspicions: Suspicions,
     /// The CPU time of the last walk, and the same for each start of a command.
     pub cpu: Duration,
     start_cpu: Option<Duration>,
@@ -59,16 +53,6 @@ struct Known {
     passings: Vec<Passing>,
 }
 
-/// A state of a walk that has failed.
-pub(super) struct Suspicion {
-    walk: Rc<Proposal>,
-    state: TriedState,
-    /// `None` if a check did not end.
-    observed: Option<Observed>,
-    /// Whether its run saves the disk as the walk did, so that all threads take the same turns.
-    is_exact: bool,
-}
-
 impl Space {
     fn can_walk(&self) -> bool {
         let has_check =
@@ -80,7 +64,7 @@ impl Space {
 
 impl Walks {
     fn work_for(&self, space: &Space) -> bool {
-        space.can_walk() && (self.refuted < REFUTED_MAX || self.confirmed > 0)
+        space.can_walk() && self.suspicions.are_credible()
     }
 
     /// Returns whether the kills and the power failures at points are left to walks.
@@ -128,7 +112,7 @@ impl Search<'_> {
         let (rng, unknown) = (&mut seed::rng(seed, "walk"), Known::default());
         let known = self.walks.variants.get(&space.usual.variant).unwrap_or(&unknown);
         let is_running = self.running.values().any(|trial| matches!(trial.task, Task::Walk));
-        let is_due = self.has_time_for_points(if known.has_more() { SHARE_NEW } else { SHARE_LATER });
+        let is_due = self.has_time_for_points(if known.has_more() { Progress::NewPoints } else { Progress::Repeating });
         if !self.walks.work_for(space) || is_running || !is_due {
             return Ok(None);
         }
@@ -159,37 +143,7 @@ impl Search<'_> {
         Ok(Some((Proposal::new("trial", (test, faults)), Task::Walk)))
     }
 
-    /// Counts the states of a trial. Its violations in these become suspicions, and leave the list.
-    pub(super) fn end_walk(
-        &mut self,
-        task: &Task,
-        proposal: &Proposal,
-        recording: &Recording,
-        violations: &mut Vec<Observed>,
-    ) {
-        let state_at =
-            |time: Option<u64>| recording.states.iter().rfind(|it| it.checked_at.is_some() && it.checked_at <= time);
-        // A walk begins only if the run has no violation.
-        let has_walked = !recording.states.is_empty();
-        let of_states = if has_walked { std::mem::take(violations) } else { Vec::new() };
-        if !matches!(task, Task::Walk) {
-            return;
-        }
-        self.count_states(&proposal.test, recording);
-        let last = recording.states.iter().rfind(|state| state.checked_at.is_some());
-        let failed = of_states.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
-        let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
-        let walk = Rc::new(proposal.clone());
-        for (state, observed) in failed.chain(hung) {
-            if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
-                let suspicion = Suspicion { walk: Rc::clone(&walk), state: state.clone(), observed, is_exact: false };
-                self.walks.suspicions.push(suspicion);
-                *self.state.unchecked.entry(UNCONFIRMED.to_owned()).or_default() += 1;
-            }
-        }
-    }
-
-    fn count_states(&mut self, test: &Test, recording: &Recording) {
+    pub(super) fn count_states(&mut self, test: &Test, recording: &Recording) {
         let (now_s, table) = (self.now_s(), &mut self.state.coverage.points);
         let known = self.walks.variants.entry(test.variant.clone()).or_default();
         known.walks += 1;
@@ -209,82 +163,5 @@ impl Search<'_> {
         if recording.is_too_large {
             *self.state.unchecked.entry(TOO_LARGE.to_owned()).or_default() += 1;
         }
-    }
-
-    /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash.
-    fn has_found(&self, observed: &Observed, crash: Crash) -> bool {
-        let nemesis = self.space_of(&observed.variant).kind_for_crash(crash).map(|kind| kind.family().name);
-        let mut cases = self.state.findings.iter().flat_map(|finding| &finding.cases).map(|case| &case.observed);
-        cases.any(|it| it.is_like(observed) && it.signature.nemeses.iter().all(|name| Some(name.as_str()) == nemesis))
-    }
-
-    fn space_of(&self, variant: &Option<String>) -> &Space {
-        self.variants.spaces.iter().find(|space| space.usual.variant == *variant).unwrap_or(self.variants.first())
-    }
-
-    /// Returns the run for a suspicion, if there is one.
-    pub(super) fn next_suspicion(&mut self) -> Option<(Proposal, Task)> {
-        let suspicion = self.walks.suspicions.pop()?;
-        let (Proposal { test, faults, .. }, TriedState { passing, crash, .. }) = (&*suspicion.walk, &suspicion.state);
-        let kind = self.space_of(&test.variant).kind_for_crash(*crash)?;
-        let random = if let Crash::PartialLoss(random) = crash { *random } else { 0 };
-        let mut fault = PlannedFault::at_once(kind, &passing.node, random, test);
-        fault.await_call(&if suspicion.is_exact { passing.exact(Some(&passing.node)) } else { passing.counted() }, 0);
-        // The node stays down until the checks, so that no driver changes what they find.
-        let mut length = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
-        let mut duration = length;
-        if test.commands.iter().all(|commands| commands.of(&[Eventually]).is_empty()) {
-            length += 2 * AFTERWARDS;
-            duration = MARGIN / 10;
-        }
-        fault.end_ns = duration.as_nanos() as u64;
-        fault.id = faults.len() as u64;
-        let mut trial =
-            saved::trial(test, &Round { faults: faults.iter().cloned().chain([fault]).collect(), length }, 1);
-        trial.test.walk = test.walk.clone().filter(|_| suspicion.is_exact);
-        Some((trial, Task::Suspicion(Box::new(suspicion))))
-    }
-
-    /// Notes whether the run for a suspicion has shown a violation or a missed limit.
-    pub(super) fn end_suspicion(&mut self, suspicion: Suspicion, has_failed: bool) {
-        if !has_failed && !suspicion.is_exact {
-            return self.walks.suspicions.push(Suspicion { is_exact: true, ..suspicion });
-        }
-        let gaps = &mut self.state.unchecked;
-        gaps.entry(UNCONFIRMED.to_owned()).and_modify(|trials| *trials -= 1);
-        gaps.retain(|_, trials| *trials > 0);
-        if has_failed {
-            self.walks.confirmed += 1;
-            return;
-        }
-        self.walks.refuted += 1;
-        let failure = suspicion.observed.map_or("a check that did not end".to_owned(), |it| it.signature.kind);
-        let gap = format!("a crash state had a failure that a run with the same crash did not have: {failure}");
-        *gaps.entry(gap).or_default() += 1;
-    }
-}
-
-impl Space {
-    fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
-        let purpose = match crash {
-            Crash::Kill => AtCall::Kill,
-            Crash::WholeLoss => AtCall::WholeLoss,
-            Crash::PartialLoss(_) => AtCall::PartialLoss,
-        };
-        kind_for(&self.kinds, purpose)
-    }
-}
-
-impl State {
-    /// Forgets the failed states of an earlier search. Its walks begin anew, and meet them again.
-    pub(super) fn forget_suspicions(&mut self) {
-        self.unchecked.remove(UNCONFIRMED);
-    }
-
-    /// Returns a sentence if a failed state has had no run of its own.
-    pub(super) fn open_suspicion(&self) -> Option<String> {
-        self.unchecked
-            .contains_key(UNCONFIRMED)
-            .then(|| "a crash state may show a bug; give the search more time".to_owned())
     }
 }

@@ -30,10 +30,13 @@ impl<'a> CommandRunner<'a> {
             let is_new = crash != Crash::WholeLoss || stored.insert(saved.hash_with(saved.disk.stores()));
             let is_new = is_new && checked.insert(saved.hash_with(self.load(saved, crash).await?));
             let checked_at = is_new.then(|| clients.clock.now());
-            let has_hung = checked_at.is_some() && !self.check_state(saved, clients, process).await?;
             let passing = saved.passing.clone();
-            self.points.note_state(TriedState { passing, case: saved.case, crash, checked_at, has_hung });
-            if has_hung || self.has_failed(clients).await && walk.ends_at_failure {
+            self.points.note_state(TriedState { passing, case: saved.case, crash, checked_at, has_hung: false });
+            if is_new && !self.check_state(saved, clients, process).await? {
+                self.points.note_hang();
+                break;
+            }
+            if is_new && self.has_failed(clients).await && walk.ends_at_failure {
                 break;
             }
         }
