@@ -77,10 +77,18 @@ fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_state_on_which_only_a_driver_fails_is_found_by_a_walk() {
+    let driver = "test -s count || { echo the count is empty; exit 1; }; echo 1 >count";
+    let system = machine("", &[("first_a", "echo 0 >count"), ("serial_driver_a", driver), ("eventually_a", "")]);
+    let said = system.run(&format!("{SEARCH} --nemesis kill --jobs 1 --budget 5m --fail-fast"), 1);
+    assert!(said.contains("the count is empty"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn faults_hit_the_creation_of_a_store_only_if_its_file_allows_that() {
     let first = "test -e header || { : >header; echo 1 >>header; sync header; }";
-    let check =
-        "test $WHITEWATER_FIRST = unfinished -a ! -e header || test -s header || { echo the header is empty; exit 1; }";
+    let check = "test $WHITEWATER_FIRST = unfinished || test -s header || { echo the header is empty; exit 1; }";
     let scripts = [("first_a", first), ("serial_driver_a", "echo x >>log; sync log"), ("eventually_a", check)];
     let system = machine("commands.faults_in_first = true", &scripts);
     let said = system.run(&format!("{SEARCH} --nemesis kill,power --budget 5m --fail-fast"), 1);

@@ -174,9 +174,11 @@ fn a_node_that_counts_its_brief_sleeps_is_not_accused_for_the_pauses_of_the_simu
     let stepwise = "answer = in_memory()\nserve(lambda request: [sleep(10) for _ in range(300)] and answer(request))";
     system(stepwise).test(options, 0);
 
-    let idle = "listener = socket.create_server(('', PORT))\nwhile True: sleep(10)";
-    let said = system(idle).test(options, 255);
-    assert!(said.contains("so the simulator stretched its sleeps") && said.contains("does not count"), "{said}");
+    for wait in ["sleep(10)", "select.select([], [], [], 1e-5)"] {
+        let idle = format!("import select\nlistener = socket.create_server(('', PORT))\nwhile True: {wait}");
+        let said = system(&idle).test(options, 255);
+        assert!(said.contains("so the simulator stretched its sleeps") && said.contains("does not count"), "{said}");
+    }
 }
 
 #[test]

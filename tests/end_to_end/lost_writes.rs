@@ -48,6 +48,16 @@ fn replays_find_the_lost_file_that_a_check_needs() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_write_that_a_later_one_has_overwritten_shares_the_blame() {
+    let driver = "test -e made && exit; echo aa >ledger; ln ledger copy; echo bb 1<>ledger; touch made";
+    let system = failed(&driver.replace("made", "$WHITEWATER_NOTES/made"), "test -s ledger", POWER);
+    let explanation = explained(&system);
+    let cause = explanation["crash"]["replays"]["cause"].as_array().expect("a list");
+    assert_eq!(Vec::from_iter(cause.iter().map(|change| &change["path"])), ["ledger", "ledger"], "{explanation}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
     let system = failed(DRIVER, "echo always wrong; exit 1", POWER);
     assert_has(&system.run("explain latest --budget 1h", 0), &["The lost data is not the cause"]);

@@ -120,8 +120,9 @@ impl State {
         if is_noted && self.recording.passings.len() < PASSINGS_MAX {
             self.recording.passings.push(calls.passing(node, &point));
         }
-        if self.walk.is_some() {
-            let case = hash(&format!("{folded:?} {:?} {}", seen.unsynced_sorts(), self.is_creating));
+        if let Some((walk, _)) = &self.walk {
+            let case =
+                hash(&format!("{folded:?} {:?} {} {}", seen.unsynced_sorts(), self.is_creating, walk.runs_drivers));
             self.save_if_due(node, &point, case, seen);
         }
     }

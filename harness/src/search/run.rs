@@ -203,6 +203,7 @@ impl<'a> Search<'a> {
         self.state.forget_suspicions();
         self.search_worlds(series)?;
         self.state.is_finished = !self.listener.is_interrupted();
+        self.state.unused_s = self.left().as_secs_f64();
         self.save()
     }
 

@@ -14,7 +14,7 @@ use crate::{
     series::Proposal,
     shrink::cut::beginning_before,
     system::{NodePart, Profile, System},
-    test::{ANY_READS, Equipment, KeepData, NetworkKind, Test, VALUE_BYTES},
+    test::{ANY_READS, CommandKind, Equipment, KeepData, NetworkKind, Test, VALUE_BYTES},
 };
 use rand::{RngExt, seq::IndexedRandom};
 use std::{fs::OpenOptions, sync::Arc, time::Duration};
@@ -170,9 +170,12 @@ impl Space {
         self.is_free("rate")
     }
 
-    /// Returns the length of a first trial without faults. Without a server, each command costs much, and a few are enough.
+    /// Returns the length of a first trial without faults. Without a server, each command costs much, and a few starts
+    /// are enough if there is only one to draw.
     fn calm_length(&self) -> Duration {
-        let rate = self.usual.rate.filter(|rate| *rate > 0.0 && !self.profile.has_server);
+        let drawn = [CommandKind::DRIVERS, &[CommandKind::Anytime]].concat();
+        let has_one = self.usual.commands.as_ref().is_some_and(|commands| commands.of(&drawn).len() == 1);
+        let rate = self.usual.rate.filter(|rate| *rate > 0.0 && has_one && !self.profile.has_server);
         let seconds = rate.map_or(f64::MAX, |rate| FIRST_COMMANDS / rate);
         Duration::from_secs_f64(seconds.clamp(0.5, 2.0))
     }

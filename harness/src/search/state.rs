@@ -57,6 +57,10 @@ pub struct State {
     pub account: Account,
     /// The time of this search and of those that it continues, in seconds.
     pub spent_s: f64,
+    /// The time that the last part of the search has left unused, because no trial fitted into it, in seconds.
+    #[serde(default)]
+    #[doc(hidden)]
+    pub unused_s: f64,
     /// The time from the beginning to the end of all trials, and the part of it in which clients worked, in seconds.
     pub trials_s: f64,
     pub workloads_s: f64,
@@ -157,6 +161,9 @@ impl State {
             Some(system) => return Err(format!("this search tested {}, and not {system}", state.system)),
             None if !(0.0..SPENT_MAX_S).contains(&state.spent_s) => {
                 return Err(format!("{FILE}: `spent_s` is not a time that a search can take"));
+            }
+            None if !(0.0..SPENT_MAX_S).contains(&state.unused_s) => {
+                return Err(format!("{FILE}: `unused_s` is not a time that a search can take"));
             }
             None => super::earlier::complete(&mut state, folder)?,
         }
@@ -377,7 +384,8 @@ impl State {
         if 2 * tried >= all || has_had_time {
             return None;
         }
-        let needed = whole_seconds(Duration::from_secs_f64(self.spent_s.max(1.0) * all as f64 / tried.max(1) as f64));
+        let budget_s = (self.spent_s + self.unused_s).max(1.0);
+        let needed = whole_seconds(Duration::from_secs_f64(budget_s * all as f64 / tried.max(1) as f64));
         let untried = all - tried;
         Some(format!("the budget is too short: {untried} of {all} nemeses were never tried; give it {needed} or more"))
     }

@@ -81,7 +81,7 @@ impl Search<'_> {
         cases.any(|it| it.is_like(observed) && it.signature.nemeses.iter().all(|name| Some(name.as_str()) == nemesis))
     }
 
-    fn space_of(&self, variant: &Option<String>) -> &Space {
+    pub(super) fn space_of(&self, variant: &Option<String>) -> &Space {
         self.variants.spaces.iter().find(|space| space.usual.variant == *variant).unwrap_or(self.variants.first())
     }
 
@@ -93,10 +93,11 @@ impl Search<'_> {
         let random = if let Crash::PartialLoss(random) = crash { *random } else { 0 };
         let mut fault = PlannedFault::at_once(kind, &passing.node, random, test);
         fault.await_call(&if suspicion.is_exact { passing.exact(Some(&passing.node)) } else { passing.counted() }, 0);
-        // The node stays down until the checks, so that no driver changes what they find.
+        // The node stays down until the checks, unless a driver has opened the store first in the walk, too.
         let mut length = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
         let mut duration = length;
-        if test.commands.iter().all(|commands| commands.of(&[Eventually]).is_empty()) {
+        let has_checks = test.commands.iter().any(|commands| !commands.of(&[Eventually]).is_empty());
+        if !has_checks || test.walk.as_ref().is_some_and(|walk| walk.runs_drivers) {
             length += 2 * AFTERWARDS;
             duration = MARGIN / 10;
         }
@@ -128,7 +129,7 @@ impl Search<'_> {
 }
 
 impl Space {
-    fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
+    pub(super) fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {
         let purpose = match crash {
             Crash::Kill => AtCall::Kill,
             Crash::WholeLoss => AtCall::WholeLoss,

@@ -25,6 +25,8 @@ const STATES_FIRST: usize = 24;
 const STATES_MIN: usize = 8;
 const STATES_MAX: usize = 200;
 const CHECKS_CPU: Duration = Duration::from_secs(4);
+/// After so many walks, every second one runs a driver on each state, which costs more than a check.
+const QUICK_WALKS: usize = 3;
 /// Walks have the share of new points until each case has had so many states.
 const STATES_WANTED: usize = 3;
 /// The share of the later walks with a crash in their workload, after which they see the points of a recovery.
@@ -45,12 +47,19 @@ pub(super) struct Walks {
 #[derive(Default)]
 struct Known {
     walks: usize,
-    /// For each case, the number of its states so far, and of its occurrences in the last walk that had it.
-    cases: BTreeMap<u32, (usize, u64)>,
-    /// Whether the last walk has left a case with too few states, and whether it had too much data.
-    lacks_states: bool,
+    /// The cases of the walks without drivers, and of those with them.
+    cases: [Cases; 2],
+    /// Whether the last walk had too much data.
     is_too_large: bool,
     passings: Vec<Passing>,
+}
+
+#[derive(Default)]
+struct Cases {
+    /// For each case, the number of its states so far, and of its occurrences in the last walk that had it.
+    counts: BTreeMap<u32, (usize, u64)>,
+    /// Whether the last walk has left a case with too few states.
+    lack_states: bool,
 }
 
 impl Space {
@@ -86,13 +95,14 @@ impl Walks {
 
 impl Known {
     fn has_more(&self) -> bool {
-        self.lacks_states || self.walks < LENGTHS_S.len()
+        self.cases.iter().any(|cases| cases.lack_states) || self.walks < LENGTHS_S.len()
     }
 
     /// Returns the orders for the known cases. Those with the fewest states are saved, each at a random occurrence.
-    fn orders(&self, wanted: usize, rng: &mut Rng) -> BTreeMap<u32, KnownCase> {
+    fn orders(&self, runs_drivers: bool, wanted: usize, rng: &mut Rng) -> BTreeMap<u32, KnownCase> {
+        let counts = &self.cases[usize::from(runs_drivers)].counts;
         let mut cases =
-            Vec::from_iter(self.cases.iter().map(|(id, (states, seen))| (*states, rng.random::<u32>(), *id, *seen)));
+            Vec::from_iter(counts.iter().map(|(id, (states, seen))| (*states, rng.random::<u32>(), *id, *seen)));
         cases.sort_unstable();
         let order = |(position, (states, _, id, seen)): (usize, (usize, u32, u32, u64))| {
             let occurrence = match states {
@@ -121,6 +131,7 @@ impl Search<'_> {
         let states_max = start_cpu.map_or(STATES_FIRST, affordable).clamp(STATES_MIN, STATES_MAX);
         let seconds = LENGTHS_S.get(known.walks).or_else(|| LENGTHS_S.choose(rng)).expect("there are lengths");
         let length = Duration::from_secs(*seconds).mul_f64(self.effort().length);
+        let runs_drivers = known.walks >= QUICK_WALKS && !known.walks.is_multiple_of(2);
         let mut test = space.without_faults(seed, length)?;
         test.walk = Some(Walk {
             has_kills: kind_for(&space.kinds, AtCall::Kill).is_some(),
@@ -128,7 +139,8 @@ impl Search<'_> {
             has_partial_losses: kind_for(&space.kinds, AtCall::PartialLoss).is_some(),
             states_max,
             ends_at_failure: !self.has_finding(),
-            known: known.orders(states_max, rng),
+            runs_drivers,
+            known: known.orders(runs_drivers, states_max, rng),
         });
         let is_recovering = known.walks >= 2 && rng.random_bool(RECOVERING);
         let passings = Vec::from_iter(known.passings.iter().filter(|it| u128::from(it.time) < length.as_nanos() / 2));
@@ -144,20 +156,27 @@ impl Search<'_> {
     }
 
     pub(super) fn count_states(&mut self, test: &Test, recording: &Recording) {
+        for state in recording.states.iter().filter(|state| state.checked_at.is_some()) {
+            let Some(kind) = self.space_of(&test.variant).kind_for_crash(state.crash) else { continue };
+            let tally = self.state.coverage.faults.entry(kind.full_name()).or_default();
+            tally.tried += 1;
+            tally.worked += 1;
+        }
         let (now_s, table) = (self.now_s(), &mut self.state.coverage.points);
         let known = self.walks.variants.entry(test.variant.clone()).or_default();
         known.walks += 1;
+        let cases = &mut known.cases[usize::from(test.walk.as_ref().is_some_and(|walk| walk.runs_drivers))];
         for (case, seen) in &recording.cases {
-            known.cases.entry(*case).or_default().1 = *seen;
+            cases.counts.entry(*case).or_default().1 = *seen;
         }
         for TriedState { passing, case, crash, .. } in &recording.states {
-            known.cases.entry(*case).or_default().0 += 1;
+            cases.counts.entry(*case).or_default().0 += 1;
             if let Some(key) = table.add(&test.variant, &passing.point, now_s) {
                 table.count(&key, (*crash).into());
             }
         }
-        let lacks_states = recording.cases.iter().any(|(case, _)| known.cases[case].0 < STATES_WANTED);
-        known.lacks_states = lacks_states && !recording.states.is_empty();
+        let lacks_states = recording.cases.iter().any(|(case, _)| cases.counts[case].0 < STATES_WANTED);
+        cases.lack_states = lacks_states && !recording.states.is_empty();
         known.is_too_large = recording.is_too_large;
         known.passings.clone_from(&recording.passings);
         if recording.is_too_large {

@@ -14,6 +14,8 @@ pub struct Walk {
     /// The greatest number of states that are checked.
     pub states_max: usize,
     pub ends_at_failure: bool,
+    /// Whether a command of the workload runs on each state before the checks.
+    pub runs_drivers: bool,
     /// The cases that earlier walks have seen, by their IDs. A *case* is a crash point with the sorts of changes that are not
     /// synced there. Each other case is saved when it first comes.
     pub known: BTreeMap<u32, KnownCase>,

@@ -106,6 +106,17 @@ pub enum Extent {
     Part,
 }
 
+impl FileOperation {
+    fn overwrites(&self, earlier: &FileOperation) -> bool {
+        let bytes = |operation: &FileOperation| match operation.call {
+            RecordedCall::Write { offset, length } => offset..offset.saturating_add(length),
+            _ => 0..0,
+        };
+        let (own, other) = (bytes(self), bytes(earlier));
+        self.file == earlier.file && earlier.number < self.number && own.start.max(other.start) < own.end.min(other.end)
+    }
+}
+
 impl DataLoss {
     /// Adds the appends that cannot survive without these changes. A hole in a log would hide the records after it, and the
     /// append before the hole would get the blame for them.
@@ -122,6 +133,17 @@ impl DataLoss {
 }
 
 impl FileRecord {
+    /// Returns the numbers of these lost changes, and of the earlier lost writes to the same bytes. A replay cannot keep a
+    /// write that was overwritten, so each of them may be the one that matters.
+    pub fn with_overwritten(&self, loss: &DataLoss, changes: &BTreeSet<ChangeId>) -> BTreeSet<u64> {
+        let mut numbers = BTreeSet::from_iter(changes.iter().filter_map(|change| change.operation));
+        let later = Vec::from_iter(numbers.iter().filter_map(|number| self.operation(*number)));
+        let lost = loss.operations.keys().filter_map(|number| self.operation(*number));
+        let overwritten = lost.filter(|earlier| later.iter().any(|later| later.overwrites(earlier)));
+        numbers.extend(overwritten.map(|operation| operation.number));
+        numbers
+    }
+
     pub fn operation(&self, number: u64) -> Option<&FileOperation> {
         let position = self.operations.binary_search_by_key(&number, |operation| operation.number).ok()?;
         Some(&self.operations[position])

@@ -88,9 +88,9 @@ impl Recorder {
         self.push(call, file, self.path(file), trace);
     }
 
-    /// The deleted name need not be the last one that the file got.
-    pub fn note_deletion(&mut self, file: u64, directory: u64, name: &OsStr, trace: Trace) {
-        self.push(RecordedCall::Delete, file, self.path_in(directory, name), trace);
+    /// Notes an operation on one of the names of a file.
+    pub fn note_name(&mut self, call: RecordedCall, file: u64, directory: u64, name: &OsStr, trace: Trace) {
+        self.push(call, file, self.path_in(directory, name), trace);
     }
 
     /// Describes a call that a fault may refuse. With a name, `file` is its directory.

@@ -271,7 +271,7 @@ impl Volume {
             return Err(Errno::EEXIST);
         }
         state.names.change(&[(directory, name, Some(file))]);
-        self.record_name(&state, RecordedCall::Link, file, (directory, name));
+        self.record_link(&state, file, (directory, name));
         state.refer(file)
     }
 

@@ -213,9 +213,12 @@ impl Kernel {
     pub(super) fn sys_msync(&mut self, address: u64, length: u64, flags: MsFlags) -> Reply {
         self.perform()?;
         let is_hit = |map: &Map| map.addresses.start < address + length && address < map.addresses.end;
-        let hit = Vec::from_iter(
-            maps(self.current).into_iter().filter(|map| is_hit(map) && self.disks.has(map.inode.device)),
-        );
+        // Linux syncs nothing for the map of a descriptor that cannot write.
+        let can_write = |map: &Map| {
+            let disk = self.disks.0.get(&map.inode.device).filter(|disk| !disk.has_ended);
+            disk.is_some_and(|disk| disk.mapped.contains_key(&map.inode.number))
+        };
+        let hit = Vec::from_iter(maps(self.current).into_iter().filter(|map| is_hit(map) && can_write(map)));
         let Some(first) = hit.first().filter(|_| flags.contains(MsFlags::MS_SYNC)) else { return Ok(0) };
         if hit.iter().any(|map| map.inode != first.inode) {
             return Err(Stop::Unsupported("for several files"));

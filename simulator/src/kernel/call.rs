@@ -16,6 +16,8 @@ pub struct Call {
     pub delayed_until: Option<i64>,
     /// Whether the call ends at its deadline, even if the thread keeps waiting in vain.
     pub is_punctual: bool,
+    /// The time for which the call has asked to wait at most, in ns.
+    pub timeout: i64,
     pub progress: Progress,
     /// The file of the call. It stays open even if another thread closes its descriptor.
     pub file: Option<FileId>,

@@ -28,6 +28,8 @@ const IDLE_STEP: i64 = MICROSECOND / 10;
 const SHORT: i64 = 500 * MICROSECOND;
 /// Once such sleeps were stretched by this sum, the simulator may have made a program miss a time limit.
 const NOTABLE_STRETCH: i64 = 100 * MILLISECOND;
+/// The same for short timeouts, which are stretched from the first ones on.
+const NOTABLE_LATENESS: i64 = 1000 * MILLISECOND;
 
 /// The short sleeps of a process since it last did work or printed.
 #[derive(Default)]
@@ -35,6 +37,8 @@ pub struct IdleSleeps {
     count: i64,
     /// The sum of the times by which they were stretched, in ns.
     stretched: i64,
+    /// The same for the short timeouts of other waits.
+    lateness: i64,
 }
 
 impl IdleSleeps {
@@ -70,6 +74,18 @@ impl Kernel {
             self.call.deadline = Some((clock, end + self.rng.random_range(BRIEF_SLACK)));
         } else {
             self.set_deadline((clock, end));
+        }
+    }
+
+    /// Notes that the timeout of the current call ends later by this time. A program may use such a call as a sleep.
+    pub(super) fn note_late_timeout(&mut self, late: i64) {
+        if !(1..SHORT).contains(&self.call.timeout) {
+            return;
+        }
+        let sleeps = &mut self.process().idle_sleeps;
+        sleeps.lateness += late;
+        if sleeps.lateness >= NOTABLE_LATENESS && self.recorder.so_far.stretched_sleeper.is_none() {
+            self.recorder.so_far.stretched_sleeper = Some(self.describe_thread());
         }
     }
 

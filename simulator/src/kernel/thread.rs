@@ -150,7 +150,8 @@ impl Kernel {
     /// Gives the call a deadline, unless it has one.
     pub fn set_deadline(&mut self, (clock, time): Deadline) {
         if self.call.deadline.is_none() {
-            let late = if time > self.time(clock) { self.rng.random_range(SLACK) } else { 0 };
+            self.call.timeout = time.saturating_sub(self.time(clock));
+            let late = if self.call.timeout > 0 { self.rng.random_range(SLACK) } else { 0 };
             self.call.deadline = Some((clock, time.min(NEVER) + late));
         }
     }
@@ -186,6 +187,7 @@ impl Kernel {
     /// Delays a call that has found nothing, if many have before.
     pub fn back_off(&mut self) -> Reply<()> {
         let time = if self.call.delayed_until.is_none() { self.next_backoff() } else { 0 };
+        self.note_late_timeout(time);
         self.delay(time)
     }
 

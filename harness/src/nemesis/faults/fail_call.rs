@@ -16,7 +16,7 @@ pub(super) const KIND: FaultKind = FaultKind {
     traits: Traits {
         loses_unsynced: true,
         at_call: Some(AtCall::Error),
-        words: Words::Shown("let a {call} on the disk of {nodes} fail"),
+        words: Words::Shown("let a call on the disk of {nodes} fail"),
         ..Traits::NONE
     },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),

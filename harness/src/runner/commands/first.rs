@@ -17,6 +17,14 @@ impl<'a> CommandRunner<'a> {
         self.first().filter(|_| lock(&self.state).is_creating)
     }
 
+    /// Returns these checks. If the store is not complete, they are followed by its creation, and then run again.
+    pub(super) fn with_creation(&self, checks: Vec<&'a str>) -> Vec<&'a str> {
+        match self.unfinished_first() {
+            Some(first) => [&checks[..], &[first], &checks].concat(),
+            None => checks,
+        }
+    }
+
     /// Runs it before the workload, if that is its place. Returns why the workload cannot begin, if it cannot.
     pub(super) async fn run_first(&self) -> io::Result<Option<String>> {
         let Some(name) = self.first() else { return Ok(None) };

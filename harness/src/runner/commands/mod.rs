@@ -257,7 +257,7 @@ impl<'a> CommandRunner<'a> {
     fn last_commands(&self) -> Vec<&'a str> {
         let kinds: &[CommandKind] =
             if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        self.endings(kinds).into_iter().chain(self.unfinished_first()).collect()
+        self.with_creation(self.endings(kinds))
     }
 
     /// Runs commands one by one at the healed nodes. Returns a sentence if one of them did not end.

@@ -3,14 +3,19 @@
 
 use super::CommandRunner;
 use crate::{
-    history::ProcessId,
+    history::{EventType, ProcessId},
     lock,
     points::{Crash, Saved, TriedState, states_in_order},
     runner::{Clients, assertions},
+    seed,
     test::{CommandKind::*, Walk},
     world::ProcessState,
 };
-use std::{collections::BTreeSet, io, slice};
+use std::{collections::BTreeSet, io, slice, time::Duration};
+use tokio::time::sleep;
+
+/// The time for a driver on one state. A driver may run for ever.
+const DRIVER_TIME: Duration = Duration::from_secs(1);
 
 impl<'a> CommandRunner<'a> {
     /// Checks the states of a walk, unless the run has a violation without them.
@@ -32,7 +37,7 @@ impl<'a> CommandRunner<'a> {
             let checked_at = is_new.then(|| clients.clock.now());
             let passing = saved.passing.clone();
             self.points.note_state(TriedState { passing, case: saved.case, crash, checked_at, has_hung: false });
-            if is_new && !self.check_state(saved, clients, process).await? {
+            if is_new && !self.check_state(walk, saved, clients, process).await? {
                 self.points.note_hang();
                 break;
             }
@@ -54,25 +59,40 @@ impl<'a> CommandRunner<'a> {
     }
 
     /// Starts the node on the state that its disk has, and runs the checks. Returns false if one of them did not end.
-    async fn check_state(&self, saved: &Saved, clients: &Clients, process: &mut ProcessId) -> io::Result<bool> {
+    async fn check_state(
+        &self,
+        walk: &Walk,
+        saved: &Saved,
+        clients: &Clients,
+        process: &mut ProcessId,
+    ) -> io::Result<bool> {
         let (cluster, node) = (self.cluster, &saved.passing.node);
         saved.notes.restore(&self.notes)?;
         lock(&self.state).is_creating = saved.is_creating;
         cluster.clear_memory(node);
         cluster.restart(node).map_err(io::Error::other)?;
         cluster.wait_answering(node, cluster.restart_limit()).await.map_err(io::Error::other)?;
-        let names = Vec::from_iter(self.checks(saved.is_creating).into_iter().chain(self.unfinished_first()));
-        Ok(self.run_each(&names, clients, process, slice::from_ref(node)).await?.is_none())
+        let checks = self.endings(&[Eventually]);
+        // A driver may be the first to open the store after a crash, and may check more than the other commands.
+        let needs_driver = (walk.runs_drivers || checks.is_empty()) && !saved.is_creating;
+        if needs_driver && !self.drive_briefly(node, clients, process).await? {
+            return Ok(true);
+        }
+        Ok(self.run_each(&self.with_creation(checks), clients, process, slice::from_ref(node)).await?.is_none())
     }
 
-    /// Returns the commands that open the store after a crash. Without a command `eventually_`, one of the workload has to.
-    fn checks(&self, is_creating: bool) -> Vec<&'a str> {
-        let checks = self.endings(&[Eventually]);
-        if !checks.is_empty() || is_creating {
-            return checks;
-        }
-        let seed = self.cluster.test().seed;
-        Vec::from_iter(self.commands.one_of(&[Anytime], seed).or(self.commands.one_of(&[Serial, Parallel], seed)))
+    /// Runs one command of the workload. Returns whether it has succeeded.
+    async fn drive_briefly(&self, node: &str, clients: &Clients, process: &mut ProcessId) -> io::Result<bool> {
+        let seed = seed::derive(self.cluster.test().seed, &lock(&self.state).starts.to_string());
+        let Some(name) = self.commands.one_of(&[Serial, Parallel, Anytime], seed) else { return Ok(true) };
+        let Some(started) = self.start(name, node)? else { return Ok(false) };
+        let cut = async {
+            sleep(DRIVER_TIME).await;
+            "the walk went on to its next state".to_owned()
+        };
+        let end = self.perform(clients, *process, started, Box::pin(cut)).await?.kind;
+        *process += u64::from(end == EventType::Info);
+        Ok(end == EventType::Ok)
     }
 
     async fn has_failed(&self, clients: &Clients) -> bool {

@@ -35,8 +35,24 @@ impl Volume {
         self.record_name(state, RecordedCall::Rename { from }, file, to);
     }
 
+    /// A file keeps its first name in the record, unless it has had none.
+    pub(super) fn record_link(&self, state: &State, file: u64, (directory, name): Name) {
+        let mut recorder = self.recorder();
+        if state.names.links(file) == 1 {
+            recorder.name(file, directory, name);
+        }
+        recorder.note_name(RecordedCall::Link, file, directory, name, state.last_entry());
+    }
+
     pub(super) fn record_deletion(&self, state: &State, file: u64, (directory, name): Name) {
-        self.recorder().note_deletion(file, directory, name, state.last_entry());
+        let mut recorder = self.recorder();
+        recorder.note_name(RecordedCall::Delete, file, directory, name, state.last_entry());
+        if state.names.links(file) > 0 {
+            for directory in state.inodes.keys() {
+                let own = state.names.list(*directory).filter(|(_, other)| *other == file);
+                own.for_each(|(name, _)| recorder.name(file, *directory, name));
+            }
+        }
     }
 
     pub(super) fn record_attribute(&self, state: &State, file: u64) {

@@ -4,7 +4,7 @@ use super::{NodeRecords, step::describe};
 use crate::text::{at, listed, plural};
 use harness::{
     cause::{Conclusion, Investigation, Suspect},
-    disk::{Extent, FileOperation, LostChange},
+    disk::{ChangeId, Extent, FileOperation, LostChange},
 };
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -56,9 +56,24 @@ impl NodeRecords<'_> {
         Replays { count: investigation.replays, cause, cause_text, text, is_cut_short }
     }
 
+    /// Returns the numbers of the operations that the replays have lost together.
+    pub(super) fn operations_of(&self, suspect: &Suspect) -> BTreeSet<u64> {
+        let loss = self.files.losses.iter().find(|loss| loss.time == suspect.time);
+        loss.map(|loss| self.files.with_overwritten(loss, &suspect.changes)).unwrap_or_default()
+    }
+
     fn changes(&self, suspect: &Suspect) -> Vec<LostChange> {
         let lost = self.files.losses.iter().filter(|loss| loss.time == suspect.time).flat_map(|loss| &loss.changes);
-        lost.filter(|change| suspect.changes.contains(&change.id)).cloned().collect()
+        let mut changes = Vec::from_iter(lost.filter(|change| suspect.changes.contains(&change.id)).cloned());
+        for operation in self.operations_of(suspect).into_iter().filter_map(|number| self.files.operation(number)) {
+            let id = ChangeId { operation: Some(operation.number), file: operation.file };
+            let later =
+                changes.iter().find(|change| change.id.file == id.file).filter(|_| !suspect.changes.contains(&id));
+            let overwritten = later.map(|later| LostChange { id, ..later.clone() });
+            changes.extend(overwritten);
+        }
+        changes.sort_by_key(|change| change.id);
+        changes
     }
 
     fn name(&self, suspect: &Suspect, cause: &[LostChange]) -> String {

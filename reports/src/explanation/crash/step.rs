@@ -133,9 +133,8 @@ impl NodeRecords<'_> {
     pub(super) fn steps(&self, incident: &Incident, suspect: Option<&Suspect>, mut promises: Vec<Step>) -> Vec<Step> {
         let all = &self.files.operations;
         let loss = self.files.losses.iter().find(|loss| Some(loss.time) == incident.loss_time);
-        let is_cause = |it: &FileOperation| {
-            suspect.is_some_and(|suspect| suspect.changes.iter().any(|change| change.operation == Some(it.number)))
-        };
+        let causes = suspect.map(|suspect| self.operations_of(suspect)).unwrap_or_default();
+        let is_cause = |it: &FileOperation| causes.contains(&it.number);
         let end = if incident.is_restart { incident.time } else { incident.until.unwrap_or(u64::MAX) };
         promises.retain(|promise| promise.time <= end);
         promises.sort_by_key(|promise| promise.time);
