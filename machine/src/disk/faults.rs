@@ -55,7 +55,7 @@ enum Power {
     /// It is failing: no sync ends. Without a loss, only the processes end.
     Failing(Option<Loss>),
     /// It has failed: syncs end without an effect, as the processes that wait for them do.
-    Off,
+    Off(Option<Loss>),
     /// The disk is not used any more.
     Removed,
 }
@@ -95,6 +95,10 @@ impl Faults {
 
     pub fn is_power_due(&self) -> bool {
         matches!(lock(&self.state).power, Power::FailsAt(..))
+    }
+
+    pub fn has_power(&self) -> bool {
+        !matches!(lock(&self.state).power, Power::Failing(Some(_)) | Power::Off(Some(_)))
     }
 
     pub fn last_failure(&self) -> Option<Instant> {
@@ -146,8 +150,8 @@ impl Faults {
     }
 
     /// Ends the syncs in which the power fails.
-    pub fn cut_power(&self) {
-        self.set_power(Power::Off);
+    pub fn cut_power(&self, loss: Option<Loss>) {
+        self.set_power(Power::Off(loss));
     }
 
     pub fn remove(&self) {
@@ -248,7 +252,7 @@ impl Faults {
         }
         let is_failing = |state: &mut State| matches!(state.power, Power::Failing(_));
         let mut state = self.power_changed.wait_while(state, is_failing).unwrap_or_else(PoisonError::into_inner);
-        if state.power == Power::Off {
+        if matches!(state.power, Power::Off(_)) {
             return SyncEnd::Cut;
         }
         if state.syncs_to_fail > 0 {

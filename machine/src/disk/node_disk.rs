@@ -424,7 +424,7 @@ impl Parts {
         loop {
             let pids = kill_together(&self.processes);
             // A process can only end when its sync does.
-            self.volume.faults.cut_power();
+            self.volume.faults.cut_power(loss);
             if pids.is_empty() {
                 break;
             }

@@ -153,6 +153,10 @@ impl Volume {
 
     /// Notes that a descriptor of a file is closed. A file that was emptied and written again has replaced itself.
     pub fn close(&self, file: u64) {
+        // The kill that stands for a power failure closes files, which the failure itself would not.
+        if !self.faults.has_power() {
+            return;
+        }
         let mut state = self.state();
         let has_bytes = state.content(file).is_ok_and(|content| lock(&content).length() > 0);
         if has_bytes && state.inode(file).is_ok_and(|inode| mem::take(&mut inode.was_emptied)) {

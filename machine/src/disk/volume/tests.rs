@@ -38,6 +38,7 @@ fn left(file_system: FileSystem, loss: Loss, steps: &str, path: &str) -> String 
             "punch" => volume.allocate(file, 1..2, libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE).unwrap(),
             "tag" => volume.set_attribute(file, OsStr::new(TAG), Some(text.as_bytes()), 0).unwrap(),
             "untag" => volume.set_attribute(file, OsStr::new(TAG), None, 0).unwrap(),
+            "fail" => volume.faults.fail_power(loss, None),
             "close" => volume.close(file),
             "rename" => volume.rename((directory, name), (ROOT, OsStr::new(text))).unwrap(),
             "fsync" | "fdatasync" => volume.finish_sync(volume.begin_sync(file, verb == "fdatasync")).unwrap(),
@@ -113,6 +114,14 @@ fn ext4_can_keep_an_overwrite_without_the_length_that_was_set_before_it() {
     let left = outcomes(Ext4, "empty a, append a new", &["a"]);
     assert_eq!(Vec::from_iter(left), ["", "new", "old"]);
     assert!(!outcomes(Ext4, "make b, empty a, append a new", &["a", "b"]).contains("new-"), "it has new blocks");
+}
+
+#[test]
+fn the_end_of_a_process_in_a_power_failure_does_not_store_the_file_that_it_rewrites() {
+    let steps = "empty a, fdatasync a, append a new, overwrite log x";
+    let [open, closed] = [steps, &format!("{steps}, fail, close a")]
+        .map(|steps| Vec::from_iter((0..20).map(|random| left(Ext4, Loss::Subset(random), steps, "a"))));
+    assert_eq!(open, closed);
 }
 
 #[test]
