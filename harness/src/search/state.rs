@@ -341,6 +341,9 @@ impl State {
             _ => format!("; the {many} {} were not tested", names.join(", ")),
         }));
         gaps.extend(commands.map(|name| format!("; the command {name} never succeeded")));
+        let points = || self.coverage.points.rows();
+        let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
+        gaps.extend(untried.map(|untried| format!("; crash points without a try: {untried} of {}", points().len())));
         let idle = self.judged_by.iter().filter(|(_, trials)| **trials == 0);
         gaps.extend(idle.map(|(name, _)| format!("; the checker {name} judged no trial")));
         gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
