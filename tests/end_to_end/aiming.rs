@@ -203,7 +203,10 @@ serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(req
     search.wait().unwrap();
     let finding = finding().unwrap();
     assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
-    assert!(system.run("replay runs/search/findings/1/run", 3).contains("exact: the same fingerprint"));
+    // If the kills come at the first crash points, too few operations succeed for a verdict on the set.
+    let replay = system.command("replay runs/search/findings/1/run").output().unwrap();
+    let said = String::from_utf8_lossy(&replay.stdout);
+    assert!(matches!(replay.status.code(), Some(2..=4)) && said.contains("exact: the same fingerprint"), "{said}");
     assert!(finding["rounds"].as_u64() > Some(4), "{finding}");
 }
 
