@@ -19,6 +19,13 @@ def moving(request):
     return answer(request)
 serve(moving)";
 
+/// If the kills come at the first crash points, too few operations succeed for a verdict on a set. The exit code then says that.
+fn assert_outage_replays(system: &SmallSystem) {
+    let replay = system.command("replay runs/search/findings/1/run").output().unwrap();
+    let said = String::from_utf8_lossy(&replay.stdout);
+    assert!(matches!(replay.status.code(), Some(2..=4)) && said.contains("exact: the same fingerprint"), "{said}");
+}
+
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
@@ -203,10 +210,7 @@ serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(req
     search.wait().unwrap();
     let finding = finding().unwrap();
     assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
-    // If the kills come at the first crash points, too few operations succeed for a verdict on the set.
-    let replay = system.command("replay runs/search/findings/1/run").output().unwrap();
-    let said = String::from_utf8_lossy(&replay.stdout);
-    assert!(matches!(replay.status.code(), Some(2..=4)) && said.contains("exact: the same fingerprint"), "{said}");
+    assert_outage_replays(&system);
     assert!(finding["rounds"].as_u64() > Some(4), "{finding}");
 }
 
@@ -250,7 +254,7 @@ serve(lambda request: {'type': 'error', 'code': 11} if time.monotonic() < until 
     let options = "--workload set --nemesis kill --rate 10 --concurrency 1 --operation-timeout 1s --jobs 1 --seed 1";
     let said = system.run(&format!("search --system system.toml --deterministic --fail-fast {options}"), 3);
     assert!(said.contains("no operation succeeded from"), "{said}");
-    assert!(system.run("replay runs/search/findings/1/run", 3).contains("exact: the same fingerprint"));
+    assert_outage_replays(&system);
 }
 
 #[test]
