@@ -156,7 +156,7 @@ async fn every_other_process_gives_up_early() {
     let waited = async |process, patient| {
         let places = places(1);
         let mut bench = Bench::new(endpoints(&places));
-        let clients = Arc::get_mut(&mut bench.clients).expect("nobody works yet");
+        let clients = Arc::get_mut(&mut bench.clients).expect("no client has started");
         clients.timeouts = [patient, Duration::from_millis(10)];
         clients.concurrency = 1;
         serve_all(places, |_| Act::Silence);
