@@ -1,0 +1,2 @@
+#!/bin/sh
+exec git fsck --no-dangling --no-progress
