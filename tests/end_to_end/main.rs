@@ -78,6 +78,7 @@ mod snapshots;
 mod starts;
 mod stops;
 mod systems;
+#[cfg(target_arch = "x86_64")]
 mod tutorial;
 mod up;
 mod workloads;

@@ -39,15 +39,50 @@ fn listed(kind: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_table_of_workloads_is_exact() {
-    assert_column("workloads.md", "| workload |", 0, &listed("workloads"));
+    assert_column("testing.md", "| workload |", 0, &listed("workloads"));
 }
 
 #[test]
 fn the_tables_of_checkers_are_exact() {
     let checkers = listed("checkers");
     assert_column("checkers.md", "| checker | demand |", 0, &checkers);
-    assert_column("results.md", "| checker | count |", 0, &checkers);
-    assert_column("results.md", "| checker | values of `property` |", 0, &checkers);
+    let described = schema()["properties"]["checkers"]["properties"].as_object().expect("checkers").clone();
+    assert_eq!(BTreeSet::from_iter(described.keys().cloned()), checkers);
+}
+
+fn schema() -> Value {
+    serde_json::from_str(include_str!("../../docs/results.schema.json")).expect("the schema is JSON")
+}
+
+/// Asserts that `part` of the schema describes each field in `value`, and that no required field is missing.
+fn assert_described(schema: &Value, part: &Value, value: &Value, path: &str) {
+    if let Some(pointer) = part["$ref"].as_str() {
+        let definition = schema.pointer(pointer.trim_start_matches('#')).expect("a definition");
+        return assert_described(schema, definition, value, path);
+    }
+    assert!(part.is_object(), "the schema lacks {path}");
+    for name in part["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        assert!(value.get(name).is_some(), "the results lack {path}.{name}");
+    }
+    for element in value.as_array().into_iter().flatten() {
+        assert_described(schema, &part["items"], element, path);
+    }
+    // The schema leaves some objects open, such as the parameters of a fault.
+    if part["additionalProperties"] != true {
+        for (name, field) in value.as_object().into_iter().flatten() {
+            let described = part["properties"].get(name.as_str()).unwrap_or(&part["additionalProperties"]);
+            assert_described(schema, described, field, &format!("{path}.{name}"));
+        }
+    }
+}
+
+#[test]
+fn the_schema_describes_each_field_of_the_results() {
+    let out = crate::folder();
+    // Any verdict will do, so the speed of the machine does not matter.
+    super::run_once("test --nodes 3 --nemesis partition,kill --bug ack-before-quorum --time-limit 3s", out.path());
+    let schema = schema();
+    assert_described(&schema, &schema, &super::results(&super::latest(out.path())), "results");
 }
 
 #[test]
@@ -57,7 +92,7 @@ fn the_table_of_operations_is_exact() {
 
 #[test]
 fn the_table_of_nemeses_is_exact() {
-    assert_column("nemeses.md", "| nemesis |", 0, &listed("nemeses"));
+    assert_column("faults.md", "| nemesis |", 0, &listed("nemeses"));
 }
 
 #[test]

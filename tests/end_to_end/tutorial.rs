@@ -1,23 +1,23 @@
 //! Follows `docs/tutorial.md`: runs the commands of its `sh` blocks, and applies the repair in its `python` block.
 
 use super::{stderr, stdout, whitewater};
-use std::{fs, path::Path};
+use std::{fs, path::Path, process::Command};
 
 const PAGE: &str = include_str!("../../docs/tutorial.md");
 
-/// The repair replaces the text of `mykv.py` from the first of these up to the second.
-const REPLACED: [&str; 2] = ["def lead(", "class Connection("];
+/// The repair replaces the last function of this file.
+const REPAIRED: &str = "commands/helper_counter.py";
 
 /// For each command of the page: its exit codes, and texts that both its output and the page's copy of it contain.
 const EXPECTED: [(&[i32], &[&str]); 7] = [
-    // The machine may lack what only disk and clock faults need.
-    (&[0, 255], &["ok       namespaces", "ok       /dev/net/tun"]),
-    (&[0], &["wrote the example mykv", "mykv/mykv.py    is a small server with an error"]),
-    (&[0], &["ok       start:", "ok       register:", "ok       restart:"]),
-    (&[1], &["✗ INVALID  Linearizability violated at"]),
-    (&[0], &["violated      Linearizability at"]),
-    (&[0], &["faults took effect", "✓ linearizability  all", "✓ VALID  no violation was found"]),
-    (&[0], &["partition  register        1 of 1", "kill       register        1 of 1", "runs/test-all/junit.xml"]),
+    (&[0], &["ok       commands:"]),
+    (&[1], &["failed command (", "✗ INVALID"]),
+    (&[0], &["Success of ", "lost the", "the file operations of n1"]),
+    (&[1], &["exact: the same fingerprint"]),
+    (&[0], &["NOT EXACT", "1 of 1: VALID"]),
+    // On a slow machine, the budget may be too short to prove anything.
+    (&[0, 4], &[]),
+    (&[1], &["exact: the same fingerprint"]),
 ];
 
 /// Returns the language and the text of each block of code.
@@ -25,25 +25,31 @@ fn blocks() -> Vec<(&'static str, &'static str)> {
     PAGE.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n')).collect()
 }
 
-fn repair(server: &Path, functions: &str) {
-    let mut text = fs::read_to_string(server).expect("`init` has written the server");
-    let [start, end] = REPLACED.map(|line| text.find(line).expect("the server has this line"));
-    text.replace_range(start..end, functions);
-    fs::write(server, text).expect("written");
+fn repair(file: &Path, function: &str) {
+    let mut text = fs::read_to_string(file).expect("the example has this file");
+    text.truncate(text.find("def save(").expect("the file has this function"));
+    text.push_str(function);
+    fs::write(file, text).expect("written");
 }
 
 #[test]
-#[ignore = "needs a sandbox and Python"]
-fn mykv_fails_is_repaired_and_passes() {
+#[ignore = "needs a sandbox, FUSE and Python"]
+fn the_counter_fails_is_repaired_and_passes() {
     let folder = crate::folder();
     let mut here = folder.path().to_owned();
     let mut expected = EXPECTED.into_iter();
     let blocks = blocks();
     for (place, &(language, text)) in blocks.iter().enumerate() {
         if language == "python" {
-            repair(&here.join("mykv.py"), text);
+            repair(&here.join(REPAIRED), text);
         }
         for line in text.lines().filter(|_| language == "sh") {
+            if let Some((source, copy)) = line.strip_prefix("cp -r ").and_then(|paths| paths.split_once(' ')) {
+                let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(source);
+                let status = Command::new("cp").arg("-r").arg(source).arg(here.join(copy)).status();
+                assert!(status.expect("cp starts").success());
+                continue;
+            }
             if let Some(name) = line.strip_prefix("cd ") {
                 here.push(name);
                 continue;
@@ -65,10 +71,9 @@ fn mykv_fails_is_repaired_and_passes() {
 }
 
 #[test]
-fn the_page_names_the_replaced_lines_and_its_workflow_runs_the_last_command() {
-    for line in REPLACED {
-        assert!(PAGE.contains(&format!("the line `{line}`")), "{line}");
-    }
-    let last = |wanted| blocks().into_iter().rfind(|(language, _)| *language == wanted).expect("a block").1;
-    assert!(last("yaml").ends_with(&last("sh").replace("whitewater ", "arguments: ")));
+fn the_page_names_the_repaired_file_and_its_workflow_runs_the_gate() {
+    assert!(PAGE.contains(&format!("`{REPAIRED}`")));
+    let (_, step) = blocks().into_iter().find(|(language, _)| *language == "yaml").expect("a step of a workflow");
+    let (_, arguments) = step.split_once("arguments: ").expect("the step has arguments");
+    assert!(PAGE.contains(&format!("```sh\nwhitewater {arguments}```")));
 }

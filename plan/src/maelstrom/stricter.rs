@@ -1,4 +1,4 @@
-//! The notes on verdicts that are stricter than Maelstrom's. Each has a row in docs/maelstrom-reference.md.
+//! The notes on verdicts that are stricter than Maelstrom's. Each has a row in docs/maelstrom.md.
 
 use super::models::Demand;
 use harness::{
