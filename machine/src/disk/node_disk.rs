@@ -228,6 +228,12 @@ impl NodeDisk {
         self.parts.volume.usage().has_data
     }
 
+    /// Returns whether the disk has stored changes of names without a sync, to free the space of deleted files.
+    #[doc(hidden)]
+    pub fn has_stored_early(&self) -> bool {
+        self.parts.volume.usage().has_stored_early
+    }
+
     /// Returns the last error that a fault has given to the node since it was started.
     #[doc(hidden)]
     pub fn last_error(&self) -> Option<DiskError> {

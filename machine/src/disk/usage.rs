@@ -13,6 +13,8 @@ pub(super) struct Usage {
     is_ready: bool,
     /// Whether the node keeps data here. What it writes while it starts and never syncs, such as its process ID, is none.
     pub has_data: bool,
+    /// Whether the disk has stored all changes of names early, because deleted files took too much space.
+    pub has_stored_early: bool,
     /// The last error since the node's last start.
     pub error: Option<DiskError>,
     /// The files that have had an error since then.

@@ -148,6 +148,7 @@ impl Volume {
             let entries = state.names.journal.all();
             self.store(state, &[], &entries);
             state.deleted.clear();
+            self.usage().has_stored_early = true;
         }
     }
 
