@@ -94,7 +94,8 @@ fn enter_namespaces(record: &Record) -> Result<(), String> {
         return Err("the caller has ended".to_owned());
     }
     let created = unshare(CloneFlags::CLONE_NEWNS).map_err(io::Error::from);
-    let separated = created.and_then(|()| mounts::set_propagation(MsFlags::MS_PRIVATE));
+    // A private copy of the mounts would keep the disks of real runs in the same search from being unmounted.
+    let separated = created.and_then(|()| mounts::set_propagation(MsFlags::MS_SLAVE));
     separated.map_err(|error| Obstacle::new("create namespaces", error).to_string())
 }
 

@@ -68,7 +68,8 @@ fn claim_processor() -> io::Result<Option<UnixDatagram>> {
 
 fn mount_folders(simulation: &Simulation) -> io::Result<()> {
     let none = None::<&str>;
-    mount(none, "/", none, MsFlags::MS_PRIVATE | MsFlags::MS_REC, none)?;
+    // A file system that is unmounted outside must not stay in use here.
+    mount(none, "/", none, MsFlags::MS_SLAVE | MsFlags::MS_REC, none)?;
     let open = |path: &Path| File::options().read(true).custom_flags(O_PATH).open(path);
     let sources = simulation.mounts.iter().filter_map(|(source, target)| Some((open(source).ok()?, target)));
     let sources = Vec::from_iter(sources);
