@@ -19,11 +19,10 @@ def moving(request):
     return answer(request)
 serve(moving)";
 
-/// If the kills come at the first crash points, too few operations succeed for a verdict on a set. The exit code then says that.
 fn assert_outage_replays(system: &SmallSystem) {
     let replay = system.command("replay runs/search/findings/1/run").output().unwrap();
     let said = String::from_utf8_lossy(&replay.stdout);
-    assert!(matches!(replay.status.code(), Some(2..=4)) && said.contains("exact: the same fingerprint"), "{said}");
+    assert!(replay.status.code() == Some(3) && said.contains("exact: the same fingerprint"), "{said}");
 }
 
 #[test]

@@ -8,7 +8,7 @@
 //! - *never read*: no read shows it, and none was called after it was known. It may be in the set or not.
 //!
 //! All elements that are neither lost nor never read are *stable*, including the stale ones. Without a stable element,
-//! a history shows nothing about what the sets keep, and the verdict is unknown.
+//! a history shows nothing about what the sets keep, and the verdict is unknown. A run is not judged then.
 //!
 //! An element that one read shows twice is *duplicated*, which is impossible in a set. Lost and duplicated elements are
 //! violations, and so are an element that no operation tried to add and a read that returns no list. Stale elements are
@@ -83,6 +83,10 @@ impl Checker for SetFull {
         }
         if record.operations.iter().all(|operation| operation.outcome != Outcome::Ok) {
             return result.not_judged_unless(false, "no operation succeeded");
+        }
+        // In a run, an undecided checker would hide the outage that has left no reads.
+        if record.workload_end > 0 {
+            return result.not_judged_unless(false, "no read shows an element that was added");
         }
         let summary = format!("no read shows an element that was added ({elements} in all): this proves nothing");
         CheckResult { verdict: Verdict::Unknown, summary, ..result }
