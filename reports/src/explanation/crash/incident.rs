@@ -39,7 +39,7 @@ pub struct Incident {
     /// The data that was not synced, if the disk has lost any or all of that.
     pub unsynced: Option<Unsynced>,
     pub lost_changes: usize,
-    /// The number of calls that the disk fault has made fail.
+    /// The number of calls that have failed during the disk fault.
     pub failed_calls: usize,
     pub last_lines: Vec<String>,
     pub first_lines: Vec<String>,
@@ -56,7 +56,7 @@ impl Incident {
         if !self.is_restart {
             let until = self.until.map_or_else(|| "the end".to_owned(), at);
             let failed = plural(self.failed_calls as u64, "call", "calls");
-            let failed = if self.failed_calls > 0 { format!(" {failed} failed.") } else { String::new() };
+            let failed = if self.failed_calls > 0 { format!(" {failed} failed in that time.") } else { String::new() };
             return format!("The disk of {node} had a fault from {time} to {until}{fault}.{failed}");
         }
         let start = self.until.map(|start| format!(", and started at {}", at(start))).unwrap_or_default();

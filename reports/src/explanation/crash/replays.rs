@@ -4,7 +4,7 @@ use super::{NodeRecords, step::describe};
 use crate::text::{at, listed, plural};
 use harness::{
     cause::{Conclusion, Investigation, Suspect},
-    disk::{ChangeId, Extent, FileOperation, LostChange},
+    disk::{CallResult, ChangeId, Extent, FileOperation, LostChange, RecordedCall},
 };
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -96,7 +96,22 @@ impl NodeRecords<'_> {
             };
             names.push(format!("{} of {files}", plural(others.len() as u64, "more change", "more changes")));
         }
-        format!("At {}, {} lost {}.", at(self.time(suspect.time)), suspect.node, listed(&names))
+        let lost = format!("At {}, {} lost {}.", at(self.time(suspect.time)), suspect.node, listed(&names));
+        match cause.iter().find_map(|change| self.failed_sync_of(change)) {
+            Some(sync) => format!(
+                "{lost} The sync at {} had failed. Linux then keeps the data only in its page cache, and no later sync stores it.",
+                at(self.time(sync.time))
+            ),
+            None => lost,
+        }
+    }
+
+    /// Returns the sync that should have stored a write, if it has failed.
+    fn failed_sync_of(&self, change: &LostChange) -> Option<&FileOperation> {
+        let write =
+            self.files.operation(change.id.operation?).filter(|it| matches!(it.call, RecordedCall::Write { .. }))?;
+        let mut later = self.files.operations.iter().filter(|it| it.number > write.number && it.file == write.file);
+        later.find(|it| it.call == RecordedCall::Sync).filter(|sync| matches!(sync.result, CallResult::Failed(_)))
     }
 
     fn proof(&self, Suspect { time, changes, pairs, .. }: &Suspect) -> String {
