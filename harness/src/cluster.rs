@@ -95,10 +95,11 @@ impl Cluster {
     /// # Errors
     /// Returns an error if a node does not start or does not answer.
     pub async fn start(system: Arc<dyn System>, test: &Test, run: &RunDir) -> Result<Cluster, WorldError> {
-        Cluster::start_telling(system, test, run, &|_| ()).await
+        Cluster::start_telling(system, &Test { faults_at_start: false, ..test.clone() }, run, &|_| ()).await
     }
 
-    /// As [`Cluster::start`], and passes the name of each node to a function as soon as the node has answered.
+    /// As [`Cluster::start`], and passes the name of each node to a function as soon as the node has answered. With
+    /// [`Test::faults_at_start`], the caller has to [launch](Cluster::launch) the nodes.
     pub(crate) async fn start_telling(
         system: Arc<dyn System>,
         test: &Test,
@@ -203,6 +204,9 @@ impl Cluster {
             .as_ref()
             .map(|raft| Monitor::start(raft, cluster.endpoints().into(), cluster.links(), test, run));
         cluster.monitor = monitor.transpose().map_err(WorldError::Unprepared)?;
+        if test.faults_at_start {
+            return Ok(cluster);
+        }
         let started = tokio::select! {
             started = cluster.start_nodes(tell) => started,
             mistake = cluster.await_cannot_start() => Err(WorldError::Unprepared(io::Error::other(mistake))),
@@ -214,12 +218,18 @@ impl Cluster {
         }
     }
 
-    /// Starts and prepares the nodes. Returns how long they took to answer.
-    async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
+    /// Starts the processes of all nodes for the first time.
+    pub(crate) async fn launch(&self) -> Result<(), WorldError> {
         for node in self.nodes() {
             self.restart(node)?;
             self.sleep(self.profile.first_start_interval).await;
         }
+        Ok(())
+    }
+
+    /// Starts and prepares the nodes. Returns how long they took to answer.
+    async fn start_nodes(&self, tell: &(dyn Fn(&str) + Sync)) -> Result<Duration, WorldError> {
+        self.launch().await?;
         let (start, limit) = (self.now(), self.start_limit());
         let answered = async {
             for node in self.nodes() {
@@ -284,7 +294,9 @@ impl Cluster {
     /// Returns how long a node may take to answer after a restart. It has to read its data first.
     pub fn restart_limit(&self) -> Duration {
         let usual = RESTART_LIMIT_MIN.max(3 * self.start_time).max(Duration::from_millis(self.test.recovery_ms));
-        usual.max(self.profile.stated_start_limit.unwrap_or_default())
+        // A node that a fault has hit in its first start has all of that still to do.
+        let first = self.test.faults_at_start.then(|| self.start_limit());
+        usual.max(first.or(self.profile.stated_start_limit).unwrap_or_default())
     }
 
     /// Returns how long a node may take to report its status.

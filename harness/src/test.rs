@@ -148,6 +148,9 @@ pub struct Test {
     /// Whether only a majority is healed in the end, while all other nodes and links stay as the last faults left them.
     #[serde(default)]
     pub leave_broken: bool,
+    /// Whether the nodes have their first start at the beginning of the workload, where faults can hit it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub faults_at_start: bool,
     /// Whether the workload ends as soon as a violation is detected.
     #[serde(default)]
     pub fail_fast: bool,

@@ -127,6 +127,11 @@ pub struct TestOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub leave_broken: bool,
+    /// Begin the workload and the faults with the first start of the nodes, and not when the cluster serves. The system's file must
+    /// have no `setup` and no `first_command`
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Not::not")]
+    pub faults_at_start: bool,
     /// Check during the test, and stop it soon after a violation
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
@@ -205,8 +210,8 @@ for_all_settings! {
     system binary upgrade_to workload commands require_assertions consistency may_lose_commits nemesis skip_faults role process schedule variant
     network deterministic start_time user file_system nodes concurrency rate time_limit operation_timeout
     nemesis_interval nemesis_duration
-    end_after_faults nemesis_intensity beyond_contract leave_broken fail_fast recovery election_timeout heartbeat
-    value_bytes snapshot_bytes reads max_elections seed bug config out keep_data
+    end_after_faults nemesis_intensity beyond_contract leave_broken faults_at_start fail_fast recovery
+    election_timeout heartbeat value_bytes snapshot_bytes reads max_elections seed bug config out keep_data
 }
 
 fn is_set<T: Default + PartialEq>(value: &T) -> bool {

@@ -147,6 +147,7 @@ pub(crate) fn validated(
         nemesis_intensity: Some(intensity),
         beyond_contract: settings.beyond_contract,
         leave_broken: settings.leave_broken,
+        faults_at_start: settings.faults_at_start,
         fail_fast: settings.fail_fast,
         recovery_ms: ms("--recovery", Some(times.recovery))?,
         election_timeout_ms_min: election_min.as_millis() as u64,

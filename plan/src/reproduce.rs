@@ -78,6 +78,7 @@ pub(crate) fn command(test: &Test, faults: &str, is_in_file: impl Fn(&str) -> bo
         ("may_lose_commits", test.may_lose_commits.to_string()),
         ("beyond_contract", test.beyond_contract.to_string()),
         ("leave_broken", test.leave_broken.to_string()),
+        ("faults_at_start", test.faults_at_start.to_string()),
         ("require_assertions", test.requires_assertions.to_string()),
         ("fail_fast", test.fail_fast.to_string()),
     ];

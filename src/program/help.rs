@@ -75,6 +75,7 @@ const OPTIONS: &[(&str, &[&str])] = &[
             "nemesis_intensity",
             "beyond_contract",
             "leave_broken",
+            "faults_at_start",
         ],
     ),
     (

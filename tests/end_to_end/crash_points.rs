@@ -170,3 +170,40 @@ serve(compacting)",
     let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
     assert!(points(&system).iter().any(is_hit), "{:?}", points(&system));
 }
+
+/// The store notes its format in its first start, and never changes that file again.
+fn with_format(creation: &str) -> SmallSystem {
+    super::search::single(&format!(
+        "path = DATA + '/format'
+if not os.path.exists(path):
+    {creation}
+assert open(path).read() == '1', 'the format is unknown'
+serve(on_disk())"
+    ))
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_server_is_struck_in_its_first_start() {
+    let system = with_format("open(path, 'w').write('1')");
+    let said = system.run(&format!("{SEARCH} --workload set --nemesis kill --jobs 1 --budget 10m --fail-fast"), 1);
+    assert!(said.contains("the format is unknown"), "{said}");
+    system.run("replay runs/search/findings/1/run", 1);
+    let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
+    assert!(saved.contains("faults_at_start = true"), "{saved}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_slow_first_start_with_a_kill_in_it_is_no_outage() {
+    let creation = "time.sleep(3); open(DATA + '/new', 'w').write('1'); os.rename(DATA + '/new', path)";
+    let kill = r#"nemesis = "kill", nodes = ["n1"], before_write = "new", start = 0, duration = "10ms""#;
+    let system = with_format(creation).faults(&[kill]);
+    let options = "--faults-at-start --schedule faults.toml --deterministic --time-limit 9s";
+    system.test(options, 0);
+    let kill = &system.results()["faults"][0];
+    assert!(kill["started"].as_u64() > Some(3_000_000_000) && kill["evidence"]["effect"] == "installed", "{kill}");
+
+    let said = system.node("setup = ['true']").test(options, 254);
+    assert!(said.contains("--faults-at-start needs"), "{said}");
+}

@@ -37,8 +37,11 @@ use verdict::Finding;
 
 pub const NAME: &str = "raft-messages";
 /// The rare messages, for which a fault can wait.
-pub const EVENTS: [&str; 6] =
-    ["a vote request", "a vote", "a first commit", "a refusal", "a snapshot", "a change of members"];
+pub const EVENTS: [&str; 6] = [VOTE_REQUEST, VOTE, "a first commit", "a refusal", "a snapshot", "a change of members"];
+#[doc(hidden)]
+pub const VOTE_REQUEST: &str = "a vote request";
+#[doc(hidden)]
+pub const VOTE: &str = "a vote";
 
 /// The facts about a cluster that its messages do not show.
 #[derive(Clone, Debug, Default)]

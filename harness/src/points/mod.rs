@@ -76,6 +76,9 @@ pub(crate) struct Recording {
     pub states: Vec<TriedState>,
     /// Whether the disk or the notes were too large to be saved at a point.
     pub is_too_large: bool,
+    /// Whether the trial had more passings than it may note.
+    #[serde(default)]
+    pub lacks_passings: bool,
 }
 
 impl Recording {

@@ -119,6 +119,8 @@ impl State {
         let is_noted = passed.is_power_of_two() && passed.trailing_zeros().is_multiple_of(2);
         if is_noted && self.recording.passings.len() < PASSINGS_MAX {
             self.recording.passings.push(calls.passing(node, &point));
+        } else if is_noted {
+            self.recording.lacks_passings = true;
         }
         if let Some((walk, _)) = &self.walk {
             let case =

@@ -39,6 +39,12 @@ pub(super) fn complete(
             _ => format!("{} cannot run in the network `{}`", system.name(), test.network.name()),
         }));
     }
+    if test.faults_at_start && !system::can_have_faults_at_start(system, test) {
+        return Err(RunError::Refused(format!(
+            "--faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command` and a command `first_`; {} is none",
+            system.name()
+        )));
+    }
     if let Some(missing) = system::missing(system.programs(), test) {
         return Err(RunError::Refused(missing));
     }

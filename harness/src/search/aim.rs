@@ -62,6 +62,11 @@ impl Aims {
         passings.push((Origin::clone(origin), passing.clone()));
     }
 
+    /// Returns whether a point of this variant has had no trial.
+    pub fn has_untried(&self, variant: &Option<String>) -> bool {
+        self.0.iter().any(|((own, _), target)| own == variant && target.trials() == 0)
+    }
+
     /// Returns the next fault in one of these ways.
     pub fn choose(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Aimed> {
         let targets = || self.0.iter().filter(|((own, _), _)| own == variant);

@@ -119,7 +119,8 @@ impl Timeline<'_> {
         for episode in 1.. {
             self.begin_episode();
             let may_strike = !is_quiet && self.untried.is_empty() && self.rng.random_bool(at_events);
-            let struck = may_strike.then(|| self.strike(moments, now)).flatten();
+            let struck = (!is_quiet).then(|| self.strike_votes(moments, now)).flatten();
+            let struck = struck.or_else(|| may_strike.then(|| self.strike(moments, now)).flatten());
             let may_crowd = test.deterministic && struck.is_none() && !is_quiet && self.untried.is_empty();
             if may_crowd && episode > 1 && self.rng.random_bool(CROWDED) {
                 now = self.crowd(now).unwrap_or(now);
@@ -221,7 +222,7 @@ mod tests {
     use super::*;
     use crate::{
         history::Fault,
-        nemesis::{Event, Schedule, Sighting, Targets, Wait, earliest, usual_families},
+        nemesis::{Aim, Event, Schedule, Sighting, Target, Targets, Wait, earliest, usual_families},
         search::Seen,
         seed,
         test::Test,
@@ -291,6 +292,23 @@ mod tests {
             kinds.extend(faults.iter().map(|fault| fault.kind.name));
         }
         assert_eq!(kinds.len(), usual_families().map(|family| family.kinds.len()).sum::<usize>());
+    }
+
+    #[test]
+    fn after_a_vote_was_seen_all_nodes_lose_their_power_at_one_and_its_candidate_is_cut_off() {
+        let (faults, end) = drawn(&test(), 1, &mut table(&[("n2 has sent a vote", 500)]));
+        let waiting_for = |message| {
+            let has_wait = |it: &&PlannedFault| it.when.iter().any(|it| it.event() == Some(&Event::Message(message)));
+            faults.iter().find(has_wait).expect("a fault waits for it")
+        };
+        let (power, cut) = (waiting_for("a vote"), waiting_for("a vote request"));
+        assert_eq!((power.kind.needs, power.aim), (Need::Power, Aim::Nodes(Target::All)));
+        assert_eq!((cut.kind.needs, cut.when.last()), (Need::Links, Some(&Wait::Begun(power.id))));
+        let whole = Test { time_limit_ms: end.as_millis() as u64, ..test() };
+        assert_eq!(Schedule::of(0, &faults, &BTreeMap::new()).plan(&whole, Targets::Written), Ok(faults.clone()));
+
+        let (faults, _) = drawn(&test(), 1, &mut table(&EVENTS));
+        assert!(faults.iter().flat_map(|fault| &fault.when).all(|it| !matches!(it.event(), Some(Event::Message(_)))));
     }
 
     #[test]

@@ -62,7 +62,7 @@ impl Search<'_> {
             is_clean && (task.is_drawn() || matches!(task, Task::Measure { .. })) && proposal.test.is_cued();
         let origin = is_origin.then(|| Rc::new((proposal.clone(), task.is_bearable())));
         // The last lines of a node that has crashed would lead later trials to the same crash.
-        if !has_crash {
+        if !has_crash && !self.is_about_start(&proposal.test) {
             self.note_moments(
                 &task,
                 proposal,

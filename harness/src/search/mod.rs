@@ -19,6 +19,7 @@ mod effort;
 mod episodes;
 mod finding;
 mod findings;
+mod first_start;
 mod judge;
 mod learning;
 mod load;
@@ -50,6 +51,7 @@ mod timeline;
 #[allow(clippy::disallowed_methods)]
 mod trials;
 mod variants;
+mod votes;
 mod walks;
 #[allow(clippy::disallowed_methods)]
 mod worlds;

@@ -49,6 +49,9 @@ impl Search<'_> {
     /// Draws a walk or a trial at a point, if it is the turn of one. Only one walk runs at a time, and a single job gives
     /// half of its share to them.
     pub(super) fn draw_for_points(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
+        if let first_start @ Some(_) = self.draw_first_start(space, seed)? {
+            return Ok(first_start);
+        }
         let (walk, at_point) = (self.draw_walk(space, seed)?, self.draw_at_point(space, seed));
         let Spent { walks, at_points, .. } = self.spent_with_running();
         Ok(if walks <= at_points || self.jobs_max() > 1 { walk.or(at_point) } else { at_point.or(walk) })

@@ -5,6 +5,7 @@ use super::{
     Episodes, Measurements, Rng, Search, Space,
     aim::Aimed,
     branches::{Origin, beginning},
+    first_start,
     point_share::Progress,
     points::Way,
     saved,
@@ -36,6 +37,8 @@ const RESTARTING_AFTER_ERROR: f64 = 0.5;
 /// The time by which a counted call may come later than in its walk, and the time for the commands after its fault.
 pub(super) const MARGIN: Duration = Duration::from_millis(300);
 pub(super) const AFTERWARDS: Duration = Duration::from_secs(1);
+
+const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
 
 impl Passing {
     /// Returns the call for a trial that is exactly the same up to it.
@@ -103,6 +106,10 @@ impl Search<'_> {
         recording: &Recording,
         origin: Option<&Origin>,
     ) {
+        let passings = match self.is_about_start(&proposal.test) {
+            true => first_start::passings(task, outcome, recording),
+            false => recording.passings.clone(),
+        };
         let (now_s, table) = (self.now_s(), &mut self.state.coverage.points);
         let rng = &mut seed::rng(self.state.trials, "origins");
         let mut known_until = None;
@@ -113,12 +120,16 @@ impl Search<'_> {
             }
             known_until = Some(aimed.passing.time);
         }
-        for passing in recording.passings.iter().filter(|passing| Some(passing.time) > known_until) {
-            if let Some(key) = table.add(&proposal.test.variant, &passing.point, now_s)
-                && let Some(origin) = origin
-            {
+        let mut is_complete = !recording.lacks_passings;
+        for passing in passings.iter().filter(|passing| Some(passing.time) > known_until) {
+            let key = table.add(&proposal.test.variant, &passing.point, now_s);
+            is_complete &= key.is_some();
+            if let Some((key, origin)) = key.zip(origin) {
                 self.aims.add(key, origin, passing, rng);
             }
+        }
+        if !is_complete {
+            *self.state.unchecked.entry(TOO_MANY.to_owned()).or_default() += 1;
         }
     }
 }
@@ -202,6 +213,10 @@ impl Timeline<'_> {
             for fault in lag.into_iter().chain(burst.map(placed)) {
                 self.add(PlannedFault { when: vec![Wait::Begun(number)], ..fault }, Duration::ZERO, lasting);
             }
+        }
+        if self.inputs.test.faults_at_start {
+            // The first election may be still to come.
+            lasting += self.inputs.start + self.inputs.fail_over;
         }
         let end = Duration::from_millis(passing.time / 1_000_000) + lasting + self.time(0.5, 1.2);
         let is_restarting = self.rng.random_bool(if *way == Way::Error { RESTARTING_AFTER_ERROR } else { RESTARTING });

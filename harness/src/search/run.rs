@@ -25,7 +25,7 @@ use crate::{
     test::Test,
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     path::{Path, PathBuf},
     time::{Duration, Instant},
@@ -87,6 +87,8 @@ pub struct Search<'a> {
     pub(super) halvings: BTreeMap<u32, Halving>,
     pub(super) branches: Branches,
     pub(super) aims: Aims,
+    /// The variants whose first start has had its trial.
+    pub(super) first_starts: BTreeSet<Option<String>>,
     pub(super) walks: Walks,
     pub(super) spent: Spent,
     /// The trials that ended during an outage, each with a longer load.
@@ -147,6 +149,7 @@ impl<'a> Search<'a> {
             halvings: BTreeMap::new(),
             branches: Branches::default(),
             aims: Aims::default(),
+            first_starts: BTreeSet::new(),
             walks: Walks::default(),
             spent: Spent::default(),
             longer: Vec::new(),

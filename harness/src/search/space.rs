@@ -180,12 +180,17 @@ impl Space {
         Duration::from_secs_f64(seconds.clamp(0.5, 2.0))
     }
 
+    /// Returns a small trial without faults, whose load costs a simulation little.
+    pub(super) fn calm_trial(&self, seed: u64, length: Duration) -> Result<Proposal, Failure> {
+        let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(MEASURING_RATE));
+        self.small(seed, length, rate)
+    }
+
     /// Returns the trial that measures the time of a fail-over, and what a cluster costs.
     pub fn fail_over_trial(&self, seed: u64) -> Result<Proposal, Failure> {
         let Some(kind) = self.measuring_kind() else { return self.small(seed, self.calm_length(), None) };
         let limit = self.usual.fail_over();
-        let rate = self.usual.rate.filter(|_| self.usual.deterministic).map(|rate| rate.min(MEASURING_RATE));
-        let test = self.small(seed, LEARNING / 2 + limit, rate)?.test;
+        let test = self.calm_trial(seed, LEARNING / 2 + limit)?.test;
         let kill = PlannedFault::drawn(kind, kind.aims.leader(), seed::derive(test.seed, "schedule/1"), &test);
         let start_ns = (LEARNING / 2).as_nanos() as u64;
         let faults = vec![PlannedFault { start_ns, end_ns: start_ns + limit.as_nanos() as u64, ..kill }];
@@ -306,7 +311,7 @@ impl Space {
     }
 
     /// Returns whether the search tries crash points.
-    fn has_points(&self) -> bool {
+    pub(super) fn has_points(&self) -> bool {
         let has_disks = !self.system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk));
         has_disks
             && self.usual.network == NetworkKind::Sandbox

@@ -139,6 +139,20 @@ impl<'a> Timeline<'a> {
         self.fault_with(kind, Hit::Links(self.links_to(&[node.to_owned()])), Some(Value::Time(delay)))
     }
 
+    /// Returns a fault without times that delays each message between nodes by the same time.
+    pub fn delay_all(&mut self, delay: Duration) -> Option<PlannedFault> {
+        let kind = self.best(Purpose::Lag, |kind| matches!(kind.traits.varies, Some((_, Variation::Delay))))?;
+        let links = self.nodes.iter().flat_map(|node| self.links_to(std::slice::from_ref(node))).collect();
+        let mut fault = self.fault_with(kind, Hit::Links(links), Some(Value::Time(delay)))?;
+        for parameter in kind.parameters.iter().filter(|it| kind.traits.varies.is_some_and(|(name, _)| name != it.name))
+        {
+            if let Domain::Time(least, _) = parameter.allowed {
+                fault.parameters.set(parameter.name, Value::Time(least));
+            }
+        }
+        Some(fault)
+    }
+
     /// Draws a fault without times that delays each sync or message of these nodes, too briefly to disturb an election.
     pub fn brief_delay(&mut self, nodes: &[String], fits: fn(&FaultKind) -> bool) -> Option<PlannedFault> {
         let kinds = self

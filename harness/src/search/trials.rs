@@ -1,9 +1,10 @@
 //! The strategy of a search: which trial comes next, and how many run at a time.
 
 use super::{
-    Attempt, Search, Space,
+    Attempt, Search, Space, Tally,
     aim::Aimed,
     branches::Point,
+    cause,
     controls::Control,
     effort::{self, CUT_SHORT, Effort},
     learning::Measured,
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::{
     exit::{Exit, Failure},
-    nemesis::{self, PlannedFault},
+    nemesis::{self, Family, Need, PlannedFault},
     points::Recording,
     seed,
     series::{Outcome, Proposal, Strategy},
@@ -39,6 +40,8 @@ const REFINING_MAX: f64 = 0.6;
 const REFINING_LONG: Duration = Duration::from_secs(15);
 /// The greatest share of the trials that leave out a nemesis of a finding.
 const AVOIDED_MAX: f64 = 0.85;
+/// A nemesis is idle if none of so many faults has had an effect.
+const IDLE_TRIES: u64 = 8;
 /// A busy moment can spoil a measurement of the rate. So it is repeated after this many trials, and again each time that
 /// their number has grown by this factor.
 pub(super) const MEASURING: u64 = 6;
@@ -168,7 +171,22 @@ impl Search<'_> {
             let nemesis = nemeses.iter().nth(rng.random_range(0..nemeses.len()))?;
             rng.random_bool((1.0 - 1.0 / (finding.trials + 1) as f64).min(AVOIDED_MAX)).then(|| nemesis.clone())
         });
-        avoided.collect()
+        let mut avoided = Vec::from_iter(avoided);
+        avoided.extend(self.idle_nemeses().into_iter().filter(|_| rng.random_bool(AVOIDED_MAX)));
+        avoided
+    }
+
+    /// Returns the nemeses that have had nothing to act on in this system. They give most of their time to the others.
+    fn idle_nemeses(&self) -> Vec<String> {
+        let coverage = &self.state.coverage;
+        let has_no_files = self.variants.first().has_points() && coverage.points.rows().len() == 0;
+        let is_idle = |name: &str, tally: &Tally| {
+            let needs_files = has_no_files && Family::find(name).is_some_and(|family| family.needs(Need::Disk));
+            tally.worked == 0 && tally.tried >= IDLE_TRIES || needs_files
+        };
+        // Leaving out a nemesis also leaves out those that it stands for.
+        let idle = coverage.nemeses().into_iter().filter(|(name, tally)| cause(name) == *name && is_idle(name, tally));
+        idle.map(|(name, _)| name.to_owned()).collect()
     }
 
     fn cpu_budget(&self) -> Duration {
@@ -209,6 +227,7 @@ impl Search<'_> {
                 if let Task::AtPoint(aimed, _) = &task {
                     self.aims.begin(aimed);
                 }
+                self.first_starts.extend(trial.test.faults_at_start.then(|| trial.test.variant.clone()));
                 space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
                 return Ok(Some((trial, task)));
             }

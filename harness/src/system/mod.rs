@@ -39,7 +39,7 @@ use crate::{
         resp::{OperationClient, RespMapping},
     },
     net::Post,
-    test::{Maelstrom, NetworkKind, Role, Test},
+    test::{CommandKind, Maelstrom, NetworkKind, Role, Test},
 };
 use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
 
@@ -115,6 +115,13 @@ pub trait System: Send + Sync {
     /// Returns all roles on whose nodes the files of [`Test::commands`] run. [`CommandRules::on`] is the first of them.
     fn roles_of_commands(&self) -> Vec<String> {
         self.command_rules().on.into_iter().collect()
+    }
+
+    /// Returns whether the nodes form a cluster without any other step, and have the same command at each start. Only then
+    /// can faults hit their first start.
+    #[doc(hidden)]
+    fn starts_unaided(&self) -> bool {
+        false
     }
 
     /// Returns whether the command `first_` runs under faults.
@@ -223,6 +230,12 @@ pub trait System: Send + Sync {
     fn waits_relatively(&self) -> bool {
         false
     }
+}
+
+/// Returns whether no step of a test has to come between the first start of the nodes and the workload.
+pub(crate) fn can_have_faults_at_start(system: &dyn System, test: &Test) -> bool {
+    let has_first = test.commands.as_ref().is_some_and(|commands| !commands.of(&[CommandKind::First]).is_empty());
+    system.starts_unaided() && !has_first
 }
 
 /// Returns the profile that a system states, or else the usual one. Its times are those of an example.

@@ -2,7 +2,7 @@
 
 use super::{ELECTION_QUORUM, KEPT_ENTRIES, ONE_LEADER, ONE_VOTE, RESTRICTION, promise::deed};
 use crate::raft_messages::{
-    Body, Message, Node, Nodes, Position, RaftMessages, Term,
+    Body, Message, Node, Nodes, Position, RaftMessages, Term, VOTE, VOTE_REQUEST,
     members::{Config, Membership},
     requests::Request,
     term::Candidate,
@@ -11,7 +11,7 @@ use crate::raft_messages::{
 impl RaftMessages {
     pub(in crate::raft_messages) fn add_vote_request(&mut self, message: Message, last: Position) {
         let Message { from, term, .. } = message;
-        self.note_event(message, "a vote request");
+        self.note_event(message, VOTE_REQUEST);
         self.note_request(message, None);
         self.note_electors(message, self.numbering.longest(last));
         let new = Candidate { request: message, last: Some(last), supporters: 0 };
@@ -56,7 +56,7 @@ impl RaftMessages {
             return;
         }
         let vote = Message { body: Body::Vote { is_granted: true }, ..vote };
-        self.note_event(vote, "a vote");
+        self.note_event(vote, VOTE);
         if !self.binds(vote, request.as_ref()) {
             return;
         }

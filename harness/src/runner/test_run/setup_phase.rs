@@ -7,11 +7,18 @@ use crate::{
     store::HistoryWriter,
 };
 use std::{sync::Arc, time::Duration};
+use tokio::time::sleep;
+
+/// The time that the first faults get to wait for their events, before the nodes have their first start.
+const LAUNCH_DELAY: Duration = Duration::from_millis(2);
 
 impl TestRun<'_> {
     /// Waits until the workload can begin, or until it is clear that it cannot. Returns `None` if the run is interrupted.
     pub(super) async fn set_up(&self) -> Result<Option<Progress>, RunError> {
         let mut progress = Progress::default();
+        if self.test.faults_at_start {
+            return Ok(Some(progress));
+        }
         let not_recovered = tokio::select! {
             obstacle = self.come_up(&mut progress) => obstacle?,
             sentence = self.cluster.await_mistake() => Some(sentence),
@@ -33,6 +40,17 @@ impl TestRun<'_> {
             Err(NotUp::System(sentence)) => return Ok(Some(sentence)),
             Err(NotUp::Description(sentence)) => return Err(RunError::Refused(sentence)),
         }
+        self.prepare_actors().await
+    }
+
+    /// Starts the nodes of a test in which faults may hit that start, and prepares the actors.
+    pub(super) async fn launch(&self) -> Result<(), RunError> {
+        sleep(LAUNCH_DELAY).await;
+        self.cluster.launch().await?;
+        self.prepare_actors().await?.map_or(Ok(()), |obstacle| Err(RunError::Refused(obstacle)))
+    }
+
+    async fn prepare_actors(&self) -> Result<Option<String>, RunError> {
         let new_client = |process| {
             let spec = ClientSpec {
                 nodes: Arc::clone(&self.nodes),

@@ -102,7 +102,9 @@ impl TestRun<'_> {
             self.points.stop();
             stop.send_replace(true);
         };
+        let (are_launched, launched) = flag::channel(!self.test.faults_at_start);
         let work = async {
+            told(&launched).await;
             let work = Work {
                 clients,
                 generator,
@@ -186,6 +188,13 @@ impl TestRun<'_> {
                 () = self.interrupted_for(INTERRUPTED_RECOVERY_MAX) => log.known(),
             }
         };
+        let launch = async {
+            if self.test.faults_at_start {
+                self.launch().await?;
+                are_launched.send_replace(true);
+            }
+            pending::<Result<Infallible, RunError>>().await
+        };
         let mut seen = Vec::new();
         let ((worked, healing), faults, end, cued) = tokio::select! {
             all = async { tokio::join!(work, hurt, end, cued) } => all,
@@ -193,6 +202,7 @@ impl TestRun<'_> {
             never = sightings::note(cluster, clock, log, &mut seen) => match never {},
             never = progress.load.measure(clock), if !self.test.deterministic => match never {},
             never = early => match never {},
+            Err(error) = launch => return Err(error),
             gone = self.folders.gone() => return Err(gone),
         };
         cued.map_err(|error| RunError::Io { path: Cue::FILE.into(), error })?;

@@ -39,7 +39,7 @@ use crate::{
     view,
 };
 use command::CommandLine;
-use description::{Access, Protocol};
+use description::{Access, NodeDescription, Protocol};
 use log::Log;
 use node::{LeaderPoller, LeaderSource, Node};
 use start::{Start, command_of};
@@ -322,6 +322,13 @@ impl System for DescribedSystem {
 
     fn roles_of_commands(&self) -> Vec<String> {
         self.description.roles_of_commands()
+    }
+
+    fn starts_unaided(&self) -> bool {
+        let Description { cluster, has_server, .. } = &self.description;
+        let is_plain = |(_, node): (_, &NodeDescription)| node.setup.is_none() && node.first_command.is_none();
+        let has_setup = cluster.setup.is_some() || cluster.setup_complete == Some(true);
+        *has_server && !has_setup && self.description.nodes().all(is_plain)
     }
 
     fn has_faults_in_first(&self) -> bool {
