@@ -3,6 +3,52 @@
 //! [`Search`] is the strategy of that series. It draws each trial from a [`Space`], whose [`Planner`] makes the test. It
 //! counts each outcome in its [`State`], which gives the verdict. A violation becomes a [`Finding`] at once, and is then
 //! shrunk and replayed. A missed limit becomes one only if replays confirm it.
+//!
+//! # Real or deterministic trials
+//!
+//! Unless the user chooses, the search simulates one short trial twice. Its trials are real if the budget is under a
+//! minute, if a simulation costs too much CPU time, or if the fingerprints differ. A failure that shows without faults in
+//! three simulations, and in neither of two real runs, is a limit of the simulator and no finding. A long search ends
+//! with real trials, because a simulation cannot show everything.
+//!
+//! The first trials measure the system, and the lengths of all later faults are multiples of its failover. If simulations
+//! are expensive, their rates fall and they get shorter. Settings that the user has given hold at any cost.
+//!
+//! # Episodes
+//!
+//! An episode is a few overlapping faults, and then time to recover. The first episodes try each kind of fault. Later
+//! ones are of two kinds:
+//!
+//! - A *story* follows a fixed outline, such as a follower that falls behind and is then needed for a majority. Disks or
+//!   links are usually slow meanwhile, so that a second fault hits in the middle of a step.
+//! - A *strike* repeats the faults that came before an event of an earlier trial, such as a log line, waits for that
+//!   event, and then hits a node. The least tried event comes next.
+//!
+//! In a simulation, a *branch* repeats a clean trial exactly up to an event, so that the event comes for certain.
+//! Branches can begin in other branches, so a rare situation has to be reached only once.
+//!
+//! A healthy majority can hide a damaged node. So some trials end with a restart of all nodes, or let each node take a
+//! turn in a smallest majority. Nodes with a trace get less of this, because a trace shows most damage at once.
+//!
+//! # Crash points
+//!
+//! A crash point is a system call that changes a disk, with its file and its stack. Each is tried with a kill, with power
+//! failures and with an error, and each has one try before any has two. With a server, a trial repeats an earlier one up
+//! to the point, strikes there, and then makes the cluster depend on that node.
+//!
+//! On a machine without a server, a *walk* is cheaper. One trial saves the disk and the notes at each point, builds the
+//! states that a crash could have left, and runs the checking commands on each. A state that fails becomes a finding only
+//! if a run of its own brings it about with a real fault, because the checks may use files that the walk did not save.
+//!
+//! # From a violation to a finding
+//!
+//! 1. A proved violation is saved at once. A missed limit may be chance, so it has to come back in replays, unless the
+//!    trial had a load that the system need not bear; such a trial is undecided.
+//! 2. Subsets of the faults are tried, within a share of the budget. The nemeses that remain are part of the finding's
+//!    [`Signature`]. Consequences are no findings: wrong answers after a broken rule in a trace, or an outage after a crash.
+//! 3. The saved test repeats the faults in rounds, the more the rarer the finding is.
+//! 4. In a simulation, the search bisects the run for the moment from which other seeds all show the violation.
+//! 5. Later trials leave out the nemeses of known findings more and more often, so that these hide no others.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod accepted;
