@@ -17,12 +17,13 @@
 //! # Episodes
 //!
 //! An episode is a few overlapping faults, and then time to recover. The first episodes try each kind of fault. Later
-//! ones are of two kinds:
+//! ones are of three kinds:
 //!
 //! - A *story* follows a fixed outline, such as a follower that falls behind and is then needed for a majority. Disks or
 //!   links are usually slow meanwhile, so that a second fault hits in the middle of a step.
 //! - A *strike* repeats the faults that came before an event of an earlier trial, such as a log line, waits for that
 //!   event, and then hits a node. The least tried event comes next.
+//! - If the messages of Raft show votes, some episodes cut the power of all nodes at a vote.
 //!
 //! In a simulation, a *branch* repeats a clean trial exactly up to an event, so that the event comes for certain.
 //! Branches can begin in other branches, so a rare situation has to be reached only once.
@@ -34,7 +35,8 @@
 //!
 //! A crash point is a system call that changes a disk, with its file and its stack. Each is tried with a kill, with power
 //! failures and with an error, and each has one try before any has two. With a server, a trial repeats an earlier one up
-//! to the point, strikes there, and then makes the cluster depend on that node.
+//! to the point, strikes there, and then makes the cluster depend on that node. One trial begins with the first start of
+//! the nodes, so that this has points, too.
 //!
 //! On a machine without a server, a *walk* is cheaper. One trial saves the disk and the notes at each point, builds the
 //! states that a crash could have left, and runs the checking commands on each. A state that fails becomes a finding only
