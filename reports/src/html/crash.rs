@@ -2,7 +2,7 @@
 
 use crate::{
     explanation::{Crash, Incident, Mark, Step, StepKind},
-    text::{at_exactly, clip},
+    text::at_exactly,
 };
 use harness::disk::{FileOperation, RecordedCall};
 use maud::{Markup, html};
@@ -12,7 +12,7 @@ const NAMES_WIDTH: usize = 230;
 const STEP_WIDTH: usize = 58;
 const LANE_HEIGHT: usize = 46;
 const MARGIN: usize = 22;
-const NAME_LETTERS: usize = 32;
+const NAME_LETTERS: usize = 28;
 /// The number of frames of a central step that are not folded.
 const FRAMES_MAX: usize = 6;
 
@@ -102,7 +102,7 @@ fn picture(steps: &[Step]) -> Markup {
     html! {
         svg.files width=(width) height=(bottom + MARGIN) role="img" aria-label="The steps of the table below, by file" {
             @for (lane, file) in files.iter().enumerate() {
-                text.name x=(NAMES_WIDTH - 8) y=(y(lane) + 4) { title { (file.path) } (end_of(&file.path)) }
+                text.name x=(NAMES_WIDTH - 8) y=(y(lane) + 4) { title { (file.path) } (short_name(&file.path)) }
                 line.lane x1=(NAMES_WIDTH) x2=(width) y1=(y(lane)) y2=(y(lane)) {}
             }
             @for (position, step) in steps.iter().enumerate() {
@@ -127,10 +127,17 @@ fn picture(steps: &[Step]) -> Markup {
     }
 }
 
-/// Returns the end of a path, which tells files apart better than its beginning.
-fn end_of(path: &str) -> String {
-    let backwards = String::from_iter(path.chars().rev());
-    if path == "." { "the data directory".to_owned() } else { clip(&backwards, NAME_LETTERS).chars().rev().collect() }
+/// Returns a path without its middle, if it is too long for the picture.
+fn short_name(path: &str) -> String {
+    let letters = Vec::from_iter(path.chars());
+    match letters.len().checked_sub(NAME_LETTERS) {
+        _ if path == "." => "the data directory".to_owned(),
+        None | Some(0) => path.to_owned(),
+        Some(surplus) => {
+            let (start, end) = (&letters[..NAME_LETTERS / 2], &letters[NAME_LETTERS / 2 + surplus + 1..]);
+            format!("{}…{}", String::from_iter(start), String::from_iter(end))
+        }
+    }
 }
 
 /// Draws a change of bytes as a box, a sync as a bar, and a change of a name as a circle.

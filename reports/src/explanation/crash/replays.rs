@@ -118,7 +118,8 @@ impl NodeRecords<'_> {
         let loss = self.files.losses.iter().find(|loss| loss.time == *time);
         let others = match loss.map_or(0, |loss| loss.changes.len().saturating_sub(changes.len())) {
             0 => String::new(),
-            count => format!(" All kept the {}.", plural(count as u64, "other lost change", "other lost changes")),
+            1 => " All kept the other lost change.".to_owned(),
+            count => format!(" All kept the {count} other lost changes."),
         };
         format!("{pairs} replays that lost this showed such a violation, and {pairs} that kept it did not.{others}")
     }
