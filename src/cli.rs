@@ -227,7 +227,7 @@ pub struct CheckOptions {
 #[derive(Debug, Args)]
 pub struct ExportOptions {
     /// The run's folder, `latest`, or a history
-    #[arg(value_name = "RUN|FILE")]
+    #[arg(value_name = "RUN|FILE", default_value = "latest")]
     pub from: PathBuf,
     /// The format
     #[arg(long, value_name = "FORM", default_value = "edn")]
@@ -291,7 +291,7 @@ pub struct GenerateOptions {
 #[derive(Debug, Args)]
 pub struct ExplainOptions {
     /// The run's folder, or `latest`
-    #[arg(value_name = "RUN")]
+    #[arg(value_name = "RUN", default_value = "latest")]
     pub run: PathBuf,
     /// Show the faults and the state of each node at this time since the start of the run, such as 2.74 for 2.74 s
     #[arg(long, value_name = "TIME", conflicts_with = "key")]
@@ -326,7 +326,7 @@ pub struct CompareOptions {
 #[command(after_help = format!("If the runs have different exit codes, `replay` ends with the worst of them. From worst to best: 1, 130, 254, 255, 2, 3, 4, 0.\n\n{}", Exit::table()))]
 pub struct ReplayOptions {
     /// The run's folder, or `latest`
-    #[arg(value_name = "RUN")]
+    #[arg(value_name = "RUN", default_value = "latest")]
     pub run: PathBuf,
     /// The system file to use [default: the run's copy, in the project that is in the current folder, beside RUN, or at its old path]
     #[arg(long, value_name = "FILE")]
@@ -380,7 +380,7 @@ impl From<ReplayTargets> for Targets {
 ))]
 pub struct ShrinkOptions {
     /// The run's folder, or `latest`
-    #[arg(value_name = "RUN")]
+    #[arg(value_name = "RUN", default_value = "latest")]
     pub run: PathBuf,
     /// The system file to use, as for `replay`
     #[arg(long, value_name = "FILE")]

@@ -95,7 +95,7 @@ pub mod words;
 pub mod workload;
 pub mod world;
 
-pub use nearest::nearest;
+pub use nearest::{nearest, similar};
 pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
 pub use whitewater_machine::{clock, disk, future, launch, machine, own_failure, program};
 use whitewater_machine::{copy, lock, mounts, output, pattern, threads, view};

@@ -5,13 +5,19 @@
 /// otherwise the list of all known names.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<&str> = known.into_iter().collect();
+    match similar(name, known.iter().copied()) {
+        Some(candidate) => format!("; did you mean `{candidate}`?"),
+        None => format!("; the names are {}", known.join(", ")),
+    }
+}
+
+/// Returns the known name of which this one may be a misspelling.
+#[doc(hidden)]
+pub fn similar<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = name.trim().to_lowercase();
     let distance = |candidate: &str| strsim::damerau_levenshtein(&plain, &candidate.to_lowercase());
-    let closest = known.iter().map(|candidate| (distance(candidate), *candidate)).min();
-    match closest {
-        Some((distance, candidate)) if distance <= 2 + name.len() / 5 => format!("; did you mean `{candidate}`?"),
-        _ => format!("; the names are {}", known.join(", ")),
-    }
+    let (distance, closest) = known.into_iter().map(|candidate| (distance(candidate), candidate)).min()?;
+    (distance <= 2 + name.len() / 5).then_some(closest)
 }
 
 /// Returns the one of `all` that has this name, or an error that suggests the nearest name. `kind` is their noun.

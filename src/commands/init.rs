@@ -2,8 +2,8 @@
 
 use super::print;
 use crate::{Failure, exit::Exit};
-use harness::{nearest, shell::quote};
-use plan::start_command;
+use harness::{nearest, shell::quote, similar};
+use plan::{registry::SYSTEMS, start_command};
 use std::{
     fmt::Write as _,
     fs,
@@ -247,6 +247,19 @@ impl InitOptions {
     }
 }
 
+/// Returns a line for a folder whose name was probably meant as that of a system.
+fn misunderstanding(word: &str) -> Option<String> {
+    let start = start_command();
+    let hint = match SYSTEMS.find("system", word) {
+        Ok(name) => format!("that system is built in, and needs no files:\n{start} test --system {name}"),
+        Err(_) => {
+            let name = similar(word, REAL_SYSTEMS.iter().map(|example| example.name))?;
+            format!("for the example {name}, run\n{start} init {name}")
+        }
+    };
+    Some(format!("\nno example is named `{word}`, so mykv is in a folder of that name;\n{hint}\n"))
+}
+
 /// Writes the files, and prints what to do next. Existing files are never changed.
 pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     let (example, folder) = options.choice()?;
@@ -302,6 +315,8 @@ pub fn run(options: &InitOptions) -> Result<Exit, Failure> {
     for (goal, line) in steps.into_iter().flatten() {
         let _ = write!(said, "\nto {goal}, run\n{line}\n");
     }
+    let word = options.name.as_deref().filter(|name| is_small && options.folder.is_none() && *name == folder);
+    said.extend(word.and_then(Path::to_str).and_then(misunderstanding));
     print(&said);
     Ok(Exit::Valid)
 }

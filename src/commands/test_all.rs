@@ -26,7 +26,11 @@ pub fn run(options: &TestAllOptions) -> Result<Exit, Failure> {
     cells.iter_mut().for_each(|cell| cell.test.out.clone_from(&out));
     let first = &cells[0];
     let (tests, each) = (plural(cells.len() as u64, "test", "tests"), first.test.time_limit_ms * 1_000_000);
-    eprintln!("seed {} · {tests} of {} each, {} at a time", first.test.seed, duration(each), options.jobs);
+    let rounds = cells.len().div_ceil(options.jobs.into()) as u64;
+    // Virtual time passes at the speed of the machine.
+    let least =
+        if first.test.deterministic { String::new() } else { format!(" · at least {}", duration(each * rounds)) };
+    eprintln!("seed {} · {tests} of {} each, {} at a time{least}", first.test.seed, duration(each), options.jobs);
 
     let mut log = SliceLog::create(&out, options.slice, total).map_err(Failure::machine)?;
     let planned = cells.len();

@@ -83,7 +83,6 @@ const OPTIONS: &[(&str, &[&str])] = &[
         &[
             "variant",
             "network",
-            "deterministic",
             "file_system",
             "election_timeout",
             "heartbeat",
@@ -102,17 +101,18 @@ const OPTIONS: &[(&str, &[&str])] = &[
 
 /// The commands that `-h` describes, each in one line. It only names the others.
 const BRIEF_COMMANDS: &[(&str, &str)] = &[
-    ("test", "Test a cluster under faults, and write a report"),
-    ("search", "Search for unknown bugs with many different tests"),
-    ("test-all", "Test each workload with each kind of fault"),
     ("init", "Begin the description of a system of your own"),
+    ("doctor", "Check this machine, or the description of a system"),
+    ("test", "Test a system under faults, and write a report"),
+    ("search", "Search for unknown bugs with many different tests"),
     ("explain", "Explain what a run has found"),
     ("replay", "Repeat a run with the same faults"),
     ("shrink", "Find the faults that cause a violation"),
     ("check", "Check a recorded history, without a cluster"),
-    ("list", "List the workloads, nemeses, systems and other names"),
-    ("doctor", "Check this machine, or the description of a system"),
 ];
+
+/// The commands that measure Whitewater itself. Only `--help` has them.
+const OWN_MEASUREMENTS: [&str; 4] = ["bugs", "findings", "bench", "generate-history"];
 
 /// The options that `-h` shows for a test, each in one line.
 const BRIEF_OPTIONS: &[(&str, &str)] = &[
@@ -126,6 +126,7 @@ const BRIEF_OPTIONS: &[(&str, &str)] = &[
     ("rate", "Operations per second; 0: no limit"),
     ("time_limit", "How long clients work, such as 30s"),
     ("seed", "The seed of all random choices"),
+    ("deterministic", "Run in a simulation, which repeats exactly"),
     ("times", "The number of runs of each test"),
     ("jobs", "The number of tests at a time"),
     ("slices", "The number of machines"),
@@ -144,7 +145,7 @@ pub fn with_groups(command: clap::Command) -> clap::Command {
         })
     });
     let is_other = |name: &&str| BRIEF_COMMANDS.iter().all(|(brief, _)| brief != name);
-    let others: Vec<&str> = names(&command).filter(is_other).collect();
+    let others: Vec<&str> = names(&command).filter(is_other).filter(|name| !OWN_MEASUREMENTS.contains(name)).collect();
     let brief: String = BRIEF_COMMANDS.iter().map(|(name, about)| format!("  {name:10}{about}\n")).collect();
     let brief = format!("{brief}{}", beside("  others:   ", &others.join(", ")));
     let groups = groups(&command);

@@ -209,3 +209,12 @@ fn the_gateway_of_etcd_is_linearizable_unless_reads_are_serializable() {
     assert_exit(&run(test, out.path()), 0);
     assert_exit(&run(&format!("{test} --variant serializable"), out.path()), 1);
 }
+
+#[test]
+fn init_says_what_a_name_of_no_example_has_probably_meant() {
+    let folder = crate::folder();
+    assert!(init(folder.path(), &["etcd"]).contains(" test --system etcd\n"));
+    assert!(init(folder.path(), &["postgress"]).contains(" init postgres\n"));
+    assert!(!init(folder.path(), &["experiment"]).contains("no example is named"));
+    assert!(folder.path().join("postgress/mykv.toml").exists());
+}

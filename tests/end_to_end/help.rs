@@ -33,7 +33,7 @@ fn help_shows_the_most_used_commands_and_options_first() {
 
 #[test]
 fn the_short_help_fits_one_screen() {
-    for (command, needed) in [(&[][..], "generate-history"), (&["test"], "--nemesis <"), (&["test-all"], "--jobs <")] {
+    for (command, needed) in [(&[][..], "test-all"), (&["test"], "--deterministic"), (&["test-all"], "--jobs <")] {
         let text = stdout(&whitewater().args(command).arg("-h").env("COLUMNS", "80").output().unwrap());
         let fits = text.lines().count() <= 24 && text.lines().all(|line| line.chars().count() <= 80);
         assert!(fits && text.contains(needed), "{text}");
