@@ -50,6 +50,8 @@ pub(super) struct Content {
     /// Sectors that a sync has failed to store, with what is stored instead. As on Linux, no later sync stores them, unless
     /// they are written again.
     failed: BTreeMap<u64, Sector>,
+    /// The program whose sync has failed last, until it goes on with one that succeeds.
+    failed_program: Option<u32>,
 }
 
 /// The changes between the beginnings of two syncs.
@@ -93,6 +95,7 @@ impl Content {
             synced_length: 0,
             changes,
             failed: BTreeMap::new(),
+            failed_program: None,
         })
     }
 
@@ -221,6 +224,18 @@ impl Content {
             if !changes.sectors.is_empty() || changes.has_cleared || length != self.synced_length {
                 self.changes.insert(group, changes);
             }
+        }
+    }
+
+    /// Notes which program has asked for a sync that has just ended. If a program gives up after an error, the next one
+    /// finds its data in the cache, and cannot know that it is not stored. So the first sync of that one stores it.
+    pub fn note_caller(&mut self, program: impl FnOnce() -> Option<u32>, is_stored: bool) {
+        if !is_stored {
+            self.failed_program = program();
+        } else if let Some(failed) = self.failed_program.take()
+            && program().is_some_and(|program| program != failed)
+        {
+            self.failed.clear();
         }
     }
 

@@ -186,7 +186,8 @@ impl Server {
                     self.shared.volume.set_attribute(self.file(*file), OsStr::from_bytes(name), value.as_deref(), 0)
                 }
                 Subject::SyncBegins { file, is_data_only, range } => {
-                    let sync = self.begin_sync(*file, *is_data_only, range.clone());
+                    let mut sync = self.begin_sync(*file, *is_data_only, range.clone());
+                    sync.thread = file.and(Some(thread));
                     self.syncs.insert(ticket, sync);
                     Ok(())
                 }

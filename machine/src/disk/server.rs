@@ -386,7 +386,10 @@ impl Filesystem for Server {
     /// A sync that takes long has a thread of its own, and delays no other request.
     fn fsync(&self, request: &Request, file: INodeNo, _: FileHandle, is_data_only: bool, reply: ReplyEmpty) {
         let volume = Arc::clone(&self.0);
-        let (sync, is_slow) = (volume.begin_sync(file.0, is_data_only), volume.faults.are_syncs_slow());
+        let is_slow = volume.faults.are_syncs_slow();
+        let mut sync = volume.begin_sync(file.0, is_data_only);
+        // The kernel makes some requests for no thread.
+        sync.thread = Some(request.pid()).filter(|thread| *thread != 0);
         if let Some((mut reached, _)) = self.count(request, FileCall::Sync, file, None) {
             return self.0.in_background(move || empty(reply, volume.finish_held_sync(sync, &mut reached, is_killed)));
         }

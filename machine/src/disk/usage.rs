@@ -6,6 +6,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// Returns the process group of a thread. Each command, and each program of a node, has its own.
+pub(super) fn program_of(thread: u32) -> Option<u32> {
+    let group = getpgid(Some(Pid::from_raw(thread.cast_signed())));
+    group.ok().map(|group| group.as_raw().cast_unsigned())
+}
+
 /// The use that a node has made of its disk.
 #[derive(Default)]
 pub(super) struct Usage {
@@ -70,8 +76,7 @@ impl Usage {
     }
 
     pub fn note_refusal(&mut self, call: &'static str, thread: u32) {
-        let group = getpgid(Some(Pid::from_raw(thread.cast_signed())));
-        let program = group.ok().map(|group| group.as_raw().cast_unsigned());
+        let program = program_of(thread);
         if !self.refusals.iter().any(|known| known.call == call && known.program == program) {
             self.refusals.push(Refusal { call, time: Instant::now(), program });
         }

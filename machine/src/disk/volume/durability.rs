@@ -5,7 +5,8 @@
 
 use super::{Data, ROOT, State, Volume};
 use crate::disk::{
-    DiskAction, FileSystem, Loss, RecordedCall, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection, lock,
+    DiskAction, FileSystem, Loss, RecordedCall, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection,
+    lock, usage::program_of,
 };
 use nix::errno::Errno;
 use std::{
@@ -37,6 +38,8 @@ pub struct Sync {
     file: u64,
     /// The bytes of the file that it concerns, if not all.
     pub range: Option<Range<u64>>,
+    /// The thread that has asked for it, if it concerns one file.
+    pub thread: Option<u32>,
     /// The changes of the file's metadata that it stores, counted since the file was made.
     touches: u64,
     /// Files, each with the number of the sync of its content.
@@ -64,7 +67,8 @@ impl Volume {
             }
         };
         let operation = Some(self.recorder().note_sync(RecordedCall::Sync, file));
-        Sync { operation, file, range: None, touches, contents: state.begin_sync(file).into_iter().collect(), entries }
+        let contents = state.begin_sync(file).into_iter().collect();
+        Sync { operation, file, range: None, thread: None, touches, contents, entries }
     }
 
     pub fn begin_sync_of_all(&self) -> Sync {
@@ -104,6 +108,9 @@ impl Volume {
             match (&sync.range, state.content(file)) {
                 (Some(range), Ok(content)) => lock(&content).end_sync_of_range(number, range, is_stored),
                 _ => state.end_sync((file, number), is_stored),
+            }
+            if let (Some(thread), Ok(content)) = (sync.thread, state.content(file)) {
+                lock(&content).note_caller(|| program_of(thread), is_stored);
             }
         }
         if is_stored {
@@ -266,7 +273,15 @@ impl State {
 
     fn begin_sync_of_all(&self) -> Sync {
         let contents = self.inodes.keys().filter_map(|file| self.begin_sync(*file)).collect();
-        Sync { operation: None, file: ROOT, range: None, touches: 0, contents, entries: self.names.journal.all() }
+        Sync {
+            operation: None,
+            file: ROOT,
+            range: None,
+            thread: None,
+            touches: 0,
+            contents,
+            entries: self.names.journal.all(),
+        }
     }
 
     fn end_sync(&self, (file, number): (u64, u64), is_stored: bool) {
