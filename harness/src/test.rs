@@ -148,7 +148,7 @@ pub struct Test {
     /// Whether only a majority is healed in the end, while all other nodes and links stay as the last faults left them.
     #[serde(default)]
     pub leave_broken: bool,
-    /// Whether the nodes have their first start at the beginning of the workload, where faults can hit it.
+    /// Whether the time limit and the faults begin with the first start of the nodes. Clients still wait for the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub faults_at_start: bool,
     /// Whether the workload ends as soon as a violation is detected.

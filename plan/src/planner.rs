@@ -201,7 +201,7 @@ mod tests {
              --snapshot-bytes 9000 --reads lease --max-elections 7 --bug stale-read,vote-twice --out elsewhere \
              --binary whitewater=/bin/old --upgrade-to whitewater=/bin/new --skip-faults full,freeze --file-system posix \
              --consistency eventual --deterministic --may-lose-commits --end-after-faults 1s --keep-data failed --process main \
-             --start-time 2031-02-03T04:05:06Z --user ordinary",
+             --start-time 2031-02-03T04:05:06Z --user ordinary --faults-at-start",
         );
         let folder = tempfile::tempdir().expect("a folder");
         let described = options(&format!(

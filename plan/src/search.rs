@@ -22,7 +22,8 @@ use std::{fs, path::Path, rc::Rc, time::Duration};
 
 /// The settings of a system's file that a search keeps. The system may not work with another number of nodes, or survive
 /// other faults.
-const LIMITS: [&str; 6] = ["nodes", "role", "process", "nemesis_intensity", "upgrade_to", "leave_broken"];
+const LIMITS: [&str; 7] =
+    ["nodes", "role", "process", "nemesis_intensity", "upgrade_to", "leave_broken", "faults_at_start"];
 
 /// Returns the variants of the system that these options fit.
 ///

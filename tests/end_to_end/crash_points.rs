@@ -190,20 +190,40 @@ fn a_server_is_struck_in_its_first_start() {
     assert!(said.contains("the format is unknown"), "{said}");
     system.run("replay runs/search/findings/1/run", 1);
     let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
-    assert!(saved.contains("faults_at_start = true"), "{saved}");
+    assert!(saved.contains("faults_at_start = true") && !saved.contains("rounds"), "{saved}");
+    system.run("test --schedule runs/search/findings/1/test.toml --seed 99", 1);
 }
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn a_slow_first_start_with_a_kill_in_it_is_no_outage() {
+fn a_first_start_with_a_kill_in_it_may_outlast_a_fail_over_and_the_recovery() {
     let creation = "time.sleep(3); open(DATA + '/new', 'w').write('1'); os.rename(DATA + '/new', path)";
     let kill = r#"nemesis = "kill", nodes = ["n1"], before_write = "new", start = 0, duration = "10ms""#;
     let system = with_format(creation).faults(&[kill]);
-    let options = "--faults-at-start --schedule faults.toml --deterministic --time-limit 9s";
+    let options = "--faults-at-start --schedule faults.toml --deterministic --time-limit 9s --recovery 1s";
     system.test(options, 0);
     let kill = &system.results()["faults"][0];
     assert!(kill["started"].as_u64() > Some(3_000_000_000) && kill["evidence"]["effect"] == "installed", "{kill}");
 
     let said = system.node("setup = ['true']").test(options, 254);
     assert!(said.contains("--faults-at-start needs"), "{said}");
+}
+
+/// Returns a machine whose driver appends a line to a log, and treats an error of its sync in this way. Each line has a sector
+/// of its own, so that no later write stores it.
+fn logger(after_error: &str) -> SmallSystem {
+    let driver = format!("printf '%511s\\n' line >>log; sync log || {after_error}; sync .");
+    let check = "test $(grep -ac line log) = $(($(wc -c <log) / 512)) || { echo the log has a hole; exit 1; }";
+    let error = r#"nemesis = "disk", kind = "fail-call", call = "sync", file = "log", passing = 2, error = "io""#;
+    let error = format!(r#"{error}, nodes = ["n1"], start = 0, duration = "2s""#);
+    let power = r#"nemesis = "power", kind = "whole", sync = 0, nodes = ["n1"], start = "2500ms", duration = "100ms""#;
+    machine("", &[("serial_driver_a", &driver), ("eventually_a", check)]).faults(&[&error, power])
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_program_is_accused_for_its_own_failed_sync_and_not_for_that_of_an_earlier_one() {
+    let test = "test --system system.toml --schedule faults.toml --deterministic --seed 1 --time-limit 3s";
+    logger("sync log").run(test, 1);
+    logger("exit").run(test, 0);
 }

@@ -30,12 +30,6 @@ pub fn record_of(run: &RunDir, test: &Test, mut recorded: Recorded) -> Result<Re
 
 /// Returns the parts of a record that follow from the test and its history. It takes the operations.
 pub(super) fn of_history(test: &Test, recorded: &mut Recorded) -> Record {
-    let mut stops = test.stops.clone();
-    if test.faults_at_start {
-        // A first start may take longer than a fail-over.
-        let up = recorded.first_success().unwrap_or(recorded.end);
-        stops.extend(test.node_names().into_iter().map(|node| (node, 0, up)));
-    }
     Record {
         operations: std::mem::take(&mut recorded.operations),
         event_count: recorded.events,
@@ -43,7 +37,7 @@ pub(super) fn of_history(test: &Test, recorded: &mut Recorded) -> Record {
         nodes: test.node_names(),
         spares: test.spare_names(),
         quorums: test.quorums(),
-        stops,
+        stops: test.stops.clone(),
         election_timeout: Duration::from_millis(test.election_timeout_ms_max),
         fail_over: test.fail_over(),
         operation_timeout: test.give_up_after(),

@@ -22,7 +22,7 @@ pub(super) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> 
     warnings.extend(slow(kind_of(test).rate(test).filter(|_| !is_cut_short), stats, &record.operations));
     warnings.extend(nemesis::warnings(&record.faults));
     let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
-    let stops = test.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
+    let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
     warnings.extend(announced(&Vec::from_iter(stops.cloned())));
     warnings
 }

@@ -142,6 +142,10 @@ impl Search<'_> {
             round.length += lasting + test.fail_over();
             rounds = (whole.div_duration_f64(round.length) as u32).max(1);
         }
+        // Only the first round would have a first start.
+        if test.faults_at_start {
+            rounds = 1;
+        }
         if position == 0 {
             (finding.faults, finding.rounds) = (round.faults.len(), rounds);
         }

@@ -17,9 +17,11 @@ impl Search<'_> {
     /// Returns that trial if it is due: once for each variant, when its other points have had a try, or a part of the budget.
     pub(super) fn draw_first_start(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
         let variant = &space.usual.variant;
-        let is_possible = space.has_points() && can_have_faults_at_start(&*space.system, &space.usual);
+        let is_possible = space.has_points()
+            && space.is_free("faults_at_start")
+            && can_have_faults_at_start(&*space.system, &space.usual);
         let is_due = !self.aims.has_untried(variant) || self.left() < self.budget / 2;
-        let is_wanted = is_possible && is_due && !space.usual.faults_at_start && !self.first_starts.contains(variant);
+        let is_wanted = is_possible && is_due && !self.first_starts.contains(variant);
         let Some(profile) = self.state.profile.as_ref().filter(|_| is_wanted) else { return Ok(None) };
         let start = profile.restart.unwrap_or(profile.overhead).0;
         let mut trial = space.calm_trial(seed, 2 * start + profile.fail_over.0 * FAIL_OVERS)?;

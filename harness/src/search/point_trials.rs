@@ -13,6 +13,7 @@ use super::{
     trials::Task,
 };
 use crate::{
+    disk::FileCall,
     history::Effect,
     nemesis::{Aim, AtCall, AwaitedCall, EPISODE, FaultKind, PlannedFault, Purpose, Round, Target, Wait},
     points::{Passing, Recording},
@@ -91,7 +92,7 @@ impl Search<'_> {
         let (Proposal { test, faults, .. }, _) = &*aimed.origin;
         let round = match space.profile.has_server {
             true => space.at_point(&aimed, kind, &kinds, profile, rng)?,
-            false => on_one_machine(&aimed, kind, rng),
+            false => on_one_machine(&aimed, kind, &kinds, rng),
         };
         let is_new = |fault: &&PlannedFault| fault.kind == kind && faults.iter().all(|it| it.random != fault.random);
         let fault = round.faults.iter().filter(is_new).find(|fault| fault.awaits_node())?.id;
@@ -134,8 +135,14 @@ impl Search<'_> {
     }
 }
 
-/// Returns the faults of a trial without a server. Each later command opens the store anew, so no other fault has to follow.
-fn on_one_machine(Aimed { origin, passing, turn, .. }: &Aimed, kind: &'static FaultKind, rng: &mut Rng) -> Round {
+/// Returns the faults of a trial without a server. Each later command opens the store anew, so only a failed sync needs another
+/// fault: its loss shows when the cache is gone.
+fn on_one_machine(
+    Aimed { origin, passing, turn, way, .. }: &Aimed,
+    kind: &'static FaultKind,
+    kinds: &[&'static FaultKind],
+    rng: &mut Rng,
+) -> Round {
     let (Proposal { test, faults, .. }, _) = &**origin;
     let mut faults = beginning(faults, passing.time);
     // A walk has taken time to save the disk, so only its calls are the same.
@@ -148,7 +155,20 @@ fn on_one_machine(Aimed { origin, passing, turn, .. }: &Aimed, kind: &'static Fa
     fault.end_ns = duration.as_millis() as u64 * 1_000_000;
     fault.id = faults.len() as u64;
     faults.push(fault);
-    Round { faults, length: latest + AFTERWARDS }
+    let length = latest + AFTERWARDS;
+    let has_failed_sync = *way == Way::Error && passing.point.call == FileCall::Sync;
+    if let Some(power) = kind_for(kinds, AtCall::WholeLoss).filter(|_| has_failed_sync) {
+        let mut power = PlannedFault::at_once(power, &passing.node, rng.random(), test);
+        // The program either goes on for long, or ends after its error, and leaves the next sync to another one.
+        match turn.is_multiple_of(2) {
+            true => power.start_ns = (length - MARGIN / 10).as_nanos() as u64,
+            false => power.await_call(&AwaitedCall { passing: call.passing + 1, ..call }, 0),
+        }
+        power.end_ns = power.start_ns + (MARGIN / 20).as_nanos() as u64;
+        power.id = faults.len() as u64;
+        faults.push(power);
+    }
+    Round { faults, length }
 }
 
 impl Space {
@@ -177,7 +197,9 @@ impl Timeline<'_> {
     fn strike_point(&mut self, Aimed { passing, way, turn, .. }: &Aimed, kind: &'static FaultKind) -> Option<Duration> {
         let first_nodes = self.inputs.test.first_nodes();
         // A fault that waits for any node also hits with other seeds, and with fewer faults before it.
+        let is_at_start = self.inputs.test.faults_at_start;
         let is_for_any = *way != Way::Error
+            && !is_at_start
             && passing.point.call.action().is_some()
             && passing.number_since == 1
             && first_nodes.contains(&passing.node);
@@ -191,9 +213,12 @@ impl Timeline<'_> {
         let is_of_all = *way == Way::Power && passing.point.call.action().is_some() && self.rng.random_bool(OF_ALL);
         let hit = if is_of_all { Hit::Chosen(Aim::Nodes(Target::All)) } else { Hit::Nodes(vec![node.clone()]) };
         let mut fault = placed(self.fault(kind, hit)?);
-        fault.await_call(&passing.exact((!is_for_any).then_some(node)), *turn);
+        // A first start makes the same calls with each seed, but at other times.
+        let call = if is_at_start { passing.counted() } else { passing.exact((!is_for_any).then_some(node)) };
+        fault.await_call(&call, *turn);
+        let until_call = Duration::from_nanos(passing.time).saturating_sub(call.from);
         // A node that is back at once is still a part of the step in which it was hit.
-        let length = if *way == Way::Error { self.time(0.3, 1.0) } else { self.time(0.01, 0.5) };
+        let length = if *way == Way::Error { until_call + self.time(0.3, 1.0) } else { self.time(0.01, 0.5) };
         let number = self.add(fault, Duration::ZERO, length);
         let mut lasting = length + self.inputs.start;
         let choice: f64 = self.rng.random();
@@ -214,7 +239,7 @@ impl Timeline<'_> {
                 self.add(PlannedFault { when: vec![Wait::Begun(number)], ..fault }, Duration::ZERO, lasting);
             }
         }
-        if self.inputs.test.faults_at_start {
+        if is_at_start {
             // The first election may be still to come.
             lasting += self.inputs.start + self.inputs.fail_over;
         }

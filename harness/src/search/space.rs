@@ -87,7 +87,7 @@ impl Space {
         Ok(Space { profile: Profile::of(&*system, &usual), planner, usual, system, workloads, kinds })
     }
 
-    fn is_free(&self, setting: &str) -> bool {
+    pub(super) fn is_free(&self, setting: &str) -> bool {
         self.planner.is_free(setting)
     }
 

@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 /// The time that the first faults get to wait for their events, before the nodes have their first start.
 const LAUNCH_DELAY: Duration = Duration::from_millis(2);
+const POLL: Duration = Duration::from_millis(20);
 
 impl TestRun<'_> {
     /// Waits until the workload can begin, or until it is clear that it cannot. Returns `None` if the run is interrupted.
@@ -43,10 +44,33 @@ impl TestRun<'_> {
         self.prepare_actors().await
     }
 
-    /// Starts the nodes of a test in which faults may hit that start, and prepares the actors.
+    /// Starts the nodes of a test in which faults may hit that start, and prepares the actors when the cluster is up. If it
+    /// does not come up, they begin nevertheless, and the checkers judge the run.
     pub(super) async fn launch(&self) -> Result<(), RunError> {
+        let cluster = self.cluster;
         sleep(LAUNCH_DELAY).await;
-        self.cluster.launch().await?;
+        cluster.launch().await?;
+        let up = async {
+            for node in cluster.nodes() {
+                // A fault may keep the node down.
+                while cluster.wait_answering(node, cluster.start_limit()).await.is_err() {
+                    sleep(POLL).await;
+                }
+            }
+            await_cluster(cluster, self.workload.data()).await
+        };
+        let crashed = async {
+            while cluster.unexpected_exits().is_empty() {
+                sleep(POLL).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = told(&self.interrupt) => {}
+            () = sleep(cluster.start_limit()) => {}
+            () = crashed => {}
+            _ = up => {}
+        }
         self.prepare_actors().await?.map_or(Ok(()), |obstacle| Err(RunError::Refused(obstacle)))
     }
 
