@@ -41,7 +41,7 @@ pub(super) fn complete(
     }
     if test.faults_at_start && !system::can_have_faults_at_start(system, test) {
         return Err(RunError::Refused(format!(
-            "--faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command` and a command `first_`; {} is none",
+            "{} cannot have faults in its first start: --faults-at-start needs a system file with a server, and without `setup`, `setup_complete`, `first_command` and a command `first_`",
             system.name()
         )));
     }

@@ -196,8 +196,8 @@ impl Timeline<'_> {
     /// Adds the fault at a point and those that follow it, and returns their end.
     fn strike_point(&mut self, Aimed { passing, way, turn, .. }: &Aimed, kind: &'static FaultKind) -> Option<Duration> {
         let first_nodes = self.inputs.test.first_nodes();
-        // A fault that waits for any node also hits with other seeds, and with fewer faults before it.
         let is_at_start = self.inputs.test.faults_at_start;
+        // A fault that waits for any node also hits with other seeds, and with fewer faults before it.
         let is_for_any = *way != Way::Error
             && !is_at_start
             && passing.point.call.action().is_some()
