@@ -106,15 +106,6 @@ pub struct Recorded {
     pub notes: Vec<String>,
 }
 
-impl Recorded {
-    /// Returns the time at which the first operation has succeeded.
-    #[doc(hidden)]
-    pub fn first_success(&self) -> Option<u64> {
-        let successes = self.operations.iter().filter(|operation| operation.outcome == crate::history::Outcome::Ok);
-        successes.filter_map(|operation| operation.end_time).min()
-    }
-}
-
 /// Reads a history up to the first error, or until this process uses more than `most` bytes of memory.
 pub fn read_history(path: &Path, most: u64) -> Recorded {
     let mut pairing = Pairing::default();

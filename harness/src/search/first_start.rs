@@ -3,6 +3,7 @@
 use super::{Search, Space, trials::Task};
 use crate::{
     exit::Failure,
+    history,
     points::{Passing, Recording},
     series::{Outcome, Proposal},
     store::{RunDir, read_history},
@@ -38,7 +39,9 @@ impl Search<'_> {
 /// Returns the passings of such a trial that other trials do not have.
 pub(super) fn passings(task: &Task, outcome: &Outcome, recording: &Recording) -> Vec<Passing> {
     let Some(run) = outcome.folder.as_ref().filter(|_| matches!(task, Task::Explore { .. })) else { return Vec::new() };
-    let up = read_history(&RunDir::new(run).history(), u64::MAX).first_success().unwrap_or(u64::MAX);
+    let operations = read_history(&RunDir::new(run).history(), u64::MAX).operations;
+    let successes = operations.iter().filter(|operation| operation.outcome == history::Outcome::Ok);
+    let up = successes.filter_map(|operation| operation.end_time).min().unwrap_or(u64::MAX);
     let mut passings = Vec::from_iter(recording.passings.iter().filter(|passing| passing.time < up).cloned());
     // A restart may make the same calls, but it finds files.
     passings.iter_mut().for_each(|passing| passing.point.context = !passing.point.context);
