@@ -126,7 +126,9 @@ impl Segment {
         // On file systems that copy on write, space can run out here, too. The written part of the batch is then like a
         // torn tail: no promise depends on it, and the next attempt overwrites it.
         let (file, path) = (&mut self.file, &self.path);
-        if !file.append_durably(self.length, batch).map_err(StorageError::io_or_full("write", path))? {
+        let is_durable = layout.bugs.may_write_directly()
+            && file.append_durably(self.length, batch).map_err(StorageError::io_or_full("write", path))?;
+        if !is_durable {
             file.write_at(self.length, batch).map_err(StorageError::io_or_full("write", path))?;
             reach(CrashPoint::AfterLogWrite);
             layout.bugs.sync(file.as_mut()).map_err(StorageError::io("sync", path))?;
