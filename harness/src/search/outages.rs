@@ -48,7 +48,7 @@ pub(super) struct Replays {
     /// The number of replays that proved nothing.
     vain: u32,
     is_running: bool,
-    /// Whether they keep the seed of their simulation.
+    /// Whether they keep the seed of their simulation. A second replay of the same faults would then show nothing new.
     is_exact: bool,
 }
 
@@ -209,14 +209,15 @@ impl Search<'_> {
                 }
                 return Ok(others);
             }
-        } else if replays.shown < ALONE {
+        } else if replays.shown < ALONE && !replays.is_exact {
             (replays.shown, shown.doubt) = (replays.shown + 1, Some(number));
         } else {
             let last = self.state.last_number;
             self.add_findings(&again, shown);
             self.note(again, run)?;
+            let shown = replays.shown.max(1);
             for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
-                finding.replays = Some(Rate { shown: ALONE, trials: ALONE });
+                finding.replays = Some(Rate { shown, trials: shown });
                 finding.is_shrunk = replays.rounds.len() > 1 || finding.first().signature.nemeses.len() <= 1;
             }
             self.settle(Some(number))?;
