@@ -9,7 +9,7 @@ const BUSY_SHARE: f64 = 0.25;
 
 /// A rate that needs little of the processors. A system that bears no more spends its time waiting.
 const CHEAP_RATE: f64 = 100.0;
-const QUIET_RATE: f64 = 10.0;
+pub(super) const QUIET_RATE: f64 = 10.0;
 
 /// The share of the cheap simulations that keep their drawn load, and the fail-over beyond which the rate of the others falls.
 const UNLOWERED: f64 = 0.15;

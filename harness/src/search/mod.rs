@@ -28,6 +28,9 @@
 //! In a simulation, a *branch* repeats a clean trial exactly up to an event, so that the event comes for certain.
 //! Branches can begin in other branches, so a rare situation has to be reached only once.
 //!
+//! Some mistakes show only for a few milliseconds, such as the reads of a leader that was replaced. So a share of the
+//! simulations repeats one *scenario* each: a fixed sequence of faults, with bursts of operations at those moments.
+//!
 //! A healthy majority can hide a damaged node. So some trials end with a restart of all nodes, or let each node take a
 //! turn in a smallest majority. Nodes with a trace get less of this, because a trace shows most damage at once.
 //!
@@ -77,8 +80,6 @@ mod moments;
 mod observed;
 mod outages;
 mod planner;
-#[allow(clippy::disallowed_methods)]
-mod point_share;
 mod point_trials;
 mod points;
 mod printed;
@@ -87,6 +88,8 @@ mod reveal;
 mod run;
 #[allow(clippy::disallowed_methods)]
 mod saved;
+mod scenario_trials;
+mod scenarios;
 #[allow(clippy::disallowed_methods)]
 mod share;
 mod signature;
@@ -95,6 +98,8 @@ mod state;
 mod story;
 mod strike;
 mod suspicions;
+#[allow(clippy::disallowed_methods)]
+mod time_shares;
 mod timeline;
 #[allow(clippy::disallowed_methods)]
 mod trials;

@@ -6,9 +6,9 @@ use super::{
     aim::Aimed,
     branches::{Origin, beginning},
     first_start,
-    point_share::Progress,
     points::Way,
     saved,
+    time_shares::Progress,
     timeline::{Hit, Timeline},
     trials::Task,
 };

@@ -11,8 +11,8 @@ use super::{
     findings::Shrinking,
     learning::Measured,
     outages::Replays,
-    point_share::Spent,
     saved,
+    time_shares::Spent,
     trials::{self, Running, Task},
     variants::whole_seconds,
     walks::Walks,
@@ -89,6 +89,8 @@ pub struct Search<'a> {
     pub(super) aims: Aims,
     /// The variants whose first start has had its trial.
     pub(super) first_starts: BTreeSet<Option<String>>,
+    /// The number of trials with scenarios, for each variant.
+    pub(super) scenario_turns: BTreeMap<Option<String>, usize>,
     pub(super) walks: Walks,
     pub(super) spent: Spent,
     /// The trials that ended during an outage, each with a longer load.
@@ -150,6 +152,7 @@ impl<'a> Search<'a> {
             branches: Branches::default(),
             aims: Aims::default(),
             first_starts: BTreeSet::new(),
+            scenario_turns: BTreeMap::new(),
             walks: Walks::default(),
             spent: Spent::default(),
             longer: Vec::new(),

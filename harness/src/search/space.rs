@@ -50,7 +50,7 @@ const LONG_VALUES: f64 = 0.3;
 const VALUE_BYTES_MIN: f64 = 256.0;
 /// The greatest product of that length and the rate, and the greatest length under which a system has to stay available.
 const VALUE_BYTES_PER_SECOND: f64 = 16e6;
-const BEARABLE_VALUE_BYTES: u64 = 4096;
+pub(super) const BEARABLE_VALUE_BYTES: u64 = 4096;
 /// The greatest `--max-elections`. A trial has two episodes for each election.
 const ELECTIONS_MAX: u64 = 1000;
 /// The settings that episodes cannot follow.
@@ -130,7 +130,7 @@ impl Space {
     }
 
     /// A clean trial is deleted, so a simulation need not copy the data of its nodes.
-    fn keep_data(&self, test: &Test) -> KeepData {
+    pub(super) fn keep_data(&self, test: &Test) -> KeepData {
         let is_needless = test.deterministic && test.keep_data == KeepData::Always && self.is_free("keep_data");
         if is_needless { KeepData::Failed } else { test.keep_data }
     }
@@ -392,7 +392,7 @@ impl Space {
     }
 
     /// Draws the workload, and the settings of the cluster.
-    fn draw_settings(&self, rng: &mut Rng, seed: u64) -> Settings {
+    pub(super) fn draw_settings(&self, rng: &mut Rng, seed: u64) -> Settings {
         // Registers have the shortest proofs. In sets and counters, no later write hides a lost or a wrong one.
         let workload = self.workloads.choose_weighted(rng, |name| match name.as_str() {
             "register" | "set" | "counter" => 6,

@@ -1,4 +1,4 @@
-//! The share of the time for crash points. Trials differ too much in their cost to be counted.
+//! The shares of the time for crash points and for scenarios. Trials differ too much in their cost to be counted.
 
 use super::{Search, Space, trials::Task};
 use crate::{exit::Failure, series::Proposal};
@@ -7,6 +7,11 @@ use std::time::Duration;
 /// Until this time, or this part of the budget, new points come before all other trials.
 const HEAD_START: Duration = Duration::from_secs(15);
 const HEAD_START_PARTS: u32 = 4;
+
+/// The shares of scenarios in their first trials and later, and the greatest share that they have together with points.
+const SCENARIOS_FIRST: f64 = 0.3;
+const SCENARIOS_LATER: f64 = 0.1;
+const BOTH_MAX: f64 = 0.75;
 
 /// The sort of tries that come next.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,14 +36,20 @@ impl Progress {
 pub(super) struct Spent {
     walks: Duration,
     at_points: Duration,
+    scenarios: Duration,
     others: Duration,
 }
 
 impl Spent {
+    fn total(self) -> Duration {
+        self.walks + self.at_points + self.scenarios + self.others
+    }
+
     pub fn add(&mut self, task: &Task, time: Duration) {
         match task {
             Task::Walk => self.walks += time,
             Task::AtPoint(..) => self.at_points += time,
+            Task::Scenario { .. } => self.scenarios += time,
             _ if task.is_drawn() => self.others += time,
             _ => {}
         }
@@ -58,10 +69,21 @@ impl Search<'_> {
     }
 
     pub(super) fn has_time_for_points(&self, progress: Progress) -> bool {
-        let Spent { walks, at_points, others } = self.spent_with_running();
-        let is_early = self.start.elapsed() < HEAD_START.min(self.budget / HEAD_START_PARTS);
-        progress == Progress::NewPoints && is_early
-            || walks + at_points <= (walks + at_points + others).mul_f64(progress.share())
+        let spent = self.spent_with_running();
+        let points = spent.walks + spent.at_points;
+        progress == Progress::NewPoints && self.is_early()
+            || points <= spent.total().mul_f64(progress.share())
+                && points + spent.scenarios <= spent.total().mul_f64(BOTH_MAX)
+    }
+
+    pub(super) fn has_time_for_scenarios(&self, are_new: bool) -> bool {
+        let spent = self.spent_with_running();
+        let share = if are_new { SCENARIOS_FIRST } else { SCENARIOS_LATER };
+        !self.is_early() && spent.scenarios < spent.total().mul_f64(share)
+    }
+
+    fn is_early(&self) -> bool {
+        self.start.elapsed() < HEAD_START.min(self.budget / HEAD_START_PARTS)
     }
 
     fn spent_with_running(&self) -> Spent {

@@ -172,7 +172,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// As [`Timeline::fault`], with a value for the parameter that a search varies.
-    fn fault_with(&mut self, kind: &'static FaultKind, hit: Hit, value: Option<Value>) -> Option<PlannedFault> {
+    pub fn fault_with(&mut self, kind: &'static FaultKind, hit: Hit, value: Option<Value>) -> Option<PlannedFault> {
         let mut fault = PlannedFault::drawn(kind, Aim::Named, self.rng.random(), self.inputs.test);
         if let Some(((name, _), value)) = kind.traits.varies.zip(value) {
             fault.parameters.set(name, value);
@@ -232,7 +232,7 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    fn nodes_of(&mut self, group: Group) -> Vec<String> {
+    pub fn nodes_of(&mut self, group: Group) -> Vec<String> {
         let (count, minority) = (self.nodes.len(), ((self.nodes.len() - 1) / 2).max(1));
         let range = match group {
             Group::Leader => 0..1,
@@ -252,7 +252,7 @@ impl<'a> Timeline<'a> {
         self.nodes.get(range).unwrap_or_default().to_vec()
     }
 
-    fn links_to(&self, group: &[String]) -> Vec<Link> {
+    pub fn links_to(&self, group: &[String]) -> Vec<Link> {
         let outside = self.nodes.iter().filter(|node| !group.contains(node));
         outside.flat_map(|from| group.iter().map(|to| Link { from: from.clone(), to: to.clone() })).collect()
     }

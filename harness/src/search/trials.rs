@@ -75,6 +75,10 @@ pub(super) enum Task {
     Explore {
         is_bearable: bool,
     },
+    /// To repeat one scenario.
+    Scenario {
+        is_bearable: bool,
+    },
     /// To go on from a moment of another trial.
     Branch(Box<Point>),
     /// To strike a crash point, with the fault that has this number.
@@ -102,7 +106,9 @@ impl Task {
     /// Returns whether the system has to stay available under the load and the settings of the trial.
     pub fn is_bearable(&self) -> bool {
         match self {
-            Task::Measure { is_bearable } | Task::Explore { is_bearable } => *is_bearable,
+            Task::Measure { is_bearable } | Task::Explore { is_bearable } | Task::Scenario { is_bearable } => {
+                *is_bearable
+            }
             Task::Control(control) => control.is_bearable(),
             Task::Branch(point) => point.origin.1,
             Task::AtPoint(aimed, _) => aimed.origin.1,
@@ -113,7 +119,7 @@ impl Task {
 
     /// Returns whether the trial has new faults.
     pub fn is_drawn(&self) -> bool {
-        matches!(self, Task::Explore { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
+        matches!(self, Task::Explore { .. } | Task::Scenario { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
     }
 
     /// Returns whether a violation in the trial needs its crash or error: the same run was clean without that.
@@ -208,7 +214,10 @@ impl Search<'_> {
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let aimed = self.draw_for_points(space, seed)?;
+            let aimed = match self.draw_scenario(space, seed)? {
+                None => self.draw_for_points(space, seed)?,
+                scenario => scenario,
+            };
             let (trial, task) = match aimed.or_else(|| self.draw_branch(space, seed)) {
                 Some(aimed) => aimed,
                 None => {
@@ -224,8 +233,10 @@ impl Search<'_> {
             if cost <= self.left() {
                 (self.state.coverage.moments, self.untried) = (moments, untried);
                 self.drawn += 1;
-                if let Task::AtPoint(aimed, _) = &task {
-                    self.aims.begin(aimed);
+                match &task {
+                    Task::AtPoint(aimed, _) => self.aims.begin(aimed),
+                    Task::Scenario { .. } => *self.scenario_turns.entry(space.usual.variant.clone()).or_default() += 1,
+                    _ => {}
                 }
                 self.first_starts.extend(trial.test.faults_at_start.then(|| trial.test.variant.clone()));
                 space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);

@@ -2,9 +2,9 @@
 
 use super::{
     Rng, Search, Space,
-    point_share::Progress,
     point_trials::{MARGIN, kind_for},
     suspicions::Suspicions,
+    time_shares::Progress,
     trials::Task,
 };
 use crate::{
