@@ -1,5 +1,5 @@
 //! Tests whether a replicated system keeps its promises while its network and its processes fail. Most people use the
-//! program `whitewater`. With this library, tests in Rust do the same:
+//! program `whitewater`. With this library, tests in Rust do the same. Begin with [`test()`]:
 //!
 //! ```text
 //! #[test]

@@ -1,6 +1,8 @@
 //! Benchmarks: the throughput and latency of a cluster without faults, the time until a crashed leader is replaced, the
 //! time until a crashed node serves again, the cost of new keys in a large store, and the cost of delays between nodes.
 //!
+//! This crate is internal to Whitewater: use it through `whitewater bench`. To read it, begin with [`experiment`].
+//!
 //! Two modules serve to measure the checkers, without a cluster: `judging` measures the linearizability checker on
 //! generated histories, and `transactions` generates the histories for the checker of transactions.
 //!

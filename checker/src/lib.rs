@@ -1,7 +1,7 @@
 //! Checks what the clients of a concurrent system saw: for linearizability, for the isolation of transactions, and for
 //! other guarantees. A violation comes with its proof.
 //!
-//! To check an object of your own, define its state and its step function:
+//! Begin with [`check`]. To check an object of your own, define its state and its step function:
 //!
 //! ```
 //! use std::time::Duration;
@@ -74,10 +74,13 @@ mod invariants;
 pub mod judge;
 mod keyed;
 pub mod linearizability;
+#[doc(hidden)]
 pub mod memory;
+#[doc(hidden)]
 pub mod number;
 pub mod objects;
 mod ordering;
+#[doc(hidden)]
 pub mod parallel;
 pub mod promise;
 #[doc(hidden)]
@@ -101,6 +104,7 @@ mod visibility;
 mod witness;
 
 pub use durability::{Durability, WriteOrder};
+#[doc(hidden)]
 pub use impossible::IMPOSSIBLE_VALUE;
 pub use invariants::{
     AtLeastOnce, Bank, BankTotal, Broadcast, FifoQueue, LongFork, MessageLog, RecordCheck, SessionGuarantees, Sessions,
@@ -113,12 +117,14 @@ pub use record::{NodeTrace, Record};
 pub use remark::Remark;
 pub use results::{Aftermath, Obstacles, Results};
 pub use service::{
-    Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, LIMITS, Performance, Recovery, SURVIVAL,
-    Situation, Staleness, Stats, availability, coverage, is_served, outlived, performance, protocol_coverage,
-    standstills, stats,
+    Availability, AvailabilityRule, AvailabilityWindow, ElectionsRule, Gap, Performance, Recovery, Situation,
+    Staleness, Stats, availability, coverage, performance, stats,
 };
+#[doc(hidden)]
+pub use service::{LIMITS, SURVIVAL, is_served, outlived, protocol_coverage, standstills};
 pub use transactions::Transactions;
 pub use verdict::{CheckResult, Verdict, Violation};
+#[doc(hidden)]
 pub use visibility::unseen_writes;
 pub use witness::{
     DeadEnd, Impossible, Precedence, Witness, WitnessEdge, WitnessEvent, WitnessOperation, WitnessOrder,

@@ -1,7 +1,7 @@
 //! Runs a replicated system on this machine, injects faults, and checks whether the system keeps its guarantees.
 //!
 //! This crate is the engine of the program `whitewater`. Use it if the program's options and system files cannot
-//! describe your test. [`runner::run`] runs one test, and takes four things:
+//! describe your test. Begin with [`runner::run`], which runs one test and takes four things:
 //!
 //! | part | decides | ready-made |
 //! | --- | --- | --- |
@@ -59,12 +59,15 @@
 //! A violation is a result, not an error. The run's files are in the folder `runs`, where `whitewater explain` reads them.
 
 mod as_text;
+#[doc(hidden)]
 pub mod assertions;
 #[doc(hidden)]
 pub mod cause;
 pub mod client;
+#[doc(hidden)]
 pub mod cluster;
 mod crash;
+#[doc(hidden)]
 pub mod doctor;
 pub mod exit;
 pub mod generator;
@@ -72,31 +75,45 @@ mod mask;
 mod monitor;
 mod nearest;
 pub mod nemesis;
+#[doc(hidden)]
 pub mod net;
 pub mod outcome;
 #[doc(hidden)]
 pub mod points;
 pub mod runner;
+#[doc(hidden)]
 pub mod search;
+#[doc(hidden)]
 pub mod series;
+#[doc(hidden)]
 pub mod shell;
+#[doc(hidden)]
 pub mod shrink;
+#[doc(hidden)]
 pub mod simulation;
 #[doc(hidden)]
 pub mod source_lines;
 pub mod span;
+#[doc(hidden)]
 pub mod statistics;
 pub mod store;
 mod symptom;
 pub mod system;
 pub mod test;
+#[doc(hidden)]
 pub mod verdict;
+#[doc(hidden)]
 pub mod words;
 pub mod workload;
+#[doc(hidden)]
 pub mod world;
 
+#[doc(hidden)]
 pub use nearest::{nearest, similar};
-pub use whitewater_checker::{self as checker, history, memory, number, parallel, seed, synthetic};
+pub use whitewater_checker::{self as checker, history, seed, synthetic};
+#[doc(hidden)]
+pub use whitewater_checker::{memory, number, parallel};
+#[doc(hidden)]
 pub use whitewater_machine::{clock, disk, future, launch, machine, own_failure, program};
 use whitewater_machine::{copy, lock, mounts, output, pattern, threads, view};
 

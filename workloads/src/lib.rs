@@ -1,5 +1,8 @@
 //! The workloads: what clients do to a system under test. Each has a file of its own, with the generator of its
 //! operations, and the checkers that judge the history.
+//!
+//! Begin with [`Register`], the default workload, and pass it to `harness::runner::run`. To write your own, implement
+//! [`harness::workload::Workload`]; the source of [`UniqueIds`] is a short example.
 
 mod additions;
 pub mod append;
@@ -31,6 +34,7 @@ pub mod unique_ids;
 pub use append::Append;
 pub use bank::Bank;
 pub use broadcast::Broadcast;
+#[doc(hidden)]
 pub use commands::CommandFiles;
 pub use counter::Counter;
 pub use echo::Echo;
@@ -38,6 +42,7 @@ pub use follower_reads::FollowerReads;
 pub use kafka::Kafka;
 pub use lock::Lock;
 pub use long_fork::LongFork;
+#[doc(hidden)]
 pub use maelstrom::AsMaelstrom;
 pub use promised::{AlsoChecked, Promised};
 pub use queue::Queue;

@@ -4,6 +4,7 @@
 
 mod connection;
 mod data;
+#[doc(hidden)]
 pub mod grpc;
 mod host_names;
 pub(crate) mod http;
