@@ -391,7 +391,7 @@ pub struct ShrinkOptions {
     /// What a power failure may take, as for `test` [default: as in RUN]
     #[arg(long, value_name = "NAME")]
     pub file_system: Option<FileSystem>,
-    /// How long to search [default: 2m, and longer for a system with a slower fail-over]
+    /// How long to search [default: 2m, and longer for a system with a slower failover]
     #[arg(long, value_name = "DURATION")]
     pub budget: Option<Span>,
     /// The number of trials that run at the same time [default: as many as fit on this machine]

@@ -409,6 +409,12 @@ impl Test {
         self.deterministic && self.notes_events && self.pacing.is_none() && self.end_after_faults_ms.is_none()
     }
 
+    /// Returns whether only commands run, on a single node. The output then says nothing of clusters and their clients.
+    #[doc(hidden)]
+    pub fn is_one_machine(&self) -> bool {
+        self.commands.is_some() && self.nodes == 1
+    }
+
     /// Returns whether clients do nothing until the final reads.
     pub fn is_idle(&self) -> bool {
         self.rate == Some(0.0)

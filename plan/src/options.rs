@@ -100,13 +100,13 @@ pub struct TestOptions {
     /// Write texts of many lengths, up to this one, to registers [default: small numbers]
     #[arg(long, value_name = "SIZE")]
     pub value_bytes: Option<ByteSize>,
-    /// How long clients work while faults are injected [default: 20s, and longer if another system needs it for its fail-overs]
+    /// How long clients work while faults are injected [default: 20s, and longer if another system needs it for its failovers]
     #[arg(long, value_name = "DURATION")]
     pub time_limit: Option<Span>,
-    /// How long a client waits for an answer; after that, the outcome counts as unknown [default: 1s, or a tenth of the time that a fail-over of another system may take]
+    /// How long a client waits for an answer; after that, the outcome counts as unknown [default: 1s, or a tenth of the time that a failover of another system may take]
     #[arg(long, value_name = "DURATION")]
     pub operation_timeout: Option<Span>,
-    /// The average time between the starts of two faults of the same nemesis [default: 1500ms; for other systems, faults wait for fail-overs and for recovery]
+    /// The average time between the starts of two faults of the same nemesis [default: 1500ms; for other systems, faults wait for failovers and for recovery]
     #[arg(long, value_name = "DURATION")]
     pub nemesis_interval: Option<Span>,
     /// The average duration of a fault [default: half of --nemesis-interval]
@@ -136,7 +136,7 @@ pub struct TestOptions {
     #[arg(long)]
     #[serde(skip_serializing_if = "Not::not")]
     pub fail_fast: bool,
-    /// How long the cluster may take to answer clients again after the last fault [default: 10s, or twice the time that a fail-over of another system may take]
+    /// How long the cluster may take to answer clients again after the last fault [default: 10s, or twice the time that a failover of another system may take]
     #[arg(long, value_name = "DURATION")]
     pub recovery: Option<Span>,
     /// The range of the nodes' election timeouts

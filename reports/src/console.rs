@@ -223,7 +223,7 @@ impl Observer for Console {
         let is_virtual = self.state(|state| state.virtual_time.is_some());
         let time = if is_virtual { " of virtual time" } else { "" };
         let awaited = match progress.awaited.as_slice() {
-            [] => "all nodes are ready; waiting for the cluster".to_owned(),
+            [] => "all nodes are ready; waiting for the system".to_owned(),
             [node] => format!("{node} is not ready"),
             [node, later @ ..] => format!("{node} is not ready; still to be asked: {}", later.join(" ")),
         };
@@ -265,9 +265,9 @@ impl Observer for Console {
 fn phase_words(phase: Phase, limit: Duration) -> (&'static str, String) {
     match phase {
         Phase::Setup => ("setup", "nodes start and get ready".into()),
-        Phase::Workload => ("workload", format!("clients work for {}", duration_of(limit))),
+        Phase::Workload => ("workload", format!("operations run for {}", duration_of(limit))),
         Phase::Heal => ("heal", "all faults end now".into()),
-        Phase::Recovery => ("recovery", "waiting for the cluster to recover".into()),
+        Phase::Recovery => ("recovery", "waiting for the system to recover".into()),
         Phase::FinalReads => ("reads", "clients make the final requests".into()),
         Phase::Check => ("check", "judging the record".into()),
         Phase::Teardown => ("teardown", "nodes end".into()),
@@ -411,7 +411,7 @@ mod tests {
         let text = String::from_utf8(memory.0.lock().expect("not poisoned").clone()).expect("UTF-8");
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
         assert!(text.starts_with("          setup     nodes"), "{text}");
-        assert!(text.contains("   0.0 s  workload  clients"), "the time of faults begins here: {text}");
+        assert!(text.contains("   0.0 s  workload  operations"), "the time of faults begins here: {text}");
         assert!(text.contains("   0.0 s  ✓         linearizability:"), "{text}");
         assert!(text.contains("   0.0 s  –         availability: not judged: nothing was demanded"), "{text}");
     }

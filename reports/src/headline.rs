@@ -2,10 +2,10 @@
 
 use crate::{paint::Ink, text::duration};
 use harness::checker::{CheckResult, Results, Verdict, judge::is_judged};
-use harness::exit::Exit;
+use harness::{exit::Exit, verdict::Reason};
 
 pub const GATE_FAILED: &str = "GATE FAILED";
-/// The line of a valid run names its outages if they fill one part in so many of the workload.
+/// The verdict of a valid run names its outages if they fill one part in so many of the workload.
 const OUTAGE_SHARE: u64 = 4;
 
 /// The kind of a headline, which determines its colour.
@@ -50,12 +50,7 @@ impl Headline {
             ("", Verdict::Invalid) => "a property was violated".to_owned(),
             (reason, _) => reason.to_owned(),
         };
-        let unserved: u64 = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start)).sum();
-        let whole = results.stats.duration;
-        let reason = match tone == Tone::Good && whole > 0 && unserved >= whole / OUTAGE_SHARE {
-            true => format!("{reason}; out of service for {} of {}", duration(unserved), duration(whole)),
-            false => reason,
-        };
+        let reason = Reason::new(reason).with(long_outages(results)).to_string();
         Headline { word, sign, tone, reason }
     }
 
@@ -64,6 +59,15 @@ impl Headline {
         let reason = "the run left no results.json: it ended before it was judged".to_owned();
         Headline { word: "NO VERDICT", sign: "?", tone: Tone::Doubt, reason }
     }
+}
+
+/// Returns a remark if a valid run was out of service for much of its time.
+pub fn long_outages(results: &Results) -> Option<String> {
+    let unserved: u64 = results.availability.gaps.iter().map(|gap| gap.end.saturating_sub(gap.start)).sum();
+    let whole = results.stats.duration;
+    let is_valid = results.verdict == Verdict::Valid && Exit::of(results) == Exit::Valid;
+    (is_valid && whole > 0 && unserved >= whole / OUTAGE_SHARE)
+        .then(|| format!("out of service for {} of {}", duration(unserved), duration(whole)))
 }
 
 /// Returns the sign for the result of a checker. A valid result without anything to judge has a sign of its own.

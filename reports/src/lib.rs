@@ -1,23 +1,30 @@
 //! Renders the reports of a run: lines on the console, charts, a self-contained HTML page, and a JUnit file for
 //! continuous integration.
 //!
+//! Begin with [`Console`], which shows a run's progress as an observer of `harness::runner::run`. After the run,
+//! [`summary()`] returns the text with its verdict, [`render`] writes its report, and [`Explanation::read`] explains it.
+//!
 //! This crate judges nothing. It shows `results.json`, and draws charts from `history.jsonl` and the traces of the
 //! nodes. If a chart cannot be drawn, there is a warning, but the verdict does not change. The report of an incomplete
 //! run shows the data that exists and says what is missing.
 
 mod axis;
+#[doc(hidden)]
 pub mod compare;
 mod console;
 mod explanation;
 mod fault_row;
 mod figures;
+#[doc(hidden)]
 pub mod glossary;
 mod headline;
 mod html;
 mod junit;
 mod lane;
+mod lead;
 mod life;
 mod log_line;
+#[doc(hidden)]
 pub mod matrix;
 mod operation;
 mod outage;
@@ -26,26 +33,37 @@ mod palette;
 mod plots;
 mod previous;
 mod run;
+#[doc(hidden)]
 pub mod search;
+#[doc(hidden)]
 pub mod serve;
 mod service;
+#[doc(hidden)]
 pub mod shrink;
 mod summary;
+#[doc(hidden)]
 pub mod text;
 mod timeline;
+mod verdict;
 mod violations;
+#[doc(hidden)]
 pub mod wrap;
 mod write;
 
 pub use console::Console;
 pub use explanation::{Explanation, Question};
 pub use headline::{Headline, Tone};
+#[doc(hidden)]
 pub use junit::{Ended, write_all as write_junit};
+#[doc(hidden)]
 pub use plots::{
     PictureError,
     election::{Curve, Panel, draw as draw_elections},
 };
 pub use summary::{summary, verdict_line};
+#[doc(hidden)]
+pub use verdict::BULLET;
+#[doc(hidden)]
 pub use write::finish_writing;
 
 use harness::store::RunDir;

@@ -3,9 +3,10 @@
 use crate::{
     Ended,
     text::{count, duration, plural},
-    wrap::{beside, command},
+    verdict::{BULLET, reason_of},
+    wrap::beside,
 };
-use harness::{exit::Exit, series::Outcome};
+use harness::{exit::Exit, series::Outcome, store::RunDir, verdict::Reason};
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
 pub fn junit_case(outcome: &Outcome) -> Ended {
@@ -71,11 +72,16 @@ pub fn table(outcomes: &[Outcome], planned: usize) -> String {
     for outcome in outcomes.iter().filter(|outcome| outcome.exit != Exit::Valid) {
         let line =
             format!("{}, {}, seed {}: {}", outcome.nemesis, outcome.workload, outcome.seed, outcome.exit.meaning());
-        text += &format!("\n{}{}", beside("", &line), beside("  ", &outcome.reason));
+        let reason = match (&outcome.results, &outcome.folder) {
+            (Some(results), Some(folder)) => reason_of(results, &RunDir::new(folder)),
+            _ => Reason::new(&outcome.reason),
+        };
+        text += &format!("\n{}{}", beside("", &line), beside("  ", &reason.line));
+        text.extend(reason.remarks.iter().map(|remark| beside(BULLET, remark)));
         if let Some(folder) = &outcome.folder {
             let _ = writeln!(text, "  {}", folder.join("report.html").display());
         }
-        let _ = writeln!(text, "  to reproduce it, run\n{}", command(&outcome.reproduce));
+        let _ = writeln!(text, "  to reproduce it, run\n{}", outcome.reproduce);
     }
     let missing = planned - outcomes.len();
     if missing > 0 {

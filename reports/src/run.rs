@@ -8,9 +8,10 @@ use crate::{
     violations::violations,
 };
 use harness::{
-    checker::{Results, Verdict, Violation},
+    checker::{CheckResult, Results, Verdict, Violation},
     history::{Fault, Operation, event_number},
     memory::free_bytes,
+    runner::is_irrelevant,
     store::{Recorded, RunDir, read_history},
     test::Test,
 };
@@ -95,6 +96,16 @@ impl Run {
         self.results.as_ref().map(violations).unwrap_or_default()
     }
 
+    /// Returns the results of the checkers that say something about this test, by name.
+    pub fn checkers(&self) -> impl Iterator<Item = (&String, &CheckResult)> {
+        let all = self.results.iter().flat_map(|results| &results.checkers);
+        all.filter(|(name, result)| !self.test.as_ref().is_some_and(|test| is_irrelevant(test, name, result)))
+    }
+
+    pub fn is_one_machine(&self) -> bool {
+        self.test.as_ref().is_some_and(Test::is_one_machine)
+    }
+
     /// Returns the time of the first violation, if it is known.
     pub fn first_violation(&self) -> Option<u64> {
         self.violations().first().and_then(|(_, violation)| violation.time)
@@ -112,7 +123,8 @@ impl Run {
         let length = crate::text::duration(test.time_limit_ms.saturating_mul(1_000_000));
         let nodes = crate::text::plural(test.nodes as u64, "node", "nodes");
         let clients = crate::text::plural(test.concurrency as u64, "client", "clients");
-        let mut line = format!("{} · {} · {nemesis} · {nodes} · {clients} · {length}", test.system, test.workload);
+        let size = if test.is_one_machine() { "one machine".to_owned() } else { format!("{nodes} · {clients}") };
+        let mut line = format!("{} · {} · {nemesis} · {size} · {length}", test.system, test.workload);
         line.extend(test.deterministic.then_some(" · deterministic: all times are virtual"));
         for (role, nodes) in test.nodes_by_role().into_iter().filter(|_| test.roles.len() > 1) {
             line += &format!(" · {}: {}", role.name, nodes.join(" "));

@@ -2,7 +2,7 @@
 
 use crate::{
     text::{duration_of, from_here, plural},
-    wrap::{beside, command},
+    wrap::beside,
 };
 use harness::{
     nemesis::{Schedule, ScheduledFault},
@@ -150,7 +150,7 @@ impl ShrinkResult {
         if let Some(run) = &self.run {
             text += &format!("report        {}\n", run.join("report.html").display());
         }
-        text + &format!("\nto reproduce it, run\n{}\n", command(&self.reproduce))
+        text + &format!("\nto reproduce it, run\n{}\n", self.reproduce)
     }
 }
 

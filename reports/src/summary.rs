@@ -1,19 +1,26 @@
 //! Formats the results of a run for standard output. The most important parts come last, where they stay visible on a
-//! terminal: the violations, the command that repeats the run, and the verdict.
+//! terminal: the violations, the next commands, and the verdict with its cause.
 
 use crate::{
     fault_row::FaultSummary,
     figures::{availability, coverage, latencies, left_broken, operations, proxies, recovery},
     glossary,
     headline::{Headline, found, sign},
+    lead::Lead,
     outage::Outages,
     text::{at, clip, from_here, plural},
     timeline::Evidence,
+    verdict::{self, reason_of},
     violations::violations,
-    wrap::{COLUMNS, beside, command, wrap},
+    wrap::{COLUMNS, beside},
 };
-use harness::checker::{Results, Violation, Witness};
-use harness::exit::Exit;
+use harness::{
+    checker::{Results, Violation, Witness},
+    exit::Exit,
+    runner::is_irrelevant,
+    store::{RunDir, read_json},
+    test::Test,
+};
 use std::path::Path;
 
 /// The number of violations that are described in full. The report contains the others.
@@ -21,39 +28,47 @@ const VIOLATIONS_TOLD: usize = 3;
 /// The column in which the text after a name begins.
 const BESIDE: usize = 14;
 
-/// Returns the verdict and the folder of a run, such as `VALID  no checker found a violation · runs/…`. A long text is
-/// wrapped.
+/// Returns the verdict and the folder of a run, such as `VALID  no checker found a violation · runs/…`. If there are
+/// remarks, or the line would be long, the folder has a line of its own.
 pub fn verdict_line(results: &Results, directory: &Path) -> String {
     // Callers may print a short prefix before the first line.
-    const WIDTH: usize = COLUMNS - 16;
-    let Headline { word, reason, .. } = Headline::new(results);
-    let line = format!("{word}  {reason} · {}", directory.display());
-    if line.chars().count() <= WIDTH {
+    const WIDTH: usize = COLUMNS - 10;
+    let reason = reason_of(results, &RunDir::new(directory));
+    let text = verdict::text(Headline::new(results).word, &reason, Exit::of(results), WIDTH);
+    let line = format!("{} · {}", text.trim_end(), directory.display());
+    if line.lines().count() == 1 && line.chars().count() <= WIDTH {
         return line;
     }
-    let reason = wrap(&reason, WIDTH - word.len() - 2).join("\n    ");
-    format!("{word}  {reason}\n    {}", directory.display())
+    format!("{text}  {}", directory.display())
 }
 
 /// Returns the summary of a run as plain text: figures, checkers, violations and the verdict. If the exit code is not
-/// 0, the command that repeats the run comes just before the verdict.
+/// 0, the commands that repeat and explain the run come just before the verdict.
 pub fn summary(results: &Results, directory: &Path) -> String {
+    let run = RunDir::new(directory);
+    let exit = Exit::of(results);
     let mut text = Text::default();
     text.figures(results);
-    text.checkers(results);
+    text.checkers(results, read_json(&run.test()).ok().as_ref());
     text.violations(results);
     text.terms(results);
     let report = from_here(directory).join("report.html").display().to_string();
     let gap = if "report  ".len() + report.chars().count() > COLUMNS { "\n" } else { "  " };
     text.line(&format!("report{gap}{report}"));
     let again = results.reproduce.trim();
-    if Exit::of(results) != Exit::Valid && !again.is_empty() {
-        text.line(&format!("\nto reproduce it, run\n{}", command(again)));
+    if exit != Exit::Valid && !again.is_empty() {
+        text.line(&format!("\nto reproduce it, run\n{again}"));
     }
-    let headline = Headline::new(results);
-    text.line("");
-    text.beside(&format!("{} {}  ", headline.sign, headline.word), &briefly(results, &headline.reason));
-    text.0
+    let mut reason = reason_of(results, &run);
+    reason.line = briefly(results, &reason.line);
+    if matches!(exit, Exit::Violation | Exit::Gate)
+        && let Some(Lead { cause, command }) = Lead::read(&run)
+    {
+        text.line(&format!("\nto explain it, run\n{command}"));
+        reason.remarks.splice(0..0, cause);
+    }
+    let Headline { sign, word, .. } = Headline::new(results);
+    format!("{}\n{}", text.0, verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
 }
 
 /// Shortens the descriptions of violations in a sentence if they are described in full elsewhere.
@@ -110,10 +125,13 @@ impl Text {
         self.line("");
     }
 
-    fn checkers(&mut self, results: &Results) {
+    fn checkers(&mut self, results: &Results, test: Option<&Test>) {
         let violations = violations(results);
         let width = results.checkers.keys().map(|name| name.chars().count()).max().unwrap_or(0).min(COLUMNS / 3);
         for (name, result) in &results.checkers {
+            if test.is_some_and(|test| is_irrelevant(test, name, result)) {
+                continue;
+            }
             let (start, found) = (format!("{} {:<width$}  ", sign(result), clip(name, width)), found(result));
             let told = violations.iter().take(VIOLATIONS_TOLD).filter(|(checker, _)| checker == name);
             let told = told.map(|(_, violation)| violation).filter(|violation| !violation.summary.is_empty());

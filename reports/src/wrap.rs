@@ -8,24 +8,56 @@ pub const COLUMNS: usize = 80;
 /// A space at which lines are not broken, unless the words that it connects are longer than a line.
 pub const NO_BREAK: char = '\u{a0}';
 
-/// Splits a text into lines of at most `width` characters, between words if possible.
+/// Splits a text into lines of at most `width` characters, between words if possible. Only a path or a command can make
+/// a line longer, because a reader must be able to copy it.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    for part in parts(text) {
-        let length = part.chars().count();
+    for piece in with_whole_commands(parts(text)).iter().flat_map(|part| pieces(part, width)) {
         match lines.last_mut() {
-            Some(line) if line.chars().count() + 1 + length <= width => {
+            Some(line) if line.chars().count() + 1 + piece.chars().count() <= width => {
                 line.push(' ');
-                line.push_str(&part);
+                line.push_str(&piece);
             }
-            _ if length <= width => lines.push(part),
-            _ => {
-                let letters: Vec<char> = part.chars().collect();
-                lines.extend(letters.chunks(width.max(1)).map(|piece| piece.iter().collect::<String>()));
-            }
+            _ => lines.push(piece),
         }
     }
     lines
+}
+
+/// Splits a part that is longer than a line: into its words, and those into letters.
+fn pieces(part: &str, width: usize) -> Vec<String> {
+    if part.chars().count() <= width || is_command(part) {
+        return vec![part.to_owned()];
+    }
+    let of_word = |word: &str| match word.contains('/') {
+        true => vec![word.to_owned()],
+        false => Vec::from_iter(word.chars()).chunks(width.max(1)).map(String::from_iter).collect(),
+    };
+    part.split(' ').flat_map(of_word).collect()
+}
+
+/// Joins the parts of each command between backquotes.
+fn with_whole_commands(parts: Vec<String>) -> Vec<String> {
+    let mut joined = Vec::new();
+    let mut quotation: Vec<String> = Vec::new();
+    let mut backquotes: usize = 0;
+    for part in parts {
+        backquotes += part.matches('`').count();
+        quotation.push(part);
+        if backquotes.is_multiple_of(2) {
+            let whole = quotation.join(" ");
+            if is_command(&whole) {
+                quotation = vec![whole];
+            }
+            joined.append(&mut quotation);
+        }
+    }
+    joined.append(&mut quotation);
+    joined
+}
+
+fn is_command(part: &str) -> bool {
+    part.contains("`whitewater ") || part.contains('`') && part.contains(" --")
 }
 
 /// Returns `start` followed by a text, whose further lines are indented to the same column. Returns an empty string if
@@ -39,7 +71,7 @@ pub fn beside(start: &str, text: &str) -> String {
 }
 
 /// Splits a command into lines. Each line except the last ends with a backslash, so that the command can be pasted into
-/// a shell.
+/// a shell. Whitewater's own output has each command on one line.
 pub fn command(text: &str) -> String {
     let mut lines = vec![String::new()];
     for option in options(text) {
@@ -114,6 +146,14 @@ mod tests {
     #[test]
     fn a_word_without_end_does_not_widen_the_text() {
         assert_eq!(wrap("a 123456789012 b", 5), ["a", "12345", "67890", "12 b"]);
+    }
+
+    #[test]
+    fn neither_a_path_nor_a_command_is_broken() {
+        assert_eq!(wrap("step 2 runs/search/findings now", 10), ["step 2", "runs/search/findings", "now"]);
+        assert_eq!(wrap("run `whitewater report x`, then", 10), ["run", "`whitewater report x`,", "then"]);
+        assert_eq!(wrap("add `git gc --auto`", 10), ["add", "`git gc --auto`"]);
+        assert_eq!(wrap("it said `no such key` and `so on", 10), ["it said", "`no such", "key` and", "`so on"]);
     }
 
     #[test]

@@ -13,8 +13,11 @@ use harness::{
     memory::free_bytes,
 };
 use node::server::ByteSize;
-use plan::check::{self, Judged, Limits};
-use reports::wrap::{NO_BREAK, beside};
+use plan::check::{self, Checked, Judged, Limits};
+use reports::{
+    BULLET,
+    wrap::{NO_BREAK, beside},
+};
 use serde_json::{Value, json};
 use std::io::{IsTerminal, stdout};
 
@@ -26,37 +29,40 @@ pub fn run(options: &CheckOptions) -> Result<Exit, Failure> {
         memory: options.memory.map_or_else(|| free_bytes() / 2, |ByteSize(bytes)| bytes),
         truncated: options.truncated,
     };
-    let judged = check::files(
+    let checked = check::files_with_remarks(
         &options.files,
         options.model.as_deref(),
         options.consistency.as_deref(),
         &options.initial,
         limits,
     );
-    let judged = judged.map_err(Failure::bad_input)?;
+    let checked = checked.map_err(Failure::bad_input)?;
+    let judged = Vec::from_iter(checked.iter().map(|it| &it.judged));
     match options.format {
         Format::Human if judged.len() == 1 && judged[0].result.is_err() => {}
-        Format::Human => print(&human(&judged, stdout().is_terminal())),
+        Format::Human => print(&human(&checked, stdout().is_terminal())),
         Format::Json => print(&json(&judged)),
     }
     for error in judged.iter().filter_map(|judged| judged.result.as_ref().err()) {
         eprintln!("error: {error}");
     }
-    Ok(judged.iter().map(Judged::exit).max().unwrap_or(Exit::Valid))
+    Ok(judged.into_iter().map(Judged::exit).max().unwrap_or(Exit::Valid))
 }
 
-/// Returns the results as text: a line for each file, its violations below it, and a summary if there are several
+/// Returns the results as text: a line for each file, its remarks and violations below it, and a summary if there are several
 /// files. Long lines are wrapped only on a terminal, so that other programs can search whole lines.
-fn human(judged: &[Judged], on_terminal: bool) -> String {
+fn human(checked: &[Checked], on_terminal: bool) -> String {
+    let judged = Vec::from_iter(checked.iter().map(|it| &it.judged));
     let mut text = String::new();
     let line = |start: &str, says: &str| match on_terminal {
         true => beside(start, says),
         false => format!("{start}{says}\n"),
     };
-    for Judged { path, result } in judged {
+    for Checked { judged: Judged { path, result }, reason, .. } in checked {
         let Ok(result) = result else { continue };
         let gap = if on_terminal { format!("{NO_BREAK} ") } else { "  ".to_owned() };
-        text += &line(&format!("{:7} ", word(result)), &format!("{}{gap}{}", path.display(), result.summary));
+        text += &line(&format!("{:7} ", word(result)), &format!("{}{gap}{}", path.display(), reason.line));
+        text.extend(reason.remarks.iter().map(|remark| line(BULLET, remark)));
         for violation in &result.violations {
             text.push('\n');
             text += &line("  ", &violation.summary);
@@ -70,7 +76,7 @@ fn human(judged: &[Judged], on_terminal: bool) -> String {
         terms.iter().for_each(|term| text += &format!("\n{}", line("  ", term)));
     }
     if judged.len() > 1 {
-        text.push_str(&sum(judged));
+        text.push_str(&sum(&judged));
     }
     text
 }
@@ -79,7 +85,7 @@ fn word(result: &CheckResult) -> String {
     if is_judged(result) { result.verdict.to_string().to_uppercase() } else { "PROVED NOTHING".to_owned() }
 }
 
-fn sum(judged: &[Judged]) -> String {
+fn sum(judged: &[&Judged]) -> String {
     let results = || judged.iter().filter_map(|judged| judged.result.as_ref().ok());
     let count = |verdict| results().filter(|result| result.verdict == verdict && is_judged(result)).count();
     let refused = judged.len() - results().count();
@@ -95,12 +101,12 @@ fn sum(judged: &[Judged]) -> String {
 }
 
 /// Returns the results as a JSON array with an object for each file.
-fn json(judged: &[Judged]) -> String {
+fn json(judged: &[&Judged]) -> String {
     let one = |Judged { path, result }: &Judged| match result {
         Ok(result) => json!({"file": path, "result": with_plain_times(result)}),
         Err(error) => json!({"file": path, "error": error}),
     };
-    Value::Array(judged.iter().map(one).collect()).to_string()
+    Value::Array(judged.iter().copied().map(one).collect()).to_string()
 }
 
 /// Replaces times with the numbers of the events if the history has no times.
@@ -135,9 +141,11 @@ mod tests {
             violations: vec![violation],
             ..CheckResult::default()
         };
-        let judged = [Judged { path: "a.edn".into(), result: Ok(result) }];
+        let mut judged = [Checked::from(Judged { path: "a.edn".into(), result: Ok(result) })];
+        judged[0].reason.remarks.push("a remark".to_owned());
         let (whole, broken) = (human(&judged, false), human(&judged, true));
-        assert_eq!(whole.lines().count(), 4, "{whole}");
+        assert_eq!(whole.lines().count(), 5, "{whole}");
+        assert_eq!(whole.lines().nth(1), Some("  - a remark"));
         assert!(broken.lines().all(|line| line.chars().count() <= 80), "{broken}");
         assert!(broken.starts_with("INVALID a.edn  process 1 read"), "{broken}");
         let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();

@@ -12,7 +12,7 @@ use std::{cell::Cell, fs, path::PathBuf};
 /// Options of `doctor`.
 #[derive(Debug, clap::Args)]
 pub struct DoctorOptions {
-    /// Start this system, and try each of its operations and actions, a restart and a fail-over once, and whether it is deterministic
+    /// Start this system, and try each of its operations and actions, a restart and a failover once, and whether it is deterministic
     #[arg(long, value_name = "NAME|FILE")]
     pub system: Option<String>,
     /// The variant of the system's settings, as for `test`

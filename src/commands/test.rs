@@ -26,10 +26,10 @@ pub fn run(options: &TestCommandOptions) -> Result<Exit, Failure> {
     enter_world(&test)?;
     let ended = interruptible(async |interrupt| Ok(Program { shows_tests: true }.run(test, plan, interrupt).await))?;
     let (results, run) = ended.map_err(|(exit, text)| Failure { exit, text })?;
-    // The verdict is printed first, because rendering the report takes a while.
-    options.format.print(&results, || reports::summary(&results, run.path()))?;
     let exit = Exit::of(&results);
     remember_violation(exit);
+    // The verdict is printed first, because rendering the report takes a while.
+    options.format.print(&results, || reports::summary(&results, run.path()))?;
     render(&run);
     if options.pack && exit != Exit::Valid {
         pack::pack_or_warn(run.path(), run.path());

@@ -101,7 +101,7 @@ fn what_is_lost_beyond_the_contract_is_reported_as_expected_and_refused_within_i
     // counter that begins again cannot be mistaken for an older one.
     let output = carry_out(&[wipe("all")], "--beyond-contract --workload counter", out.path());
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(stdout(&output).contains("beyond the contract: losses are expected. "), "{}", stdout(&output));
+    assert!(stdout(&output).contains("\n  - beyond the contract: losses are expected\n"), "{}", stdout(&output));
     let found = results(&latest(out.path()));
     for checker in ["linearizability", "raft-safety"] {
         assert_eq!(found["checkers"][checker]["verdict"], "invalid", "{checker}: {}", stdout(&output));
@@ -112,7 +112,7 @@ fn what_is_lost_beyond_the_contract_is_reported_as_expected_and_refused_within_i
     // The nodes that kept their data refuse those that lost it, so the cluster no longer serves clients.
     let output = carry_out(&[wipe("majority")], "--beyond-contract --recovery 2s", out.path());
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(stdout(&output).contains("beyond the contract: losses are expected. "), "{}", stdout(&output));
+    assert!(stdout(&output).contains("\n  - beyond the contract: losses are expected\n"), "{}", stdout(&output));
     let found = results(&latest(out.path()));
     let violations = found["checkers"]["raft-safety"]["violations"].as_array().cloned().unwrap_or_default();
     assert!(violations.iter().any(|violation| violation["property"] == "Durability"), "{}", stdout(&output));

@@ -64,7 +64,8 @@ fn a_kind_of_operation_that_never_succeeds_proves_nothing() {
     let system = SmallSystem::new(server);
     let said = system.test("--nemesis none --time-limit 3s --rate 200", 4);
     assert!(system.run("check latest", 4).contains("no `cas` succeeded"));
-    assert!(said.contains("PROVED NOTHING no `cas` succeeded") && said.contains("error 12: syntax"), "{said}");
+    let (_, verdict) = said.rsplit_once("PROVED NOTHING").expect("a verdict");
+    assert!(verdict.contains("no `cas` succeeded") && verdict.contains("error 12: syntax"), "{said}");
     // The first operation is no `cas`, because no value is known yet.
     let said = system.test("--nemesis none --time-limit 500ms --rate 0.1 --concurrency 1", 4);
     assert!(said.contains("no `cas` was tried") && system.run("check latest", 4).contains("was tried"), "{said}");

@@ -23,6 +23,25 @@ pub fn assert_says(system: &SmallSystem, options: &str, code: i32, parts: &[&str
 }
 
 #[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn the_output_for_one_machine_leads_with_the_message_and_names_no_cluster() {
+    let system = machine("", &[("serial_driver_a", "echo x >>file"), ("eventually_a", "echo it is broken; exit 7")]);
+    let said = system.test("--deterministic --time-limit 5s --rate 10 --nemesis kill --nemesis-interval 300ms", 1);
+    assert!(said.contains("INVALID eventually_a failed: it is broken"), "{said}");
+    assert!(said.contains("to explain it, run "), "{said}");
+    let page = fs::read_to_string(latest(&system.folder().join("runs")).join("report.html")).expect("a report");
+    assert!(page.contains(">eventually_a failed: it is broken</p>"));
+    // The settings and the command that repeats the test name all options.
+    let page = &page[page.find("<body>").expect("a body")..page.find("The settings").expect("the settings")];
+    for text in [said.as_str(), page] {
+        let text = text.replace("--network", "").to_lowercase();
+        for word in ["leader", "failover", "switch", "network", "client", "availab", "cluster", "majority"] {
+            assert!(!text.contains(word), "{word}: {text}");
+        }
+    }
+}
+
+#[test]
 fn a_file_that_cannot_start_is_refused() {
     for (name, text, sentence) in [
         ("paralel_driver_b", "#!/bin/sh", "does not say when it runs"),

@@ -157,7 +157,7 @@ fn actions_run_at_the_leader_that_the_client_names_and_one_that_fails_is_reporte
          broken = ['sh', '-c', 'echo not now >&2; false']",
     );
     let said = system.test("--nodes 3 --nemesis action --time-limit 4s --nemesis-interval 700ms", 0);
-    assert!(said.contains("but the action broken was not tested") && said.contains("not now"), "{said}");
+    assert!(said.contains("- the action broken was not tested") && said.contains("not now"), "{said}");
     let marked = system.read("marked");
     assert!(marked.lines().count() > 1 && marked.lines().all(|node| node == "n2"), "{marked}");
     assert!(system.read("runs/latest/clients.stderr").contains("c0 at n1: starting\n"));
@@ -348,7 +348,7 @@ serve(answer)"
 fn doctor_measures_a_right_description_and_names_what_is_wrong_in_another() {
     let system = SmallSystem::new(&format!("{SHARED}\nserve(answer)")).node("fail_over = '3s'");
     let said = system.run("doctor --system system.toml --nodes 3", 0);
-    for step in ["start", "register", "set", "fail-over", "restart"] {
+    for step in ["start", "register", "set", "failover", "restart"] {
         assert!(said.contains(&format!("ok {step}: ")), "{step}: {said}");
     }
     assert!(!system.folder().join("runs/doctor").exists());
@@ -364,14 +364,14 @@ def sharded(request):
 serve(sharded)"
     );
     let said = SmallSystem::new(&sharded).node("fail_over = '1s'").run("doctor --system system.toml --nodes 3", 254);
-    assert!(said.contains("wrong fail-over: a key was not served") && said.contains("the shard is down"), "{said}");
+    assert!(said.contains("wrong failover: a key was not served") && said.contains("the shard is down"), "{said}");
 
     let system = system.replace("store.py", "error(22,", "error(30,").tables("[actions]\ncompact = ['./missing']");
     let said = with_leader(system, "'n1'")
         .replace("system.toml", "'3s'", "'1s'")
         .run("doctor --system system.toml --nodes 3", 254);
     for wrong in
-        ["register: `cas` of", "action compact: n1: the command `compact` cannot run", "fail-over: no node said"]
+        ["register: `cas` of", "action compact: n1: the command `compact` cannot run", "failover: no node said"]
     {
         assert!(said.contains(&format!("wrong {wrong}")), "{wrong}: {said}");
     }

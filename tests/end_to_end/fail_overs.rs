@@ -1,4 +1,4 @@
-//! The times of faults follow the system, and a verdict says if there was no fail-over.
+//! The times of faults follow the system, and a verdict says if there was no failover.
 
 use super::small_system::SmallSystem;
 use std::fs;
@@ -57,7 +57,7 @@ fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
 
     let said = system.test("--nodes 3 --nemesis pause --nemesis-interval 800ms --time-limit 3s", 0);
     let verdict = said.rsplit("VALID").next().expect("a verdict");
-    assert!(verdict.contains("there was no fail-over") && verdict.contains("raise --nemesis-interval"), "{said}");
+    assert!(verdict.contains("there was no failover") && verdict.contains("raise --nemesis-interval"), "{said}");
     assert!(said.split("not seen").nth(1).is_some_and(|rest| rest.contains("leader changed")), "{said}");
 }
 
@@ -65,15 +65,15 @@ fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
 #[ignore = "needs a sandbox and Python"]
 fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
     let system = system("n1", "shared").node(LEADER);
-    // In a real run, a slow restart would outlast the lease, and so bring a fail-over even in the short test.
+    // In a real run, a slow restart would outlast the lease, and so bring a failover even in the short test.
     let said = system.test("--nodes 3 --nemesis kill --time-limit 7s --deterministic", 0);
-    assert!(!said.contains("no fail-over"), "{said}");
+    assert!(!said.contains("no failover"), "{said}");
     let first = &system.results()["faults"][0];
     let length = first["healed"].as_f64().expect("an end") - first["started"].as_f64().expect("a start");
     assert!(first["target"] == "leader" && length > 1.5e9, "{first}");
 
     let said = system.test("--nodes 3 --nemesis kill --time-limit 1s --deterministic", 4);
-    assert!(said.contains("there was no fail-over") && said.contains("raise --time-limit"), "{said}");
+    assert!(said.contains("there was no failover") && said.contains("raise --time-limit"), "{said}");
 }
 
 #[test]

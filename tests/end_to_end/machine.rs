@@ -59,8 +59,7 @@ fn too_few_open_files_are_no_failure_of_the_system() {
     let test = "test --nemesis none --time-limit 2s --nodes 3 --concurrency 300 --out";
     let output = limited("ulimit -n 100", test, out.path());
     assert_eq!(output.status.code(), Some(255), "{}\n{}", stdout(&output), stderr(&output));
-    let said =
-        "NOT JUDGED this machine refused the harness a connection: Too many open files (os error 24); allow more";
+    let said = "NOT JUDGED Whitewater or the machine failed - this machine refused the harness a connection: Too many open files (os error 24); allow more";
     // The output is wrapped, so compare it without line breaks.
     let words = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains(said), "{}", stdout(&output));

@@ -44,8 +44,8 @@ fn a_violation_decides_and_its_run_is_kept() {
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     let table = stdout(&output);
     assert!(table.contains("0 of 1") && table.contains("--bug half-quorum"), "{table}");
-    let is_narrow = |line: &str| line.chars().count() <= 80 || line.trim().starts_with('/');
-    assert!(table.lines().all(is_narrow), "only a path may be longer: {table}");
+    let is_narrow = |line: &str| line.chars().count() <= 80 || line.contains('/') || line.contains(" --seed ");
+    assert!(table.lines().all(is_narrow), "only a path or a command may be longer: {table}");
     let report = table.lines().find_map(|line| line.trim().strip_suffix("report.html")).expect("the report is named");
     assert!(Path::new(report).join("report.html").is_file(), "{table}");
     let junit = std::fs::read_to_string(out.path().join("test-all/junit.xml")).unwrap();

@@ -102,7 +102,7 @@ fn a_commit_may_become_visible_late_and_may_be_lost_only_if_the_settings_say_so(
     assert_says(&store.run("check latest", 1), &["acknowledged commits are lost"]);
     store.run("check runs/latest/history.jsonl --model list-append --consistency serializable", 0);
     let said = store.test(&format!("{options} --may-lose-commits"), 0);
-    assert_says(&said, &["VALID as serializable", "but the final reads lack"]);
+    assert_says(&said, &["VALID as serializable", "- the final reads lack"]);
 }
 
 #[test]

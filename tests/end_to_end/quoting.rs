@@ -3,11 +3,10 @@
 use super::{small_system::SmallSystem, stdout};
 use std::{fs, process::Command};
 
-/// Returns the arguments that a shell finds in the commands of an output, one in each line.
+/// Returns the arguments that a shell finds in the first command of an output, one in each line.
 fn arguments(output: &str) -> String {
-    let commands = &output[output.find("\nwhitewater ").expect(output)..];
-    let commands = commands.split("\n\n").next().unwrap();
-    let script = format!("whitewater() {{ printf '%s\\n' \"$@\"; }}{commands}");
+    let command = output.lines().find(|line| line.starts_with("whitewater ")).expect(output);
+    let script = format!("whitewater() {{ printf '%s\\n' \"$@\"; }}\n{command}");
     stdout(&Command::new("sh").args(["-c", &script]).output().unwrap())
 }
 

@@ -301,7 +301,9 @@ fn faults_that_change_nothing_prove_nothing() {
     let output =
         super::run_once(&format!("test --schedule {} --nodes 3 --time-limit 2s --seed 1", file.display()), out.path());
     assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(stdout(&output).contains("PROVED NOTHING  no fault of nemesis"), "{}", stdout(&output));
+    let said = stdout(&output);
+    let (_, verdict) = said.rsplit_once("PROVED NOTHING").expect("a verdict");
+    assert!(verdict.contains("no fault of nemesis"), "{said}");
     let reason = results(&latest(out.path()))["reason"].as_str().unwrap().to_owned();
     for (nemesis, _) in faults {
         assert!(reason.contains(&format!("no fault of nemesis {nemesis} took effect")), "{reason}");

@@ -82,7 +82,7 @@ impl Checker for AvailabilityRule {
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let limit = nanos(record.fail_over);
         if limit == 0 || record.nodes.is_empty() || record.nodes.len() > NODES_MAX {
-            let summary = format!("the rule needs the time that a fail-over may take, and 1 to {NODES_MAX} nodes");
+            let summary = format!("the rule needs the time that a failover may take, and 1 to {NODES_MAX} nodes");
             return CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() };
         }
         let end = record.end_of_workload();
@@ -147,7 +147,7 @@ fn accuse(record: &Record, outage: &Outage, limit: u64) -> Violation {
             ),
             format!("{} operations were tried from {from} to {to}, and none succeeded.", outage.attempts),
             format!(
-                "A fail-over of this system may take {}; after that, operations should succeed again.",
+                "A failover of this system may take {}; after that, operations should succeed again.",
                 seconds(limit)
             ),
         ],

@@ -86,6 +86,6 @@ impl Resource {
             true => format!("{error}; start the container with {}", self.container_options),
             false => format!("{error}; allow them: {}", self.command),
         });
-        (format!("{count} {}", self.name), taken)
+        (format!("room for {count} {}", self.name), taken)
     }
 }

@@ -25,7 +25,7 @@ use tokio::time::sleep;
 
 /// The pause before an operation or a question is repeated.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The factor by which a fail-over may exceed its limit before the wait ends. A measured time helps more than "too slow".
+/// The factor by which a failover may exceed its limit before the wait ends. A measured time helps more than "too slow".
 const OVERTIME: u32 = 3;
 
 struct Lines<'a> {
@@ -244,11 +244,11 @@ impl Subject<'_> {
             return;
         }
         if !test.demands_service() {
-            (lines.print)("note     fail-over: not tried, because the file has no `fail_over`");
+            (lines.print)("note     failover: not tried, because the file has no `fail_over`");
         } else if can_fail_over {
-            lines.say("fail-over", self.try_fail_over(node, leader.is_some(), keys.as_mut()).await);
+            lines.say("failover", self.try_fail_over(node, leader.is_some(), keys.as_mut()).await);
         } else {
-            (lines.print)("note     fail-over: not tried, because the system needs each of these nodes");
+            (lines.print)("note     failover: not tried, because the system needs each of these nodes");
         }
         let start = Instant::now();
         let restarted = async {

@@ -1,4 +1,4 @@
-//! Determines whether a run had a fail-over. Most systems lose data or answer wrongly only then, so a run without one has
+//! Determines whether a run had a failover. Most systems lose data or answer wrongly only then, so a run without one has
 //! shown little.
 
 use super::Clock;
@@ -12,7 +12,7 @@ use crate::{
 };
 use std::time::Duration;
 
-/// The name of the situation that counts the fail-overs.
+/// The name of the situation that counts the failovers.
 const CHANGED: &str = "leader changed";
 
 /// The leaders that the nodes have reported, each with the time in ns at which it was first seen. Those from before the
@@ -20,7 +20,7 @@ const CHANGED: &str = "leader changed";
 #[derive(Default)]
 pub(super) struct Leaders(pub Vec<(u64, String)>);
 
-/// The reason why a run has not tested a fail-over.
+/// The reason why a run has not tested a failover.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Missing {
     pub sentence: String,
@@ -73,7 +73,7 @@ impl Leaders {
     }
 }
 
-/// Returns why a run has not tested a fail-over, if its nemeses ask for one. `leaders` is `None` if the system does not
+/// Returns why a run has not tested a failover, if its nemeses ask for one. `leaders` is `None` if the system does not
 /// report its leader.
 pub(super) fn missing(
     test: &Test,
@@ -106,7 +106,7 @@ pub(super) fn missing(
             _ => return None,
         };
         let sentence = format!(
-            "there may have been no fail-over: no fault kept {whom} away for the {limit} that one may take; raise {option}"
+            "there may have been no failover: no fault kept {whom} away for the {limit} that one may take; raise {option}"
         );
         return Some(Missing { sentence, is_decisive: false });
     };
@@ -117,12 +117,12 @@ pub(super) fn missing(
             (None, _) => option,
         };
         let sentence = format!(
-            "there was no fail-over, although the leader was away for the {limit} that one may take; if it takes longer, raise {option}"
+            "there was no failover, although the leader was away for the {limit} that one may take; if it takes longer, raise {option}"
         );
         Missing { sentence, is_decisive: false }
     } else {
         let sentence = format!(
-            "there was no fail-over: no fault kept the leader away for the {limit} that one may take; raise {option}"
+            "there was no failover: no fault kept the leader away for the {limit} that one may take; raise {option}"
         );
         Missing { sentence, is_decisive: test.pacing.is_some() }
     })

@@ -48,7 +48,9 @@ pub(super) fn judge(mut facts: Facts) -> (Results, Evidence) {
     let mut judged = check_record(&facts, &record, safety);
     judged.extend(check_programs(&facts, &record, &mut evidence));
     for (checker, judged) in &judged {
-        evidence.add(checker, judged);
+        if !network::is_irrelevant(&facts.sources.test, checker, &judged.result) {
+            evidence.add(checker, judged);
+        }
     }
     let checkers = BTreeMap::from_iter(judged.into_iter().map(|(name, judged)| (name, judged.result)));
     let coverage = coverage(&facts, &record);

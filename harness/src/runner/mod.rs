@@ -49,21 +49,36 @@ mod troubles;
 mod warnings;
 mod watch;
 
+#[doc(hidden)]
 pub use clients::{Clients, Counts};
+#[doc(hidden)]
 pub use clock::Clock;
+#[doc(hidden)]
 pub use commands::{check_commands, remarks_on_commands};
+#[doc(hidden)]
 pub use crashes::PROCESS_LIVENESS;
 pub use error::RunError;
 pub use event::{Observer, Phase, Progress, RunEvent, SetupProgress};
 pub use exit::{Findings, exit_code};
+#[doc(hidden)]
 pub use gaps::NOTHING_TO_JUDGE;
+#[doc(hidden)]
 pub use long_values::with_long_values;
+#[doc(hidden)]
 pub use messages::MessageLine;
+#[doc(hidden)]
+pub use network::is_irrelevant;
+#[doc(hidden)]
 pub use offered::offered;
+#[doc(hidden)]
 pub use record::record_of;
+#[doc(hidden)]
 pub use recovery::wait_for_service;
 pub(crate) use salvage::salvage;
+#[doc(hidden)]
 pub use setup::{NotUp, await_cluster};
+#[doc(hidden)]
 pub use shown::{never_succeeded, untested_operations};
+#[doc(hidden)]
 pub use summary::{OR_MORE, summary};
 pub use test_run::run;

@@ -5,8 +5,15 @@ use crate::{
     checker::{CheckResult, Verdict},
     history::{Fault, Link},
     nemesis::UNEXPLAINED,
-    test::NetworkKind,
+    test::{NetworkKind, Test},
+    verdict::NETWORK,
 };
+
+/// Returns whether a checker's result says nothing about a test: one machine has no peer that it could reach past the switch.
+#[doc(hidden)]
+pub fn is_irrelevant(test: &Test, checker: &str, result: &CheckResult) -> bool {
+    test.is_one_machine() && checker == NETWORK && result.verdict == Verdict::Valid
+}
 
 /// Judges whether the simulated network worked as reported. If it did not, the results that depend on it are uncertain,
 /// and no violation is reported.

@@ -55,7 +55,7 @@ pub(super) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) 
              {rate:.0} operations a second, not {asked}. If only the leader serves, let the client follow it",
             100 * refused / operations.len()
         ),
-        _ => format!("clients did {rate:.0} operations a second, and not the {asked} that --rate asks for"),
+        _ => format!("the workload did {rate:.0} operations a second, and not the {asked} that --rate asks for"),
     })
 }
 
@@ -64,7 +64,7 @@ pub(super) fn stopped(standstills: &[(u64, u64)]) -> Option<String> {
     let total: u64 = standstills.iter().map(|(from, to)| to - from).sum();
     let seconds = total as f64 / 1e9;
     (total > 0).then(|| {
-        format!("this machine stood still for {seconds:.1} s, which does not count as an outage; its disk or processors were overloaded")
+        format!("this machine stood still for {seconds:.1} s, which does not count as an outage; its disk or CPUs were overloaded")
     })
 }
 
@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn less_than_half_of_the_rate_is_slow() {
         let slow = |asked, rate| slow(asked, &Stats { rate, ..Stats::default() }, &[]);
-        let said = "clients did 610 operations a second, and not the 2000 that --rate asks for";
+        let said = "the workload did 610 operations a second, and not the 2000 that --rate asks for";
         assert_eq!(slow(Some(2000.0), 610.4).as_deref(), Some(said));
         assert_eq!(slow(Some(2000.0), 1000.0), None);
         assert_eq!(slow(None, 1.0), None, "as many as they can");

@@ -49,12 +49,12 @@ impl fmt::Display for Measurements {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (overhead, rate) = (duration_of(self.overhead.0), count(self.greatest_rate as u64));
         if !self.is_simulated {
-            write!(f, "a cluster starts and ends in {overhead}, and has served {rate} operations a second; ")?;
+            write!(f, "the system starts and ends in {overhead}, and has served {rate} operations a second; ")?;
         }
         match (self.is_measured, duration_of(self.fail_over.0)) {
-            (true, time) => write!(f, "a fail-over took about {time}")?,
+            (true, time) => write!(f, "a failover took about {time}")?,
             (false, time) => {
-                write!(f, "faults are timed for a fail-over of {time}, which is assumed and not measured")?
+                write!(f, "faults are timed for a recovery time of {time}, which is assumed and not measured")?
             }
         }
         write!(f, "; up to {} run at a time", self.jobs)

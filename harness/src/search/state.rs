@@ -14,6 +14,7 @@ use crate::{
     span::Span,
     store::{read_json, replace_json},
     test::{CommandKind, Commands},
+    verdict::Reason,
     words::plural,
 };
 use serde::{Deserialize, Serialize};
@@ -326,46 +327,60 @@ impl State {
         self.variants.iter().filter(|(_, tally)| tally.worked == 0).map(|(name, _)| name.as_str()).collect()
     }
 
-    /// Returns what the search has left open although no exit code says so, each part after a semicolon.
-    fn gaps(&self) -> String {
-        let [_, workloads, situations] = self.coverage.unreached();
-        let commands = situations.iter().filter_map(|name| command_of(name));
+    /// Returns whether a finding is not accepted.
+    #[doc(hidden)]
+    pub fn has_open_finding(&self) -> bool {
+        self.findings.iter().any(|finding| !finding.is_accepted)
+    }
+
+    /// Returns remarks on what the search has not tested.
+    fn untested(&self) -> Vec<String> {
+        let [_, workloads, _] = self.coverage.unreached();
         let untested = [
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
             ("workload", "workloads", workloads),
         ];
-        let mut gaps = String::from_iter(untested.map(|(one, many, names)| match &names[..] {
-            [] => String::new(),
-            [name] => format!("; the {one} {name} was not tested"),
-            _ => format!("; the {many} {} were not tested", names.join(", ")),
+        let mut remarks = Vec::from_iter(untested.into_iter().filter_map(|(one, many, names)| match &names[..] {
+            [] => None,
+            [name] => Some(format!("the {one} {name} was not tested")),
+            _ => Some(format!("the {many} {} were not tested", names.join(", "))),
         }));
-        gaps.extend(commands.map(|name| format!("; the command {name} never succeeded")));
         let points = || self.coverage.points.rows();
         let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
-        gaps.extend(untried.map(|untried| format!("; crash points without a try: {untried} of {}", points().len())));
+        remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
+        remarks
+    }
+
+    /// Returns remarks on what the search has left open although no exit code says so.
+    fn gaps(&self) -> Vec<String> {
+        // A search may end at its first finding, and its verdict then claims nothing about the rest.
+        let mut gaps = if self.has_open_finding() { Vec::new() } else { self.untested() };
+        let [_, _, situations] = self.coverage.unreached();
+        let commands = situations.iter().filter_map(|name| command_of(name));
+        gaps.extend(commands.map(|name| format!("the command {name} never succeeded")));
         let idle = self.judged_by.iter().filter(|(_, trials)| **trials == 0);
-        gaps.extend(idle.map(|(name, _)| format!("; the checker {name} judged no trial")));
-        gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions).map(|gap| format!("; {gap}")));
+        gaps.extend(idle.map(|(name, _)| format!("the checker {name} judged no trial")));
+        gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions));
         gaps.extend(
-            self.unchecked.iter().map(|(gap, trials)| format!("; in {}, {gap}", plural(*trials, "trial", "trials"))),
+            self.unchecked.iter().map(|(gap, trials)| format!("in {}, {gap}", plural(*trials, "trial", "trials"))),
         );
         // The reason may be a violation that only a simulation has shown.
         gaps.extend(
-            self.real_because.iter().map(|reason| format!("; the search turned to real trials, because {reason}")),
+            self.real_because.iter().map(|reason| format!("the search turned to real trials, because {reason}")),
         );
         let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
         if due > 0 {
             let findings = plural(due, "accepted finding was", "accepted findings were");
-            gaps += &format!("; {findings} not replayed without the accepted nemeses, and may not need them");
+            gaps.push(format!("{findings} not replayed without the accepted nemeses, and may not need them"));
         }
         for kind in [Undecided::NotRepeated, Undecided::Overloaded] {
             let group = self.account.kinds.get(&kind).filter(|group| group.trials > 0);
-            gaps.extend(group.map(|group| format!("; {} {}", plural(group.trials, "trial", "trials"), kind.phrase())));
+            gaps.extend(group.map(|group| format!("{} {}", plural(group.trials, "trial", "trials"), kind.phrase())));
         }
         if self.account.excused_by_crash > 0 {
             let trials = plural(self.account.excused_by_crash, "trial", "trials");
-            gaps += &format!("; in {trials}, an outage or another missed limit was put down to an accepted crash");
+            gaps.push(format!("in {trials}, an outage or another missed limit was put down to an accepted crash"));
         }
         gaps
     }
@@ -393,8 +408,14 @@ impl State {
         Some(format!("the budget is too short: {untried} of {all} nemeses were never tried; give it {needed} or more"))
     }
 
-    /// Returns the exit code, with its reason.
+    /// Returns the exit code, with its reason in one sentence.
     pub fn verdict(&self) -> (Exit, String) {
+        let (exit, reason) = self.verdict_in_parts();
+        (exit, reason.to_string())
+    }
+
+    #[doc(hidden)]
+    pub fn verdict_in_parts(&self) -> (Exit, Reason) {
         let groups = self.groups();
         let trials_of = |is_wanted: &dyn Fn(Undecided) -> bool| -> u64 {
             groups.iter().filter(|(kind, _)| is_wanted(*kind)).map(|(_, group)| group.trials).sum()
@@ -410,13 +431,13 @@ impl State {
             count => format!("{found}; {count} undecided"),
         };
         let of_findings = self.findings.iter().map(Finding::exit).max().unwrap_or(Exit::Valid);
-        let mut reasons = vec![(of_findings, with_undecided.clone())];
+        let mut reasons = vec![(of_findings, Reason::new(&with_undecided))];
         if of_findings == Exit::Valid && !self.is_finished {
-            reasons.push((Exit::Interrupted, format!("not finished; {with_undecided}")));
+            reasons.push((Exit::Interrupted, Reason::new(format!("not finished; {with_undecided}"))));
         }
         reasons.extend(groups.iter().map(|(kind, _)| {
             let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
-            (kind.exit_of_search(), format!("{trials} {}; {found}", kind.phrase()))
+            (kind.exit_of_search(), Reason::new(format!("{trials} {}", kind.phrase())).with([found.clone()]))
         }));
         let cut_short = self.unchecked.get(CUT_SHORT).unwrap_or(&0);
         let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
@@ -443,10 +464,10 @@ impl State {
         let situations =
             Vec::from_iter(self.coverage.situations.iter().map(|(name, first)| (name.as_str(), first.is_some())));
         let missed = assertions::missed_gate(&situations).filter(|_| self.requires_assertions);
-        reasons.extend(missed.map(|missed| (Exit::Gate, format!("{missed}; {found}"))));
-        reasons.extend(lack.map(|lack| (Exit::Nothing, lack)));
+        reasons.extend(missed.map(|missed| (Exit::Gate, Reason::new(missed).with([found]))));
+        reasons.extend(lack.map(|lack| (Exit::Nothing, Reason::new(lack))));
         let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
-        (exit, reason + &self.gaps())
+        (exit, reason.with(self.gaps()))
     }
 }
 

@@ -199,6 +199,18 @@ fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
 }
 
 #[test]
+fn an_untried_nemesis_is_a_remark_unless_there_is_a_finding() {
+    let remarks = |trials: &[Made]| {
+        let mut state = Stored::of("", trials).state();
+        state.coverage.faults.insert("pause".to_owned(), Tally::default());
+        state.verdict_in_parts().1.remarks
+    };
+    let untested = "the nemesis pause was not tested".to_owned();
+    assert!(remarks(&[Made::default()]).contains(&untested));
+    assert!(!remarks(&[with(&[("processes", "Process Liveness", "panic: no log")])]).contains(&untested));
+}
+
+#[test]
 fn clean_trials_hide_no_workload_that_never_works_and_no_untried_nemesis() {
     let mut state = Stored::of("", &vec![Made::default(); 9]).state();
     let faults = [("pause", 0), ("power whole", 0), ("power torn", 1)];

@@ -63,6 +63,12 @@ impl Accusation {
         one.covers(other) || other.covers(one)
     }
 
+    /// Returns the name of a failed command with its message, if it has printed one.
+    pub(super) fn in_own_words(&self) -> Option<String> {
+        let Identity::Command { command, .. } = &self.origin.identity else { return None };
+        Some(format!("{command} failed: {}", self.origin.said.lines().next()?.trim()))
+    }
+
     pub(crate) fn sentence(&self) -> String {
         if self.checker == RECOVERY { self.summary.clone() } else { format!("{}: {}", self.checker, self.summary) }
     }

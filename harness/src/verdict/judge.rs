@@ -12,7 +12,7 @@
 //!
 //! Each gap, trouble and excused accusation is in the reason, or else among the warnings.
 
-use super::{Accusation, Evidence, Gap, GapKind, Trouble, TroubleKind, Weight};
+use super::{Accusation, Evidence, Gap, GapKind, Reason, Trouble, TroubleKind, Weight};
 use crate::{
     checker::{Obstacles, Results, Verdict, judge::is_gate},
     exit::Exit,
@@ -28,13 +28,17 @@ pub struct Judgement {
     /// Whether the system was safe. Limits do not count here.
     pub verdict: Verdict,
     pub exit: Exit,
+    /// The reason in one sentence, as the results store it.
     pub reason: String,
+    /// The same facts as a line and its remarks.
+    pub parts: Reason,
     pub warnings: Vec<String>,
 }
 
 pub fn judge(evidence: &Evidence) -> Judgement {
-    let (exit, reason) = decide(evidence);
-    let reason = with_assumptions(evidence, exit, reason);
+    let (exit, decided) = decide(evidence);
+    let reason = sentence(evidence, exit, &decided);
+    let parts = parts(evidence, exit, decided);
     let gaps = evidence.gaps.iter().map(|gap| gap.sentence.clone());
     let troubles = evidence.troubles.iter().map(|trouble| trouble.sentence.clone());
     let excused = evidence.accusations.iter().filter(|it| evidence.excuse(it).is_some()).map(not_counted);
@@ -42,43 +46,54 @@ pub fn judge(evidence: &Evidence) -> Judgement {
         .is_beyond_contract
         .then(|| format!("{BEYOND}; faults may have left no good copy of what was committed"));
     let warnings = gaps.chain(troubles).chain(excused).chain(beyond).filter(|it| !reason.contains(it)).collect();
-    Judgement { verdict: safety(evidence, exit), exit, reason, warnings }
+    Judgement { verdict: safety(evidence, exit), exit, reason, parts, warnings }
 }
 
-fn decide(evidence: &Evidence) -> (Exit, String) {
+fn decide(evidence: &Evidence) -> (Exit, Reason) {
     let standing = evidence.standing();
-    if let Some(violation) = standing.iter().find(|it| !it.is_limit()) {
-        return (Exit::Violation, violation.sentence());
+    if let Some(violation) = first_violation(evidence) {
+        return (Exit::Violation, Reason::new(violation.sentence()));
     }
     let trouble = worst_trouble(evidence);
     if evidence.is_interrupted {
-        let also = trouble.map(|it| format!("; {}", it.sentence)).unwrap_or_default();
-        return (Exit::Interrupted, format!("interrupted{also}{}", until_then(evidence)));
+        let reason = Reason::new("interrupted").with(trouble.map(|it| it.sentence.clone()));
+        return (Exit::Interrupted, reason.with([until_then(evidence)]));
     }
     if let Some(Trouble { kind, sentence, .. }) = trouble {
         return match kind {
-            TroubleKind::SetUp => (Exit::BadInput, sentence.clone()),
-            TroubleKind::Checker => (Exit::Trouble, sentence.clone()),
-            _ => (Exit::Trouble, format!("{sentence}{}", until_then(evidence))),
+            TroubleKind::SetUp => (Exit::BadInput, Reason::new(sentence)),
+            TroubleKind::Checker => (Exit::Trouble, Reason::new(sentence)),
+            _ => (Exit::Trouble, Reason::new(sentence).with([until_then(evidence)])),
         };
     }
     if let Some(gap) = gaps(evidence, Weight::Unknown).next() {
-        return (Exit::Unknown, gap.sentence.clone());
+        return (Exit::Unknown, Reason::new(&gap.sentence));
     }
     // A cluster that did not recover explains the other missed limits.
     if let Some(limit) = standing.iter().min_by_key(|it| it.checker != RECOVERY) {
-        return (Exit::Gate, limit.sentence());
+        return (Exit::Gate, Reason::new(limit.sentence()));
     }
-    let named = gaps(evidence, Weight::ProvesNothing).chain(gaps(evidence, Weight::Remark));
-    let named = Vec::from_iter(named.map(|gap| gap.sentence.as_str())).join("; ");
-    if gaps(evidence, Weight::ProvesNothing).next().is_some() {
-        return (Exit::Nothing, named);
+    let mut decisive = sentences(evidence, Weight::ProvesNothing);
+    let remarks = sentences(evidence, Weight::Remark);
+    match decisive.next() {
+        Some(first) => (Exit::Nothing, Reason::new(first).with(decisive).with(remarks)),
+        None => (Exit::Valid, approval(evidence).with(remarks)),
     }
-    let approval = match evidence.idle_checkers.as_slice() {
-        [] => Exit::Valid.meaning().to_owned(),
-        idle => format!("no checker found a violation; not judged: {}", idle.join(", ")),
-    };
-    (Exit::Valid, if named.is_empty() { approval } else { format!("{approval}; but {named}") })
+}
+
+fn first_violation(evidence: &Evidence) -> Option<&Accusation> {
+    evidence.standing().into_iter().find(|it| !it.is_limit())
+}
+
+fn approval(evidence: &Evidence) -> Reason {
+    match evidence.idle_checkers.as_slice() {
+        [] => Reason::new(Exit::Valid.meaning()),
+        idle => Reason::new("no checker found a violation").with([format!("not judged: {}", idle.join(", "))]),
+    }
+}
+
+fn sentences(evidence: &Evidence, weight: Weight) -> impl Iterator<Item = String> {
+    gaps(evidence, weight).map(|gap| gap.sentence.clone())
 }
 
 fn safety(evidence: &Evidence, exit: Exit) -> Verdict {
@@ -102,35 +117,61 @@ fn not_counted(accusation: &Accusation) -> String {
     format!("this may follow from a failure that is not the system's, and does not count: {}", accusation.sentence())
 }
 
-/// Returns the end of the reason of a run that has no violation, and did not end as planned.
+/// Returns the last remark on a run that has no violation, and did not end as planned.
 fn until_then(evidence: &Evidence) -> String {
     let excused = evidence.accusations.iter().find(|it| !it.is_limit());
     match (excused, evidence.standing().into_iter().find(|it| it.checker != RECOVERY)) {
-        (Some(excused), _) => format!("; {}", not_counted(excused)),
-        (None, Some(limit)) => format!("; until then, a limit was missed: {}", limit.sentence()),
-        (None, None) => "; nothing was violated until then".to_owned(),
+        (Some(excused), _) => not_counted(excused),
+        (None, Some(limit)) => format!("until then, a limit was missed: {}", limit.sentence()),
+        (None, None) => "nothing was violated until then".to_owned(),
     }
 }
 
-fn with_assumptions(evidence: &Evidence, exit: Exit, mut reason: String) -> String {
+/// Returns the decided reason with the assumptions of the run, in one sentence.
+fn sentence(evidence: &Evidence, exit: Exit, decided: &Reason) -> String {
+    let remarks = Vec::from_iter(sentences(evidence, Weight::Remark));
+    let mut sentence = match exit == Exit::Valid && !remarks.is_empty() {
+        true => format!("{}; but {}", approval(evidence), remarks.join("; ")),
+        false => decided.to_string(),
+    };
+    if is_loss_expected(evidence, exit) {
+        sentence = format!("{BEYOND}. {sentence}");
+    }
+    sentence.extend(file_system(evidence, exit).map(|remark| format!(" ({remark})")));
+    as_promised(evidence, sentence)
+}
+
+/// As [`sentence`], in parts. The message of a failed command says more than its exit status, and replaces it.
+fn parts(evidence: &Evidence, exit: Exit, decided: Reason) -> Reason {
+    let line = first_violation(evidence).and_then(Accusation::in_own_words).unwrap_or(decided.line);
+    Reason::new(as_promised(evidence, line))
+        .with(decided.remarks)
+        .with(is_loss_expected(evidence, exit).then(|| BEYOND.to_owned()))
+        .with(file_system(evidence, exit))
+}
+
+fn is_loss_expected(evidence: &Evidence, exit: Exit) -> bool {
     let is_broken = exit == Exit::Violation || evidence.standing().iter().any(|it| it.checker == RECOVERY);
-    if evidence.is_beyond_contract && is_broken {
-        reason = format!("{BEYOND}. {reason}");
+    evidence.is_beyond_contract && is_broken
+}
+
+fn file_system(evidence: &Evidence, exit: Exit) -> Option<String> {
+    let name = evidence.file_system.as_ref().filter(|_| [Exit::Violation, Exit::Gate].contains(&exit))?;
+    Some(format!("file system: {name}"))
+}
+
+fn as_promised(evidence: &Evidence, text: String) -> String {
+    match &evidence.promise {
+        Some(promise) => format!("as {promise}: {text}"),
+        None => text,
     }
-    if let Some(promise) = &evidence.promise {
-        reason = format!("as {promise}: {reason}");
-    }
-    if let Some(name) = evidence.file_system.as_ref().filter(|_| [Exit::Violation, Exit::Gate].contains(&exit)) {
-        reason += &format!(" (file system: {name})");
-    }
-    reason
 }
 
 impl Evidence {
     /// Writes the judgement into the results of the run, and takes excused violations from their checkers. It may be called
     /// again after troubles were added.
     pub(crate) fn conclude(&self, results: &mut Results) {
-        let Judgement { verdict, exit, reason, warnings } = judge(self);
+        let Judgement { verdict, exit, reason, warnings, .. } = judge(self);
         results.verdict = verdict;
         results.exit_code = exit.into();
         results.reason = reason;

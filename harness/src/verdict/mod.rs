@@ -15,6 +15,7 @@ mod earlier;
 mod gap;
 mod identity;
 mod judge;
+mod reason;
 #[allow(clippy::disallowed_methods)]
 mod stored;
 mod trouble;
@@ -25,6 +26,7 @@ pub(crate) use earlier::kind_in_words;
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::Identity;
 pub use judge::{Judgement, judge};
+pub use reason::Reason;
 pub(crate) use stored::save_subject;
 pub use trouble::{Harm, Trouble, TroubleKind};
 

@@ -1,6 +1,6 @@
 //! The evidence in the folder of a run.
 
-use super::{Accusation, Evidence, Identity};
+use super::{Accusation, Evidence, Identity, Reason, judge};
 use crate::{
     checker::Results,
     store::{RunDir, Subject, read_json, replace_json},
@@ -20,6 +20,14 @@ struct Kept {
 /// Notes the violation for which a search keeps this run.
 pub(crate) fn save_subject(run: &RunDir, subject: Subject, identity: &Identity) -> io::Result<()> {
     replace_json(&run.subject(), &Kept { subject, identity: Some(identity.clone()) })
+}
+
+impl Reason {
+    /// Reads the reason of the run with these results. Returns `None` if the run has no evidence that leads to them.
+    pub fn read(run: &RunDir, results: &Results) -> Option<Reason> {
+        let judgement = judge(&read_json(&run.evidence()).ok()?);
+        (judgement.reason == results.reason).then_some(judgement.parts)
+    }
 }
 
 impl Evidence {

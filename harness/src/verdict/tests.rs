@@ -126,6 +126,13 @@ proptest! {
     }
 
     #[test]
+    fn the_line_and_its_remarks_say_all_that_the_sentence_does(evidence in evidence()) {
+        let Judgement { reason, parts, .. } = judge(&evidence);
+        prop_assert_eq!(parts.to_string(), reason.replace("; but <", "; <"));
+        prop_assert!(!parts.line.contains(';'), "{}", parts.line);
+    }
+
+    #[test]
     fn neither_words_nor_storing_change_a_verdict(evidence in evidence()) {
         let stored: Evidence = serde_json::from_value(serde_json::json!(evidence)).expect("evidence");
         prop_assert_eq!(&stored, &evidence);

@@ -1,13 +1,13 @@
 //! Checks a history of any system with the chosen model.
 
-use super::{Limits, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
+use super::{Limits, Summed, as_promised, confirmed, fitting::fitting, history_file, is_served, usable, with_remarks};
 use crate::{
     promise,
     registry::{self, models},
 };
 use harness::{
     checker::{
-        CheckResult, Checker, IMPOSSIBLE_VALUE, Record, Verdict,
+        Checker, IMPOSSIBLE_VALUE, Record, Verdict,
         judge::{NOT_JUDGED, UNFIT, ask},
         promise::Promise,
     },
@@ -56,10 +56,10 @@ fn initial(text: &str) -> Result<Value, String> {
 }
 
 /// Checks the history in a file or in the folder of a run.
-pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, String> {
+pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<Summed, String> {
     let recorded = read_any_history(&history_file(path), &model.initial, limits.memory);
     if let Some(result) = usable(path, &recorded, limits)? {
-        return Ok(result);
+        return Ok(result.into());
     }
     let served = is_served(&recorded.operations);
     let record = Record {
@@ -85,7 +85,7 @@ pub fn judge(path: &Path, model: &Model, limits: Limits) -> Result<CheckResult, 
     }
     // The user may have recorded a history without reads on purpose.
     result.counts.remove(NOT_JUDGED);
-    let result = with_remarks(result, || checker.remarks(&record));
+    let result = with_remarks(result.into(), || checker.remarks(&record));
     // Freeing millions of operations one by one would take a tenth of the total time, and the program ends soon.
     std::mem::forget(record);
     Ok(as_promised(confirmed(result, served), model.promise.map(Promise::name)))

@@ -15,6 +15,7 @@ use harness::{
     exit::Exit,
     history::{Operation, Outcome},
     store::{HistoryError, Recorded, RunDir, folder_of},
+    verdict::Reason,
 };
 use history::Model;
 use std::path::{Path, PathBuf};
@@ -50,6 +51,33 @@ impl Judged {
     }
 }
 
+/// As [`Judged`], with the summary of its result in parts.
+#[non_exhaustive]
+pub struct Checked {
+    pub judged: Judged,
+    pub reason: Reason,
+}
+
+/// Takes the whole summary as the line.
+impl From<Judged> for Checked {
+    fn from(judged: Judged) -> Checked {
+        let reason = judged.result.as_ref().map(|result| Reason::new(&result.summary)).unwrap_or_default();
+        Checked { judged, reason }
+    }
+}
+
+/// A result, with its summary in parts.
+struct Summed {
+    result: CheckResult,
+    reason: Reason,
+}
+
+impl From<CheckResult> for Summed {
+    fn from(result: CheckResult) -> Summed {
+        Summed { reason: Reason::new(&result.summary), result }
+    }
+}
+
 /// Checks each file with a model and a promise, which are named as on the command line. If a file cannot be read, the
 /// others are still checked. The traces of a Raft system are checked together. Notes go to standard error.
 ///
@@ -62,6 +90,17 @@ pub fn files(
     initial: &str,
     limits: Limits,
 ) -> Result<Vec<Judged>, String> {
+    Ok(files_with_remarks(files, model, promise, initial, limits)?.into_iter().map(|it| it.judged).collect())
+}
+
+/// As [`files`], and keeps the remarks of each verdict apart.
+pub fn files_with_remarks(
+    files: &[PathBuf],
+    model: Option<&str>,
+    promise: Option<&str>,
+    initial: &str,
+    limits: Limits,
+) -> Result<Vec<Checked>, String> {
     let files: Vec<PathBuf> = files.iter().map(|path| folder_of(path)).collect();
     match model.map(str::trim) {
         Some(model @ (traces::MODEL | raft_messages::NAME)) if initial != "null" => {
@@ -70,19 +109,23 @@ pub fn files(
         Some(model @ (traces::MODEL | raft_messages::NAME)) if promise.is_some() => {
             Err(format!("--consistency: the model {model} knows no promise"))
         }
-        Some(traces::MODEL) => Ok(vec![traces::judge(&files, limits)?]),
-        Some(raft_messages::NAME) => Ok(vec![messages::judge(&files, limits)]),
+        Some(traces::MODEL) => Ok(vec![traces::judge(&files, limits)?.into()]),
+        Some(raft_messages::NAME) => Ok(vec![messages::judge(&files, limits).into()]),
         _ => Ok(each(files, &Model::of(model, promise, initial)?, limits)),
     }
 }
 
 /// Checks the files one after the other.
-fn each(files: Vec<PathBuf>, model: &Model, limits: Limits) -> Vec<Judged> {
+fn each(files: Vec<PathBuf>, model: &Model, limits: Limits) -> Vec<Checked> {
     let judge = |path: &Path| match path.is_dir() && !model.is_chosen {
         true => run::judge(path, model.promise, limits),
         false => history::judge(path, model, limits),
     };
-    files.into_iter().map(|path| Judged { result: judge(&path), path }).collect()
+    let check = |path: PathBuf| match judge(&path) {
+        Ok(Summed { result, reason }) => Checked { judged: Judged { path, result: Ok(result) }, reason },
+        Err(error) => Judged { path, result: Err(error) }.into(),
+    };
+    files.into_iter().map(check).collect()
 }
 
 /// Prints notes on a history that has been read, and decides whether it can be checked. Returns a result if it is too
@@ -118,36 +161,38 @@ fn is_served(operations: &[Operation]) -> bool {
 }
 
 /// Returns the result, but marks a valid one as not judged if no operation succeeded.
-fn confirmed(result: CheckResult, is_served: bool) -> CheckResult {
-    match result.verdict {
+fn confirmed(summed: Summed, is_served: bool) -> Summed {
+    match summed.result.verdict {
         Verdict::Valid if !is_served => {
-            CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned())
+            CheckResult::not_judged("no operation succeeded: this proves nothing".to_owned()).into()
         }
-        _ => result,
+        _ => summed,
     }
 }
 
 /// Adds the remarks to a valid result. After a decisive one, the result has proved nothing.
-fn with_remarks(mut result: CheckResult, remarks: impl FnOnce() -> Vec<Remark>) -> CheckResult {
-    if result.verdict != Verdict::Valid {
-        return result;
+fn with_remarks(mut summed: Summed, remarks: impl FnOnce() -> Vec<Remark>) -> Summed {
+    if summed.result.verdict != Verdict::Valid {
+        return summed;
     }
     for Remark { sentence, example, is_decisive } in remarks() {
         let example = if example.is_empty() { example } else { format!(" ({example})") };
         if is_decisive {
-            return CheckResult::not_judged(format!("{sentence}: this proves nothing{example}"));
+            return CheckResult::not_judged(format!("{sentence}: this proves nothing{example}")).into();
         }
-        result.summary += &format!("; but {sentence}{example}");
+        summed.result.summary += &format!("; but {sentence}{example}");
+        summed.reason.remarks.push(sentence + &example);
     }
-    result
+    summed
 }
 
 /// Returns the result with the name of the promise in its summary, if one was stated.
-fn as_promised(result: CheckResult, promise: Option<&str>) -> CheckResult {
-    match promise {
-        Some(promise) => CheckResult { summary: format!("as {promise}: {}", result.summary), ..result },
-        None => result,
+fn as_promised(mut summed: Summed, promise: Option<&str>) -> Summed {
+    if let Some(promise) = promise {
+        summed.result.summary = format!("as {promise}: {}", summed.result.summary);
+        summed.reason.line = format!("as {promise}: {}", summed.reason.line);
     }
+    summed
 }
 
 /// Returns the path of the history: that in the folder of a run, or the file itself.

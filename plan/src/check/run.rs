@@ -1,6 +1,6 @@
 //! Checks a run of this program again with the checkers of its workload and its promise.
 
-use super::{Limits, as_promised, confirmed, is_served, usable, with_remarks};
+use super::{Limits, Summed, as_promised, confirmed, is_served, usable, with_remarks};
 use crate::promise;
 use harness::{
     assertions::has_content,
@@ -12,11 +12,12 @@ use harness::{
     runner::{record_of, untested_operations},
     store::{RunDir, read_history, read_json},
     test::Test,
+    verdict::Reason,
 };
 use std::{collections::BTreeMap, fs, path::Path};
 
 /// Checks the run in the folder `path`, by the `other` promise or else by its own.
-pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<CheckResult, String> {
+pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Summed, String> {
     let refuse = |why: String| format!("{}: {why}", path.display());
     let run = RunDir::new(path);
     let test =
@@ -28,7 +29,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
         .ok_or_else(|| refuse(format!("no workload is named `{}`; --model chooses a model", test.workload)))?;
     let recorded = read_history(&run.history(), limits.memory);
     if let Some(result) = usable(path, &recorded, limits)? {
-        return Ok(result);
+        return Ok(result.into());
     }
     let served = is_served(&recorded.operations);
     let (mut record, checkers) = (record_of(&run, &test, recorded).map_err(refuse)?, workload.checkers());
@@ -56,7 +57,7 @@ pub fn judge(path: &Path, other: Option<Promise>, limits: Limits) -> Result<Chec
     results.extend(kept);
     let untested = untested_operations(&record, &test).into_iter().find(|(_, is_decisive)| *is_decisive);
     let result = match untested.filter(|_| served && verdict == Verdict::Valid) {
-        Some((sentence, _)) => CheckResult::not_judged(sentence),
+        Some((sentence, _)) => CheckResult::not_judged(sentence).into(),
         None => confirmed(joined(verdict, results), served),
     };
     let remarks = || {
@@ -78,9 +79,9 @@ fn judged_in_the_run(run: &RunDir, saved: Option<Results>) -> BTreeMap<String, C
 }
 
 /// Combines the results of several checkers. The summary contains only those that have the overall verdict.
-fn joined(verdict: Verdict, results: BTreeMap<String, CheckResult>) -> CheckResult {
+fn joined(verdict: Verdict, results: BTreeMap<String, CheckResult>) -> Summed {
     if verdict == Verdict::Valid && results.iter().all(|(name, result)| name == "record" || !is_judged(result)) {
-        return CheckResult::not_judged("no checker had anything to judge: this proves nothing".to_owned());
+        return CheckResult::not_judged("no checker had anything to judge: this proves nothing".to_owned()).into();
     }
     let mut speaking: Vec<_> = results.iter().filter(|(_, result)| result.verdict == verdict).collect();
     if speaking.len() > 1 {
@@ -93,5 +94,12 @@ fn joined(verdict: Verdict, results: BTreeMap<String, CheckResult>) -> CheckResu
     let counts = counts.collect();
     let mut violations: Vec<Violation> = results.into_values().flat_map(|result| result.violations).collect();
     violations.sort_by_key(Violation::place);
-    CheckResult { verdict, summary: summaries.join("; "), violations, counts }
+    let result = CheckResult { verdict, summary: summaries.join("; "), violations, counts };
+    let reason = match summaries.split_first() {
+        Some((first, others)) if others.is_empty() || verdict != Verdict::Valid => {
+            Reason::new(first).with(others.to_vec())
+        }
+        _ => Reason::new("no checker found a violation").with(summaries),
+    };
+    Summed { result, reason }
 }

@@ -40,7 +40,7 @@ pub use records::Records;
 pub use text::{CauseRow, describe, describe_fault, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
-use crate::{ReportError, headline::Headline, run::Run, text::at};
+use crate::{ReportError, headline::Headline, run::Run, text::at, verdict::reason_of};
 use harness::{
     shell::quote,
     {
@@ -49,7 +49,7 @@ use harness::{
         history::Operation,
         store::{Certainty, RunDir, read_json},
         test::Test,
-        verdict::{Accusation, Evidence},
+        verdict::{Accusation, Evidence, Reason},
     },
 };
 use moment::Moment;
@@ -78,6 +78,10 @@ pub struct Explanation {
     /// The verdict in one word, such as `INVALID`.
     verdict: &'static str,
     reason: String,
+    #[serde(skip)]
+    parts: Reason,
+    #[serde(skip)]
+    exit: Exit,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<ExplainedViolation>,
     /// The restarts and disk faults before the violation, if there were any.
@@ -122,6 +126,8 @@ impl Explanation {
             version: 1,
             verdict,
             reason,
+            parts: run.results.as_ref().map(|results| reason_of(results, &run.dir)).unwrap_or_default(),
+            exit: run.results.as_ref().map_or(Exit::Unknown, Exit::of),
             violation: None,
             crash: None,
             moment: None,
@@ -143,7 +149,7 @@ impl Explanation {
             let last = gaps.last().filter(|gap| Exit::of(results) == Exit::Gate && gap.end >= run.workload_end);
             let gap = last.or_else(|| gaps.iter().max_by_key(|gap| gap.end.saturating_sub(gap.start)));
             let outage = gap.map(|gap| with_records(run, &[], |records| Outage::new(records, (gap.start, gap.end))));
-            explanation.proof = Some(Proof::new(results, outage));
+            explanation.proof = Some(Proof::new(run, results, outage));
             return Ok(explanation);
         };
         let outage =
@@ -272,7 +278,7 @@ fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Op
 fn commands(run: &Run, name: &str, time: Option<u64>) -> Vec<NextCommand> {
     let (program, name) = (run.program(), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
-    let state = time.map(|time| {
+    let state = time.filter(|_| !run.is_one_machine()).map(|time| {
         let seconds = format!("{}.{:06}", time / 1_000_000_000, time % 1_000_000_000 / 1000);
         next("the state of each node", format!("explain {name} --at {seconds}"))
     });

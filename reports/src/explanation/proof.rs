@@ -3,6 +3,7 @@
 use super::Outage;
 use crate::{
     headline::{found, sign},
+    run::Run,
     text::{count, listed},
 };
 use harness::checker::Results;
@@ -24,7 +25,7 @@ pub struct Proof {
 }
 
 impl Proof {
-    pub fn new(results: &Results, outage: Option<Outage>) -> Proof {
+    pub fn new(run: &Run, results: &Results, outage: Option<Outage>) -> Proof {
         // Per nemesis: the successes of each kind of operation, and how many there were.
         let mut served: BTreeMap<&str, (Vec<String>, u64)> = BTreeMap::new();
         let mut missing = Vec::new();
@@ -43,8 +44,7 @@ impl Proof {
             missing.push(format!("success during {}", listed(&idle)));
         }
         served.retain(|_, (_, sum)| *sum > 0);
-        let checked =
-            results.checkers.iter().map(|(name, result)| format!("{} {name}: {}", sign(result), found(result)));
+        let checked = run.checkers().map(|(name, result)| format!("{} {name}: {}", sign(result), found(result)));
         Proof {
             checked: checked.collect(),
             served: served

@@ -1,4 +1,4 @@
-//! Formats an explanation for a terminal: at most 25 lines of 80 columns, and after them the restarts and file operations.
+//! Formats an explanation for a terminal: about 25 lines of 80 columns, and after them the restarts and file operations.
 
 use super::{
     Crash, Explanation, NextCommand, Outage,
@@ -11,12 +11,15 @@ use super::{
 };
 use crate::{
     text::{at, clip, count, plural},
-    wrap::{COLUMNS, command, wrap},
+    verdict,
+    wrap::{COLUMNS, wrap},
 };
 
 const LINES_MAX: usize = 25;
 /// The column in which the text after a name begins.
 const BESIDE: usize = 14;
+/// The column in which a command begins after its label.
+const COMMAND: usize = 26;
 /// The greatest number of faults that are listed.
 const FAULTS_MAX: usize = 3;
 /// The greatest number of lines with the words of a program.
@@ -32,29 +35,30 @@ pub struct CauseRow<'a> {
 impl Explanation {
     pub fn text(&self) -> String {
         let mut lines = Vec::new();
+        let commands = next(&self.commands);
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
                 let certain = Vec::from_iter(self.certain.iter().flat_map(|text| row("certain", text, 4)));
-                lines.extend(self::violation(violation, &self.cause_rows(), LINES_MAX - certain.len()));
+                let first_command = commands.first().map_or(0, |lines| lines.len() + 1);
+                lines.extend(self::violation(violation, &self.cause_rows(), LINES_MAX - certain.len() - first_command));
                 lines.extend(certain);
             }
             (_, Some(moment), _) => lines.extend(self::moment(moment)),
             (.., Some(proof)) => {
-                lines.extend(row(self.verdict, &self.reason, 2));
+                lines.extend(verdict::text(self.verdict, &self.parts, self.exit, COLUMNS).lines().map(str::to_owned));
                 lines.push(String::new());
                 lines.extend(self::proof(proof));
             }
             _ => {}
         }
-        if !self.commands.is_empty() {
-            lines.push(String::new());
-        }
-        for next in self.commands.iter().map(next) {
-            if lines.len() + next.len() <= LINES_MAX {
-                lines.extend(next);
+        for (position, command) in commands.into_iter().enumerate() {
+            if position == 0 {
+                lines.push(String::new());
+            }
+            if position == 0 || lines.len() + command.len() <= LINES_MAX {
+                lines.extend(command);
             }
         }
-        lines.truncate(LINES_MAX);
         lines.extend(self.crash.iter().flat_map(Crash::lines));
         lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
     }
@@ -219,30 +223,25 @@ pub(super) fn row(name: &str, text: &str, lines_max: usize) -> Vec<String> {
     lines.iter().zip(names).map(|(line, name)| format!("{name:<beside$}{line}")).collect()
 }
 
-/// Returns a command with what it shows. A long command has lines of its own, so that it can be pasted.
-fn next(next: &NextCommand) -> Vec<String> {
-    let line = format!("{:<26}{}", next.shows, next.command);
-    if line.chars().count() <= COLUMNS {
-        return vec![line];
-    }
-    // Between quotes, a backslash does not join lines.
-    let has_quotes = next.command.contains(['\'', '"']);
-    command(&next.command)
-        .split('\n')
-        .flat_map(|line| if has_quotes { vec![line.to_owned()] } else { split(line) })
-        .collect()
+/// Returns the lines of each command: its label with the command beside it, or below it if one of them is long.
+fn next(commands: &[NextCommand]) -> Vec<Vec<String>> {
+    let fit = commands.iter().all(|next| COMMAND + next.command.chars().count() <= COLUMNS);
+    let lines = |NextCommand { shows, command }: &NextCommand| match fit {
+        true => vec![format!("{shows:<COMMAND$}{command}")],
+        false => vec![format!("{shows}:"), command.clone()],
+    };
+    commands.iter().map(lines).collect()
 }
 
-/// Splits a line with a long path. A shell joins the parts, because each except the last ends with a backslash.
-fn split(line: &str) -> Vec<String> {
-    let letters: Vec<char> = line.chars().collect();
-    if letters.len() <= COLUMNS {
-        return vec![line.to_owned()];
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_command_is_whole_and_has_its_label() {
+        let lines = |command: &str| next(&[NextCommand { shows: "why", command: command.to_owned() }]).concat();
+        assert_eq!(lines("whitewater explain"), [format!("{:26}whitewater explain", "why")]);
+        let long = format!("whitewater explain {} --at 1", "long/".repeat(30));
+        assert_eq!(lines(&long), ["why:", &long]);
     }
-    let parts = letters.chunks(COLUMNS - 1).map(|part| part.iter().collect::<String>());
-    let mut parts: Vec<String> = parts.map(|part| part + "\\").collect();
-    if let Some(last) = parts.last_mut() {
-        last.pop();
-    }
-    parts
 }

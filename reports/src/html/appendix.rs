@@ -4,7 +4,7 @@ use crate::{previous::fields, run::Run, text::plain};
 use maud::{Markup, html};
 
 /// Returns the glossary.
-pub fn how_to_read() -> Markup {
+pub fn how_to_read(run: &Run) -> Markup {
     let terms = [
         (
             "valid",
@@ -18,6 +18,13 @@ pub fn how_to_read() -> Markup {
             effect at any later time, or never, and its process is retired.",
         ),
         (
+            "installed, skipped, not shown",
+            "a fault that was felt, with numbers to show it; one that was not attempted; one that \
+            nothing shows anybody to have felt. A run is not called valid on the strength of faults that were not felt.",
+        ),
+    ];
+    let of_clusters = [
+        (
             "linearizable",
             "all operations of a key can be put in one order that respects real time and in which every read sees the \
             latest write.",
@@ -30,16 +37,12 @@ pub fn how_to_read() -> Markup {
         ),
         ("minimal set", "the operations of a violation, reduced until each one is needed for the contradiction."),
         (
-            "installed, skipped, not shown",
-            "a fault that was felt, with numbers to show it; one that was not attempted; one that \
-            nothing shows anybody to have felt. A run is not called valid on the strength of faults that were not felt.",
-        ),
-        (
             "outage",
             "a stretch of time in which no operation was executed. While no majority of nodes is alive and connected, there must be one.",
         ),
         ("nodes/n1/trace.jsonl:7", "line 7 of the trace that node n1 kept of its own protocol."),
     ];
+    let terms = terms.into_iter().chain(of_clusters.into_iter().filter(|_| !run.is_one_machine()));
     html! {
         section #reading {
             h2 { "How to read this page" }

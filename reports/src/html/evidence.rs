@@ -28,7 +28,7 @@ pub fn checkers(run: &Run) -> Markup {
             div.scroll { table {
                 thead { tr { th { "Verdict" } th { "Checker" } th { "Found" } th { "Counts" } } }
                 tbody {
-                    @for (name, result) in &results.checkers { tr {
+                    @for (name, result) in run.checkers() { tr {
                         td class={ "verdict " (ink(result).class()) } { (sign(result)) " " (word(result)) }
                         td { code { (name) } }
                         td { (found(result)) }
@@ -46,7 +46,7 @@ pub fn faults(run: &Run) -> Markup {
     let families = FaultSummary::of(&run.faults);
     html! {
         section #faults {
-            h2 { "What was done to the cluster" }
+            h2 { "What was done to the system" }
             @if families.is_empty() {
                 p { "No fault was injected." }
             } @else {

@@ -25,7 +25,7 @@ pub fn rows(explanation: &Explanation) -> Markup {
         }
         @if let Some(crash) = &explanation.crash {
             dt { "Before" }
-            dd { a href="#crash" { (crash.incidents[crash.focus].describe(&crash.node)) } }
+            dd { (crash.incidents[crash.focus].outline(&crash.node)) " " a href="#crash" { "Details" } }
         }
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (certain) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }

@@ -20,7 +20,7 @@ const ERRORS: usize = 20;
 
 /// Returns the section about availability.
 pub fn availability(run: &Run) -> Markup {
-    let Some(results) = &run.results else { return html! {} };
+    let Some(results) = run.results.as_ref().filter(|_| !run.is_one_machine()) else { return html! {} };
     let availability = &results.availability;
     if availability.windows.is_empty() {
         return html! { section #availability { h2 { "Availability" } p { "This run has not measured it." } } };
@@ -157,7 +157,7 @@ fn errors(run: &Run) -> Markup {
     html! {
         @if !errors.is_empty() {
             details open[errors.len() <= 8] {
-                summary { "Errors that clients met (" (errors.len()) " kinds)" }
+                summary { "Errors of operations (" (errors.len()) " kinds)" }
                 div.scroll { table {
                     thead { tr { th.number { "Times" } th { "Outcome" } th { "Function" } th { "Error" } } }
                     tbody { @for ((outcome, f, error), times) in errors.iter().take(ERRORS) { tr {

@@ -24,8 +24,10 @@ use crate::{
     paint::Ink,
     run::Run,
     text::{from_here, plural},
+    verdict::{self, reason_of},
     write,
 };
+use harness::verdict::Reason;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
 
@@ -99,7 +101,7 @@ fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
             (measure::operations(run))
             (charts(run, records, lines))
             (history::section(run))
-            (appendix::how_to_read())
+            (appendix::how_to_read(run))
             (appendix::plan(run))
             (appendix::warnings(run))
         }
@@ -132,12 +134,15 @@ pub fn frame(policy: &str, head: Markup, body: Markup) -> Markup {
 
 fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -> Markup {
     let tone = Ink::from(headline.tone).class();
+    let reason =
+        run.results.as_ref().map_or_else(|| Reason::new(&headline.reason), |results| reason_of(results, &run.dir));
     let terms = run.results.as_ref().map(crate::glossary::of_run).unwrap_or_default();
     let warnings = run.notes.len() + run.results.as_ref().map_or(0, |results| results.warnings.len());
     html! {
         header class={ "masthead " (tone) } {
             h1 { span.sign aria-hidden="true" { (headline.sign) } " " (headline.word) }
-            p.reason { (headline.reason) }
+            p.reason { (reason.line) }
+            (verdict::list(&reason))
             p.line { (run.summary_line()) }
             dl {
                 @if let Some(explanation) = explanation { (explanation::rows(explanation)) }
@@ -189,7 +194,7 @@ fn charts(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
                 button #whole type="button" { "Whole run" }
                 button #first type="button" { "First violation" } }
             (moment::table(run, records, lines))
-            noscript { p { "The charts need JavaScript; latency.png, throughput.png and roles.png beside this page show the same." } }
+            noscript { p { "The charts need JavaScript; the pictures beside this page show the same." } }
             @if !run.faults.is_empty() { (chart("faults", "Faults", "a row for each kind")) }
             @if !run.lanes.is_empty() { (chart("roles", "Roles", if run.has_terms() { "what each node was; numbers are terms" } else { "what each node was" })) }
             (chart("latency", "Latency", "every operation that matches the search, by the time of its invocation"))

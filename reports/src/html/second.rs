@@ -66,11 +66,11 @@ pub fn section(run: &Run, records: &Records) -> Markup {
                 @let axis = TimeAxis::new(start, end, left, width - 8.0);
                 (Drawing { run, records, marks: &marks, axis }.draw(class, width, time))
             }
-            p.hint { "From top to bottom: the faults, and for each node its role" @if run.has_terms() { " and term" }
+            @if !run.is_one_machine() { p.hint { "From top to bottom: the faults, and for each node its role" @if run.has_terms() { " and term" }
                 @if matches!(violation.witness, Witness::Nodes { .. }) { ", its commit index, and the steps that prove the violation. " }
                 @else if records.are_nodes_assumed { ". The clients do not say which node answered. " }
                 @else { ", its commit index, and the operations that it answered. Those that prove the violation have names; grey are others of the same key. " }
-                @if outside > 0 { (plural(outside as u64, "operation of the proof is", "operations of the proof are")) " outside this second." } }
+                @if outside > 0 { (plural(outside as u64, "operation of the proof is", "operations of the proof are")) " outside this second." } } }
         }
     }
 }

@@ -4,13 +4,16 @@ mod page;
 
 use crate::{
     Ended, Headline,
+    lead::Lead,
     text::{count, duration_of, from_here, plural},
-    wrap::{beside, command},
+    verdict,
+    wrap::{COLUMNS, beside},
 };
 use harness::{
     checker::{Results, Verdict},
     exit::Exit,
     search::{Account, Finding, Group, MESSAGES_MAX, PRINTED_MAX, PointRow, State, Undecided, printed_folder},
+    store::RunDir,
 };
 use std::{fs, path::Path, time::Duration};
 
@@ -55,13 +58,17 @@ fn points(state: &State) -> Option<String> {
 fn evidence(finding: &Finding) -> String {
     let (trials, faults) =
         (plural(finding.trials, "trial", "trials"), plural(finding.faults as u64, "fault", "faults"));
-    let shrunk = if finding.is_shrunk { "shrunk to" } else { "not shrunk, so some nemeses may not matter:" };
+    let faults = match finding.is_shrunk {
+        true => format!("shrunk to {faults}"),
+        false if finding.faults <= 1 => faults,
+        false => format!("{faults}, not shrunk, so some may not matter"),
+    };
     let replays = finding.replays.map_or("not replayed".to_owned(), |rate| {
         format!("came back in {} of {}", rate.shown, plural(rate.trials.into(), "replay", "replays"))
     });
     let rounds =
         if finding.rounds > 1 { format!("; the saved test has {} rounds", finding.rounds) } else { String::new() };
-    format!("seen in {trials}, first after {:.0} s; {shrunk} {faults}; {replays}{rounds}", finding.first_s)
+    format!("seen in {trials}, first after {:.0} s; {faults}; {replays}{rounds}", finding.first_s)
 }
 
 /// Returns a sentence that says whether a longer search would still reach something new.
@@ -110,13 +117,17 @@ pub fn text(state: &State, folder: &Path) -> String {
     let [faults, workloads, _] = state.coverage.unreached();
     let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
     let untested = Vec::from_iter(variants.chain([faults, workloads].concat().into_iter().map(str::to_owned)));
-    if !untested.is_empty() {
-        text += &beside("not tested ", &untested.join(", "));
-    }
+    text += &match untested.join(", ") {
+        names if names.is_empty() => names,
+        names if state.has_open_finding() => {
+            beside("later      ", &format!("after the repair, search again to test {names}"))
+        }
+        names => beside("not tested ", &names),
+    };
     warnings(state).iter().for_each(|warning| text += &beside("warning    ", warning));
     for (kind, group) in state.groups() {
         text += &format!("\n{}", beside("?    ", &undecided(kind, &group)));
-        text.extend(group.reproduce.map(|reproduce| format!("{}\n", command(&reproduce))));
+        text.extend(group.reproduce.map(|reproduce| format!("{reproduce}\n")));
     }
     for finding in &state.findings {
         let sign = format!("{} {:<2} ", if finding.is_accepted { '–' } else { '✗' }, finding.number);
@@ -127,14 +138,20 @@ pub fn text(state: &State, folder: &Path) -> String {
             }
             text += &beside("     ", &case.observed.summary);
             text.extend((position == 0).then(|| beside("     ", &evidence(finding))));
-            text += &format!("{}\n", command(&case.reproduce));
+            text += &format!("{}\n", case.reproduce);
         }
     }
-    let (exit, reason) = state.verdict();
+    text += &format!("\nreport  {}\n", from_here(&folder.join(page::FILE)).display());
+    let (exit, mut reason) = state.verdict_in_parts();
+    if let Some(finding) = state.findings.iter().find(|finding| !finding.is_accepted)
+        && let Some(Lead { cause, command }) = Lead::read(&RunDir::new(finding.folder(folder, 0).join("run")))
+    {
+        text += &format!("\nto explain finding {}, run\n{command}\n", finding.number);
+        reason.remarks.splice(0..0, cause.map(|cause| format!("finding {}, {cause}", finding.number)));
+    }
     let Headline { sign, word, .. } =
         Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
-    let verdict = beside(&format!("{sign} {word}  "), &reason);
-    format!("{text}\nreport  {}\n\n{verdict}", from_here(&folder.join(page::FILE)).display())
+    format!("{text}\n{}", verdict::text(&format!("{sign} {word}"), &reason, exit, COLUMNS))
 }
 
 /// Writes the page and the JUnit file into the folder of a search.
@@ -193,7 +210,10 @@ mod tests {
             "number": 1, "signature": signature, "symptom": symptom, "symptoms": [], "summary": "", "cases": [case],
             "trials": 1, "first_s": 1, "is_shrunk": true, "is_accepted": false, "faults": 0, "reproduce": "",
         });
-        let findings = vec![serde_json::from_value(finding).expect("a finding")];
+        let finding: Finding = serde_json::from_value(finding).expect("a finding");
+        let unshrunk = |faults| evidence(&Finding { is_shrunk: false, faults, ..finding.clone() });
+        assert!(unshrunk(1).contains("; 1 fault; ") && unshrunk(2).contains("; 2 faults, not shrunk"));
+        let findings = vec![finding];
         let state = State { findings, unused: vec!["entry 1".to_owned()], ..State::default() };
         let folder = tempfile::tempdir().expect("a folder");
         write(&state, folder.path()).expect("two files");

@@ -1,7 +1,7 @@
 //! The page of a search. All texts of runs are escaped, and the page loads nothing.
 
 use super::{accepted, ends, events, evidence, trend, undecided, warnings};
-use crate::{Explanation, Question, glossary, html::frame, serve::STYLE, text::from_here};
+use crate::{Explanation, Question, glossary, html::frame, serve::STYLE, text::from_here, verdict};
 use harness::{
     exit::Exit,
     search::{Case, Finding, State, Tally},
@@ -25,7 +25,7 @@ const CHART: (f64, f64) = (600.0, 120.0);
 const MARGIN: (f64, f64) = (44.0, 8.0);
 
 pub fn page(state: &State, folder: &Path) -> String {
-    let (exit, reason) = state.verdict();
+    let (exit, reason) = state.verdict_in_parts();
     let tone = match exit {
         Exit::Valid => "good",
         Exit::Violation | Exit::Gate | Exit::Trouble | Exit::BadInput => "bad",
@@ -36,7 +36,8 @@ pub fn page(state: &State, folder: &Path) -> String {
         style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
     };
     let body = html! {
-        h1 { "Search in " (state.system) ": " span class=(tone) { (reason) } }
+        h1 { "Search in " (state.system) ": " span class=(tone) { (reason.line) } }
+        (verdict::list(&reason))
         p.muted {
             "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
             "; " (super::worlds(state))
@@ -54,7 +55,7 @@ pub fn page(state: &State, folder: &Path) -> String {
         h2 { "New situations over time" }
         p { (trend(state)) "." }
         (chart(state))
-        h2 { "Never reached" }
+        h2 { @if state.has_open_finding() { "Not reached yet" } @else { "Never reached" } }
         @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
             p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", ")) } }
         }

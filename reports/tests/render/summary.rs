@@ -1,13 +1,14 @@
 //! Tests of the summary on standard output, formatted for a terminal with 80 columns.
 
 use super::{
-    contains_all,
+    contains_all, look_again,
     synthetic::{invalid, stale_read, two_leaders, valid},
 };
 use harness::{
     checker::{CheckResult, Gap, Results, Verdict},
     history::Effect,
 };
+use serde_json::json;
 use std::path::Path;
 
 fn printed(results: &Results) -> String {
@@ -49,6 +50,36 @@ whitewater test --workload register --nemesis partition,kill,pause --seed 4211
 ";
     assert!(text.ends_with(end), "{text}");
     assert!(!text.contains('\x1b'));
+}
+
+#[test]
+fn remarks_are_a_list_below_the_verdict_unless_the_evidence_is_of_another_one() {
+    let gap = |sentence| json!({"kind": "faults", "weight": "remark", "sentence": sentence});
+    let evidence = json!({"gaps": [gap("no kill; no pause"), gap("no <power>")], "idle_checkers": ["bank"]});
+    let sentence = "no checker found a violation; not judged: bank; but no kill; no pause; no <power>";
+    let mut run = valid(100);
+    run.results.as_mut().expect("results").reason = sentence.to_owned();
+    let home = tempfile::tempdir().expect("a directory");
+    let dir = run.write(&home.path().join("run"));
+    std::fs::write(dir.evidence(), evidence.to_string()).expect("written");
+
+    let mut results = run.results.expect("results");
+    let text = reports::summary(&results, dir.path());
+    let end = "✓ VALID  no checker found a violation\n  - not judged: bank\n  - no kill; no pause\n  - no <power>\n";
+    assert!(text.ends_with(end), "{text}");
+    results.reason = "in earlier words".to_owned();
+    assert!(reports::summary(&results, dir.path()).ends_with("✓ VALID  in earlier words\n"));
+    contains_all(&look_again(home, dir).html, &["<li>no kill; no pause</li><li>no &lt;power&gt;</li>"]);
+}
+
+#[test]
+fn a_failure_ends_with_the_command_that_explains_it() {
+    let home = tempfile::tempdir().expect("a directory");
+    let run = invalid("linearizability", stale_read());
+    let dir = run.write(&home.path().join("run"));
+    let text = reports::summary(&run.results.expect("results"), dir.path());
+    let (_, end) = text.split_once("\nto explain it, run\nwhitewater explain ").expect(&text);
+    assert!(end.contains("/run\n\n✗ INVALID  "), "{text}");
 }
 
 #[test]
@@ -116,7 +147,7 @@ fn long_names_and_notes_do_not_widen_the_text() {
     violation.explanation = vec![long; 12];
     results.checkers.get_mut("linearizability").expect("a checker").violations.push(violation);
     for text in [printed(&results), reports::verdict_line(&results, Path::new("runs/x"))] {
-        for line in text.lines() {
+        for line in text.lines().filter(|line| *line != results.reproduce) {
             assert!(line.chars().count() <= 80, "{} columns: {line}", line.chars().count());
         }
     }
@@ -130,7 +161,8 @@ fn a_run_among_others_is_told_in_a_line_if_it_is_short() {
     results.reason = "linearizability: ".to_owned() + &stale_read().summary;
     assert_eq!(
         line(&results),
-        "INVALID  linearizability: key 17: process 4 read 3 from n1 after\n    \
-         process 3 had read 5 from n4, and nothing wrote 3 again\n    runs/x"
+        "INVALID  a violation was found\n  \
+         - linearizability: key 17: process 4 read 3 from n1 after process 3 had read\n    \
+         5 from n4, and nothing wrote 3 again\n  runs/x"
     );
 }

@@ -71,7 +71,7 @@ fn a_gap_fails_only_the_gate_and_a_search_can_close_it() {
     let [never, once] =
         [false, true].map(|it| reported(&format!(r#""message": "m", "assert_type": "sometimes", "condition": {it}"#)));
     let system = machine("", &[("serial_driver_a", &format!("{never}; mkdir d || {once}; sleep 0.3; rmdir d"))]);
-    assert_says(&system, "--nemesis none", 0, &["but an assertion was never reached, or never true: `m`"]);
+    assert_says(&system, "--nemesis none", 0, &["- an assertion was never reached, or never true: `m`"]);
     assert_says(
         &system,
         "--nemesis none --require-assertions",

@@ -7,7 +7,7 @@ use crate::world::ProcessState;
 
 pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     name: "starve",
-    summary: "stop nodes many times a second, as if their processor was slow",
+    summary: "stop nodes many times a second, as if their CPU was slow",
     needs: Need::Processes,
     parameters: &[
         Parameter {

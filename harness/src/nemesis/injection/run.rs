@@ -238,8 +238,11 @@ impl<'a> NemesisContext<'a> {
                 let leader = leader.as_ref().map(|(node, _)| node.as_str());
                 let candidates = self.candidates(target, planned);
                 let leader = leader.filter(|leader| candidates.iter().any(|node| node == leader));
-                let (chosen, nodes) = target.choose(&candidates, is_eligible, leader, planned.random);
-                if target == Target::Leader && chosen == Target::One {
+                let (mut chosen, nodes) = target.choose(&candidates, is_eligible, leader, planned.random);
+                if self.cluster.test().is_one_machine() {
+                    // Each target is the same node there.
+                    chosen = Target::One;
+                } else if target == Target::Leader && chosen == Target::One {
                     notes.push("no leader was known, so a random node was chosen".to_owned());
                 }
                 (chosen.name(), nodes)

@@ -11,7 +11,7 @@ use crate::{
         error::save,
         facts::{Facts, Progress, Sources},
         fail_over::Leaders,
-        judging, messages, raft_messages, salvage, troubles,
+        is_irrelevant, judging, messages, raft_messages, salvage, troubles,
         watch::FaultLog,
     },
     verdict::{Evidence, Harm, Trouble, judge},
@@ -36,7 +36,7 @@ impl TestRun<'_> {
         if Exit::of(&results) == Exit::BadInput {
             return Err(RunError::Refused(judge(&Evidence { promise: None, ..evidence }).reason));
         }
-        for (name, result) in &results.checkers {
+        for (name, result) in results.checkers.iter().filter(|(name, result)| !is_irrelevant(self.test, name, result)) {
             self.watchers.tell(&RunEvent::Judged { name: name.clone(), result: result.clone() });
         }
         if let Err(error) = messages::save(self.run, self.cluster, clients.clock, &results).await {

@@ -42,12 +42,12 @@ impl TestRun<'_> {
         let successes = clients.history.so_far().into_iter().filter(|operation| operation.outcome == Outcome::Ok);
         let successes: Vec<_> = successes.filter_map(|success| Some((success.call_time, success.end_time?))).collect();
         let slowest = leaders.slowest(&progress.faults, &test.first_nodes(), &successes).unwrap_or_default();
-        // The next fail-over may take a little longer.
+        // The next failover may take a little longer.
         let needed = Duration::from_secs((slowest * 3 / 2).as_secs());
         if needed > test.fail_over() {
             test.fail_over_ms = Some(needed.as_millis() as u64);
             self.watchers.warn(format!(
-                "a fail-over took {:.1} s, so outages of up to {} were allowed; set `fail_over` in the system's file",
+                "a failover took {:.1} s, so outages of up to {} were allowed; set `fail_over` in the system's file",
                 slowest.as_secs_f64(),
                 Span(needed)
             ));

@@ -51,6 +51,18 @@ pub struct Incident {
 impl Incident {
     /// Returns a text such as `n1 went down at 2.020 s (power whole: n1), and started at 2.200 s. Not synced: 6 bytes of a.`
     pub fn describe(&self, node: &str) -> String {
+        let unsynced = match self.unsynced.as_ref().filter(|_| self.is_restart) {
+            None => String::new(),
+            Some(unsynced) if self.lost_changes == 0 && *unsynced != Unsynced::default() => {
+                format!(" Not synced, but not lost: {unsynced}.")
+            }
+            Some(unsynced) => format!(" Not synced: {unsynced}."),
+        };
+        self.outline(node) + &unsynced
+    }
+
+    /// As [`Incident::describe`], without the list of changes.
+    pub fn outline(&self, node: &str) -> String {
         let fault = self.fault.as_ref().map(|fault| format!(" ({})", fault.fault)).unwrap_or_default();
         let time = at(self.time);
         if !self.is_restart {
@@ -60,14 +72,7 @@ impl Incident {
             return format!("The disk of {node} had a fault from {time} to {until}{fault}.{failed}");
         }
         let start = self.until.map(|start| format!(", and started at {}", at(start))).unwrap_or_default();
-        let unsynced = match &self.unsynced {
-            None => String::new(),
-            Some(unsynced) if self.lost_changes == 0 && *unsynced != Unsynced::default() => {
-                format!(" Not synced, but not lost: {unsynced}.")
-            }
-            Some(unsynced) => format!(" Not synced: {unsynced}."),
-        };
-        format!("{node} went down at {time}{fault}{start}.{unsynced}")
+        format!("{node} went down at {time}{fault}{start}.")
     }
 }
 

@@ -248,7 +248,7 @@ const charts = {
         const near = 3 * (view.end - view.start) / (this.width - LEFT - RIGHT);
         const hit = data.service.find(([start, end, served]) => !served && time >= start - near && time < end + near)
           || data.service.find(([start, end]) => time >= start && time < end);
-        return hit && `${hit[2] ? 'clients were served' : 'no client was served'}\n${seconds(hit[0])} to ${seconds(hit[1])} (${length(hit[1] - hit[0])})`;
+        return hit && `${hit[2] ? 'operations succeeded' : 'no operation succeeded'}\n${seconds(hit[0])} to ${seconds(hit[1])} (${length(hit[1] - hit[0])})`;
       }
       const { buckets } = data, i = Math.floor(time / buckets.width);
       if (!(i in buckets.ok)) return;

@@ -1,0 +1,32 @@
+//! The cause of a failure as far as the records show it, and the command that tells more.
+
+use crate::{
+    explanation::{CauseRow, Explanation, Question},
+    run::Run,
+    text::from_here,
+};
+use harness::{shell::quote, store::RunDir};
+use std::panic::catch_unwind;
+
+pub struct Lead {
+    /// A sentence such as `likely cause: n1 answered …`.
+    pub cause: Option<String>,
+    pub command: String,
+}
+
+impl Lead {
+    /// Returns `None` if the run cannot be explained. A panic is caught, because the verdict is not printed yet.
+    pub fn read(dir: &RunDir) -> Option<Lead> {
+        catch_unwind(|| Lead::of(&Run::load(dir).ok()?)).ok().flatten()
+    }
+
+    fn of(run: &Run) -> Option<Lead> {
+        let name = from_here(run.dir.path()).display().to_string();
+        let explanation = Explanation::of(run, &Question::Run, &name).ok()?;
+        let cause = explanation.cause_rows().into_iter().find(|row| row.is_cause);
+        Some(Lead {
+            cause: cause.map(|CauseRow { name, text, .. }| format!("{name}: {text}")),
+            command: format!("{} explain {}", run.program(), quote(name)),
+        })
+    }
+}

@@ -1,0 +1,60 @@
+//! Shows a verdict as one line, with its remarks as a list below it.
+
+use crate::{
+    headline::{Headline, long_outages},
+    wrap::beside,
+};
+use harness::{checker::Results, exit::Exit, store::RunDir, verdict::Reason};
+use maud::{Markup, html};
+
+/// The start of a remark on a terminal.
+pub const BULLET: &str = "  - ";
+
+/// Returns the reason of a run. It has no remarks if an earlier version has stored only the sentence.
+pub fn reason_of(results: &Results, run: &RunDir) -> Reason {
+    match Reason::read(run, results) {
+        Some(reason) => reason.with(long_outages(results)),
+        None => Reason::new(Headline::new(results).reason),
+    }
+}
+
+/// Returns the verdict for a terminal. If its line is longer than `width`, that line becomes the first remark. A valid
+/// verdict keeps its line, which names the promise.
+pub fn text(word: &str, reason: &Reason, exit: Exit, width: usize) -> String {
+    let start = format!("{word}  ");
+    let fits = start.chars().count() + reason.line.chars().count() <= width;
+    let (line, moved) = match fits || exit == Exit::Valid {
+        true => (reason.line.as_str(), None),
+        false => (in_general(exit), Some(&reason.line)),
+    };
+    let remarks = moved.into_iter().chain(&reason.remarks).map(|remark| beside(BULLET, remark));
+    beside(&start, line) + &String::from_iter(remarks)
+}
+
+fn in_general(exit: Exit) -> &'static str {
+    match exit {
+        Exit::Unknown => "a checker could not decide",
+        Exit::Gate => "a limit was not kept",
+        Exit::Nothing => "too little was tested",
+        Exit::Trouble => "Whitewater or the machine failed",
+        exit => exit.meaning(),
+    }
+}
+
+pub fn list(reason: &Reason) -> Markup {
+    html! { @if !reason.remarks.is_empty() { ul.remarks { @for remark in &reason.remarks { li { (remark) } } } } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_reason_moves_into_the_list() {
+        let reason = Reason::new("no fault took effect").with(["<one>".to_owned(), "two".to_owned()]);
+        let shown = |width| text("NOTHING", &reason, Exit::Nothing, width);
+        assert_eq!(shown(29), "NOTHING  no fault took effect\n  - <one>\n  - two\n");
+        assert_eq!(shown(28), "NOTHING  too little was tested\n  - no fault took effect\n  - <one>\n  - two\n");
+        assert_eq!(list(&reason).into_string(), r#"<ul class="remarks"><li>&lt;one&gt;</li><li>two</li></ul>"#);
+    }
+}
