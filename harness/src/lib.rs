@@ -61,6 +61,7 @@
 mod as_text;
 #[doc(hidden)]
 pub mod assertions;
+mod binaries;
 #[doc(hidden)]
 pub mod cause;
 pub mod client;

@@ -61,6 +61,16 @@ impl RunDir {
     pub fn stacks(&self) -> PathBuf {
         self.0.join("stacks.json")
     }
+    /// The last pauses of each fault of `preempt`, and the functions that have run.
+    #[doc(hidden)]
+    pub fn observations(&self) -> PathBuf {
+        self.0.join("code.json")
+    }
+    /// The folder in which `explain` keeps the replay with the fewest pauses, as `run`.
+    #[doc(hidden)]
+    pub fn race(&self) -> PathBuf {
+        self.0.join("race")
+    }
     /// Returns the file to which nodes print their messages of Raft.
     pub fn raft_messages(&self) -> PathBuf {
         self.0.join("raft-messages.jsonl")

@@ -2,8 +2,11 @@
 //!
 //! Each network namespace is a *host*, with its own ports and clocks. A host has an address once it has a device.
 
+mod preemption;
 mod splicer;
 
+#[doc(hidden)]
+pub use preemption::{Places, Preemption, PreemptionPlan, PreemptionTotals};
 #[doc(hidden)]
 pub use splicer::{FRAME_START_BYTES, FRAMES_KEPT, Frame, Splicer, Totals};
 
@@ -49,6 +52,9 @@ pub(crate) enum Request {
     Totals { splicer: u16 },
     LastFrames { splicer: u16 },
     ChangeSeed { seed: u64 },
+    HoldInNode { pid: u32, sort: Sort, passing: u64 },
+    Preempt(PreemptionPlan),
+    EndPreemption { number: u64 },
 }
 
 /// The requests whose result is a new descriptor.
@@ -207,6 +213,12 @@ impl Hold {
     /// Sets the trap for a process and its descendants. So many calls of this sort pass it first.
     pub fn begin(pid: u32, sort: Sort, passing: u64) -> io::Result<Hold> {
         Request::Hold { pid, sort, passing }.send().map(|number| Hold(number.cast_unsigned()))
+    }
+
+    /// As [`Hold::begin`], and also for all other processes on the host of this one, if it has a host of its own.
+    #[doc(hidden)]
+    pub fn begin_in_node(pid: u32, sort: Sort, passing: u64) -> io::Result<Hold> {
+        Request::HoldInNode { pid, sort, passing }.send().map(|number| Hold(number.cast_unsigned()))
     }
 
     /// Returns the words for what was held, and for how long; `None` if no call has reached the trap.

@@ -10,7 +10,7 @@
 //! | `calls` | serves system calls, a family in each file |
 //! | `net` | TCP and UDP, as pure functions of calls, packets and time |
 //! | `linux` | ptrace, seccomp and the other interfaces of the real kernel; has the `unsafe` code |
-//! | [`guest`] | lets a program inside connect hosts, change their clocks, watch their disks, and hold their threads |
+//! | [`guest`] | lets a program inside connect hosts, change their clocks, watch their disks, and hold or preempt their threads |
 
 #![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
 
@@ -28,6 +28,7 @@ mod linux;
 #[cfg(target_arch = "x86_64")]
 mod net;
 mod opening;
+mod probes;
 mod simulation;
 mod stacks;
 
@@ -36,5 +37,6 @@ pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, IO_URING, TIME_ONLY, digest};
 pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
+pub use probes::{Activity, ActivityKind, CodeReader, Functions, Observations, Pause, Probed, Probes};
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

@@ -1,6 +1,6 @@
 //! The settings and the outcome of a simulation.
 
-use crate::{Fingerprint, Stacks, UsedFiles};
+use crate::{Fingerprint, Probed, Probes, Stacks, UsedFiles};
 use std::{collections::BTreeMap, ffi::OsString, io, path::PathBuf};
 
 /// The folders that are empty at the start of a simulation. Their files are in memory, and end with it.
@@ -89,10 +89,16 @@ impl Simulation {
 
     /// As [`run_noting`](Simulation::run_noting), and also returns the stacks that watchers have asked for.
     #[doc(hidden)]
-    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
     pub fn run_with_stacks(&self, used: Option<&mut UsedFiles>) -> io::Result<(Outcome, Stacks)> {
+        self.run_with_probes(used, &Probes::default()).map(|probed| (probed.outcome, probed.stacks))
+    }
+
+    /// As [`run_with_stacks`](Simulation::run_with_stacks), and can look into the code of the programs.
+    #[doc(hidden)]
+    #[cfg_attr(not(target_arch = "x86_64"), allow(unused_variables))]
+    pub fn run_with_probes(&self, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {
         #[cfg(target_arch = "x86_64")]
-        return crate::kernel::run(self, used);
+        return crate::kernel::run(self, used, probes);
         #[cfg(not(target_arch = "x86_64"))]
         Err(io::Error::other("the simulator needs an x86-64 processor"))
     }

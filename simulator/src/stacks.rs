@@ -31,7 +31,7 @@ impl CodeFile {
     }
 }
 
-/// The last byte of an instruction that calls a function or the kernel.
+/// The last byte of an instruction that calls a function or the kernel, or the first byte of one with a breakpoint.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodePlace {

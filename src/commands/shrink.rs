@@ -22,7 +22,7 @@ use reports::{
     shrink::{ShrinkResult, without_result},
     wrap::beside,
 };
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 const BUDGET_MIN: Duration = Duration::from_secs(5);
 const BUDGET_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -75,8 +75,21 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
     if let Some(budget) = options.budget.filter(|Span(budget)| !(BUDGET_MIN..=BUDGET_MAX).contains(budget)) {
         return Err(format!("--budget {budget} is not between 5s and 24h"));
     }
-    let mut recorded = Recorded::read(&options.run, options.out.as_deref())?;
-    if let Some(project) = recorded.use_project(options.system.as_deref())? {
+    let recorded = Recorded::read(&options.run, options.out.as_deref())?;
+    let name = format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display());
+    let mut shrinking = shrinking_of(recorded, options.system.as_deref(), options.property.as_deref())?;
+    shrinking.test.file_system = options.file_system.unwrap_or(shrinking.test.file_system);
+    shrinking.budget = options.budget.map_or(shrinking.budget, |Span(budget)| budget);
+    shrinking.jobs = options.jobs.map(usize::from).or(shrinking.jobs);
+    Ok((shrinking, name))
+}
+
+pub fn shrinking_of(
+    mut recorded: Recorded,
+    system: Option<&Path>,
+    property: Option<&str>,
+) -> Result<Shrinking, String> {
+    if let Some(project) = recorded.use_project(system)? {
         eprintln!("{project}");
     }
     let run = (recorded.folder.as_path(), recorded.results()?);
@@ -89,9 +102,5 @@ fn prepare(options: &ShrinkOptions) -> Result<(Shrinking, String), String> {
         }
     };
     let profile = system_file::profile(&recorded.test)?;
-    let mut shrinking = Shrinking::new((test, &profile), faults, run, options.property.as_deref())?;
-    shrinking.test.file_system = options.file_system.unwrap_or(shrinking.test.file_system);
-    shrinking.budget = options.budget.map_or(shrinking.budget, |Span(budget)| budget);
-    shrinking.jobs = options.jobs.map(usize::from).or(shrinking.jobs);
-    Ok((shrinking, format!("{}-shrunk", recorded.folder.file_name().unwrap_or_default().display())))
+    Shrinking::new((test, &profile), faults, run, property)
 }

@@ -58,6 +58,7 @@ mod processes;
 mod promises;
 mod quoting;
 #[cfg(target_arch = "x86_64")]
+mod races;
 mod raft_messages;
 #[cfg(target_arch = "x86_64")]
 mod reboots;

@@ -13,6 +13,8 @@ mod injection;
 mod kind;
 mod need;
 mod parameter;
+#[doc(hidden)]
+pub mod pauses;
 mod plan;
 mod target;
 mod traits;

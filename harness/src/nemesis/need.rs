@@ -46,7 +46,7 @@ impl Need {
             }
             Need::Transfer => "a system whose leader can hand over to a chosen node",
             Need::Actions => "a system with actions of an operator: `etcd`, or a file with [actions]",
-            Need::Simulator => "--deterministic, and nodes with a server",
+            Need::Simulator => "--deterministic",
             Need::SimulatedTcp => "--deterministic, and nodes that are connected by TCP",
             Need::Rate => "clients with a limited --rate, and no --commands",
             Need::Clock => "nodes whose clock can be made wrong: on x86-64 CPUs, all in the sandbox",
@@ -82,7 +82,7 @@ impl Need {
             Need::Processes => true,
             Need::ClientLinks => Profile::flags_of(system).has_server,
             Need::NewProgram => !test.upgrade_to.is_empty(),
-            Need::Simulator => test.deterministic && Profile::flags_of(system).has_server,
+            Need::Simulator => test.deterministic,
             Need::SimulatedTcp => {
                 test.deterministic && test.network != NetworkKind::Pipes && Need::Links.is_met(system, test)
             }

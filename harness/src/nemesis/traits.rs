@@ -54,6 +54,8 @@ pub struct Traits {
     pub(crate) is_quiet: bool,
     /// Whether a served disk loses data that was not synced.
     pub(crate) loses_unsynced: bool,
+    /// Whether the fault needs breakpoints. A search gives it trials of its own.
+    pub(crate) is_inside_code: bool,
     /// The nemesis that stands for this one in a signature, because they differ only in the moments of their faults.
     pub(crate) cause: Option<&'static str>,
     /// A nemesis whose violations this one can cause, too.
@@ -83,6 +85,7 @@ impl Traits {
         fails_over: false,
         is_quiet: false,
         loses_unsynced: false,
+        is_inside_code: false,
         cause: None,
         may_act_as: None,
         strikes: &[],

@@ -30,6 +30,7 @@ impl Search<'_> {
     pub(super) fn end_trial(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome) -> Result<End, Failure> {
         let (is_drawn, out) = (task.is_drawn(), &proposal.test.out);
         let run = saved::run_in(out);
+        self.note_code(run.as_deref());
         let end = self.judge(task, proposal, outcome, run.as_deref().unwrap_or(out))?;
         self.state.count(&end, is_drawn);
         if let End::Undecided(kind, reason) = &end {
@@ -60,9 +61,10 @@ impl Search<'_> {
         let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
         let is_origin =
             is_clean && (task.is_drawn() || matches!(task, Task::Measure { .. })) && proposal.test.is_cued();
-        let origin = is_origin.then(|| Rc::new((proposal.clone(), task.is_bearable())));
+        let origin =
+            (is_origin && !matches!(task, Task::Race)).then(|| Rc::new((proposal.clone(), task.is_bearable())));
         // The last lines of a node that has crashed would lead later trials to the same crash.
-        if !has_crash && !self.is_about_start(&proposal.test) {
+        if !has_crash && !self.is_about_start(&proposal.test) && !matches!(task, Task::Race) {
             self.note_moments(
                 &task,
                 proposal,

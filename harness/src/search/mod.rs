@@ -45,6 +45,11 @@
 //! states that a crash could have left, and runs the checking commands on each. A state that fails becomes a finding only
 //! if a run of its own brings it about with a real fault, because the checks may use files that the walk did not save.
 //!
+//! # Races
+//!
+//! If threads or processes of the system share memory, a share of the deterministic trials only pauses them inside of their
+//! code. Other faults would take the time in which they work.
+//!
 //! # From a violation to a finding
 //!
 //! 1. A proved violation is saved at once. A missed limit may be chance, so it has to come back in replays, unless the
@@ -83,6 +88,7 @@ mod planner;
 mod point_trials;
 mod points;
 mod printed;
+mod races;
 mod reveal;
 #[allow(clippy::disallowed_methods)]
 mod run;

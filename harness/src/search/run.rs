@@ -92,6 +92,7 @@ pub struct Search<'a> {
     /// The number of trials with scenarios, for each variant.
     pub(super) scenario_turns: BTreeMap<Option<String>, usize>,
     pub(super) walks: Walks,
+    pub(super) races: super::races::Races,
     pub(super) spent: Spent,
     /// The trials that ended during an outage, each with a longer load.
     pub(super) longer: Vec<Proposal>,
@@ -154,6 +155,7 @@ impl<'a> Search<'a> {
             first_starts: BTreeSet::new(),
             scenario_turns: BTreeMap::new(),
             walks: Walks::default(),
+            races: Default::default(),
             spent: Spent::default(),
             longer: Vec::new(),
             untried: Vec::new(),

@@ -462,7 +462,11 @@ fn kinds(usual: &Test, system: &dyn System, are_named: bool) -> Result<Vec<&'sta
         if are_named { usual.nemesis.iter().filter_map(|name| Family::find(name)).collect() } else { suitable(system) };
     // Operations take most of the real time of a simulation, so its rate is low, and bursts raise it.
     let of_simulations = FAMILIES.iter().filter(|family| family.needs(Need::Simulator) || family.needs(Need::Rate));
-    families.extend(of_simulations.filter(|_| !are_named && usual.deterministic));
+    // Faults inside of the code have trials of their own. Without a server, holds would mostly delay a single command.
+    let has_server = Profile::flags_of(system).has_server;
+    let is_drawn =
+        |family: &&Family| !family.needs(Need::Simulator) || has_server && !family.kinds[0].traits.is_inside_code;
+    families.extend(of_simulations.filter(is_drawn).filter(|_| !are_named && usual.deterministic));
     let has_disk_faults =
         system.inner_faults().is_some_and(|faults| faults.has(NodePart::Disk)) || can_serve_disks(usual);
     let has_peers = usual.nodes > 1;

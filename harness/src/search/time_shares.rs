@@ -50,6 +50,7 @@ impl Spent {
             Task::Walk => self.walks += time,
             Task::AtPoint(..) => self.at_points += time,
             Task::Scenario { .. } => self.scenarios += time,
+            Task::Race => {}
             _ if task.is_drawn() => self.others += time,
             _ => {}
         }

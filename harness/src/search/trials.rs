@@ -85,6 +85,8 @@ pub(super) enum Task {
     AtPoint(Box<Aimed>, u64),
     /// To check the crash states of one workload.
     Walk,
+    /// To pause threads inside of their code.
+    Race,
     /// To bring about a crash state that has failed in a walk.
     Suspicion(Box<Suspicion>),
     /// To repeat a trial that ended during an outage, with a longer load.
@@ -112,14 +114,22 @@ impl Task {
             Task::Control(control) => control.is_bearable(),
             Task::Branch(point) => point.origin.1,
             Task::AtPoint(aimed, _) => aimed.origin.1,
-            Task::Longer | Task::Walk | Task::Suspicion(_) => true,
+            Task::Longer | Task::Walk | Task::Race | Task::Suspicion(_) => true,
             Task::Attempt(..) | Task::Continuation(_) | Task::Replay { .. } => false,
         }
     }
 
     /// Returns whether the trial has new faults.
     pub fn is_drawn(&self) -> bool {
-        matches!(self, Task::Explore { .. } | Task::Scenario { .. } | Task::Branch(_) | Task::AtPoint(..) | Task::Walk)
+        matches!(
+            self,
+            Task::Explore { .. }
+                | Task::Scenario { .. }
+                | Task::Branch(_)
+                | Task::AtPoint(..)
+                | Task::Walk
+                | Task::Race
+        )
     }
 
     /// Returns whether a violation in the trial needs its crash or error: the same run was clean without that.
@@ -214,10 +224,13 @@ impl Search<'_> {
             // If no trial of a variant fits, the next variant may still have one.
             let due = self.variants.due(&self.state);
             let space = due[(attempt * 2 / DRAWS_MAX) as usize % due.len()];
-            let aimed = match self.draw_scenario(space, seed)? {
-                None => self.draw_for_points(space, seed)?,
-                scenario => scenario,
-            };
+            let mut aimed = if attempt == 0 { self.draw_race(space, seed)? } else { None };
+            if aimed.is_none() {
+                aimed = self.draw_scenario(space, seed)?;
+            }
+            if aimed.is_none() {
+                aimed = self.draw_for_points(space, seed)?;
+            }
             let (trial, task) = match aimed.or_else(|| self.draw_branch(space, seed)) {
                 Some(aimed) => aimed,
                 None => {
@@ -371,12 +384,13 @@ impl Strategy for Search<'_> {
         self.adapt_width(outcome, took);
         if matches!(task, Task::Walk) {
             self.walks.note_starts(outcome.operations);
-        } else if proposal.test.deterministic && task.is_drawn() {
+        } else if proposal.test.deterministic && task.is_drawn() && !matches!(task, Task::Race) {
             let slowness = took.div_duration_f64(Duration::from_millis(proposal.test.time_limit_ms.max(1)));
             self.slowness = slowness.midpoint(self.slowness);
         }
         self.spend_share(&task, took);
         self.spent.add(&task, took);
+        self.races.note(&task, proposal, outcome, took);
         if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.left().is_zero() {
             *self.state.unchecked.entry(CUT_SHORT.to_owned()).or_default() += 1;
         }

@@ -9,6 +9,8 @@
 //! 3. Shorten the time, and then reduce the nodes, the clients and the operations (and with them the keys).
 //! 4. Try the smallest scenario again, so that its rate comes from trials that had no influence on choosing it.
 //!
+//! If the run has paused threads inside of their code, `pauses.rs` reduces these pauses first.
+//!
 //! Each candidate is tried until [`Sequential`] decides whether it shows the violation about as often as the scenario
 //! from which it was made, or at most a quarter as often. A single lucky trial is not enough. A short run with few
 //! faults is compared with a long run by the time until the violation shows. In deterministic trials, the first one with
@@ -22,6 +24,9 @@
 
 mod candidate;
 pub(crate) mod cut;
+#[allow(clippy::disallowed_methods)]
+mod pause_trials;
+mod pauses;
 mod reducer;
 pub(crate) mod reduction;
 mod run;

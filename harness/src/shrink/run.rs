@@ -1,6 +1,9 @@
 //! Shrinks a recorded run: chooses the symptoms and the starts, and keeps a run of the result.
 
-use super::{Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, shrink, trials::Trials};
+use super::{
+    Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, pause_trials::PauseTrials, pauses, shrink,
+    trials::Trials,
+};
 use crate::{
     checker::Results,
     exit::Failure,
@@ -19,6 +22,9 @@ use std::{collections::BTreeMap, fs, path::Path, time::Duration};
 const CALM: f64 = 1000.0;
 /// The default budget for the own store.
 const BUDGET: Duration = Duration::from_secs(120);
+
+/// The greatest share of the budget for reducing pauses.
+const PAUSES_SHARE: f64 = 0.8;
 
 /// The shrinking of a recorded run.
 pub struct Shrinking {
@@ -75,18 +81,13 @@ impl Shrinking {
         &self.starts[self.starts.len() - 1]
     }
 
-    /// Runs the trials in this new folder, which is removed if there is no result. `tell_failure` gets the reason of the
-    /// first trial of each kind that could not show a symptom.
-    ///
-    /// # Errors
-    /// If a trial cannot be run, or the folder cannot be changed.
-    pub fn run(&mut self, folder: &Path, mut series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
+    fn trials(&mut self, folder: &Path, mut series: Series, tell_failure: fn(&str)) -> Trials {
         self.test.out = folder.join("trials");
         series.keep = Keep::All;
         series.jobs = self.jobs;
         series.budget = self.budget;
         series.is_verbose = false;
-        let mut trials = Trials {
+        Trials {
             series,
             test: self.test.clone(),
             bug: self.bug.clone(),
@@ -95,10 +96,43 @@ impl Shrinking {
             failures: BTreeMap::new(),
             tell_failure,
             tried: Vec::new(),
-        };
-        let settings =
+        }
+    }
+
+    /// Reduces only the pauses inside of the code, and keeps the result as `run` in this folder. Returns whether there is one.
+    ///
+    /// # Errors
+    /// As for [`Shrinking::run`].
+    #[doc(hidden)]
+    pub fn reduce_pauses(&mut self, folder: &Path, series: Series) -> Result<bool, Failure> {
+        fs::create_dir_all(folder.join("trials")).map_err(Failure::trouble)?;
+        let mut trials = self.trials(folder, series, |_| {});
+        let reduced = pauses::reduce(self.whole(), &mut PauseTrials::new(&mut trials, self.budget))?;
+        let run = reduced.and_then(|reduced| trials.shown.iter().find(|(scenario, _)| *scenario == reduced.scenario));
+        run.iter().try_for_each(|(_, run)| fs::rename(run, folder.join("run"))).map_err(Failure::trouble)?;
+        fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;
+        Ok(run.is_some())
+    }
+
+    /// Runs the trials in this new folder, which is removed if there is no result. `tell_failure` gets the reason of the
+    /// first trial of each kind that could not show a symptom.
+    ///
+    /// # Errors
+    /// If a trial cannot be run, or the folder cannot be changed.
+    pub fn run(&mut self, folder: &Path, series: Series, tell_failure: fn(&str)) -> Result<Found, Failure> {
+        let mut trials = self.trials(folder, series, tell_failure);
+        let mut starts = self.starts.clone();
+        let mut settings =
             Settings { budget: self.budget, side_by_side: self.jobs.unwrap_or(JOBS_MAX), seen_ns: self.seen_ns };
-        let Some(mut shrunk) = shrink(&self.starts, &self.wanted, settings, &mut trials)? else {
+        if pauses::has_pauses(self.whole()) {
+            let mut replays = PauseTrials::new(&mut trials, self.budget.mul_f64(PAUSES_SHARE));
+            if let Some(reduced) = pauses::reduce(self.whole(), &mut replays)? {
+                starts = vec![reduced.scenario];
+                settings.seen_ns = None;
+            }
+            settings.budget = self.budget.saturating_sub(replays.spent());
+        }
+        let Some(mut shrunk) = shrink(&starts, &self.wanted, settings, &mut trials)? else {
             fs::remove_dir_all(folder).map_err(Failure::trouble)?;
             return Ok(Err(trials.failures.into_values().collect()));
         };

@@ -19,6 +19,7 @@ use nix::{
     unistd::Pid,
 };
 use serde::de::DeserializeOwned;
+use simulator::Observations;
 use std::{
     fs, io,
     path::PathBuf,
@@ -230,8 +231,13 @@ impl Simulated {
                 "{reason}, so the simulator slowed it down; if it has missed a time limit, try without --deterministic"
             )
         });
+        let unreadable = read_json::<Observations>(&self.run.observations()).unwrap_or_default().unreadable;
+        let unreadable = Vec::from_iter(unreadable.iter().map(|(path, reason)| {
+            self.with_real_paths(&format!("{} got no breakpoints: {reason}", path.display()), str::to_owned)
+        }));
         missing
             .into_iter()
+            .chain(unreadable)
             .chain(slowed)
             .chain(run.inexact.map(|reason| format!("a replay of this run will not be exact: {reason}")))
     }

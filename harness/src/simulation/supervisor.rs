@@ -2,6 +2,7 @@
 
 use super::{COMMAND, Message, PROGRAM, RUNS, Record, host, inputs::simulation_of, pack, record::PackStep};
 use crate::{
+    binaries,
     copy::{copy_file, copy_folder},
     exit::Exit,
     machine::Mend,
@@ -17,7 +18,7 @@ use nix::{
     sys::{prctl::set_pdeathsig, signal::Signal},
     unistd::{getppid, pause},
 };
-use simulator::{End, Simulation, UsedFiles};
+use simulator::{End, Observations, Probed, Probes, Simulation, UsedFiles};
 use std::{convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command};
 
 /// The variable that asks for a log of all system calls, and the name of that file in the run's folder.
@@ -52,12 +53,18 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
     sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
-    let (outcome, stacks) =
-        simulation.run_with_stacks(used.as_mut()).map_err(|error| Obstacle::of_simulation(error).to_string())?;
+    let may_preempt = record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code);
+    let probes = Probes { reader: Some(binaries::READER), may_preempt, ..Probes::default() };
+    let Probed { outcome, stacks, observations } = simulation
+        .run_with_probes(used.as_mut(), &probes)
+        .map_err(|error| Obstacle::of_simulation(error).to_string())?;
     record.fingerprint = Some(outcome.fingerprint);
     record.is_stopped = outcome.end == End::Stopped;
     save_json(&reachable.simulation(), &record).map_err(unsaved)?;
-    if !stacks.frames.is_empty() {
+    if observations != Observations::default() {
+        save_json(&reachable.observations(), &observations).map_err(unsaved)?;
+    }
+    if !stacks.files.is_empty() {
         save_json(&reachable.stacks(), &stacks).map_err(unsaved)?;
     }
     if record.is_stopped {

@@ -14,6 +14,7 @@ mod text;
 
 pub use incident::Incident;
 pub use replays::Replays;
+pub(super) use source::Caller;
 pub use step::{Mark, Step, StepKind};
 
 use super::{ExplainedViolation, Records};

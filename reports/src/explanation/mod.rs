@@ -12,6 +12,7 @@
 //! - `duplicate`: an element that a read returned twice.
 //! - `outage`: who led while nothing succeeded, and what the errors were.
 //! - `crash`: the restarts, disk faults and file operations before a violation.
+//! - `race`: the pauses of threads before a violation.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
 
@@ -25,6 +26,7 @@ mod missing;
 mod moment;
 mod outage;
 mod proof;
+mod race;
 mod records;
 mod sign;
 #[cfg(test)]
@@ -36,6 +38,7 @@ pub use crash::{Crash, Incident, Mark, Step, StepKind};
 pub use log::{LogPosition, NodeLog};
 pub use outage::Outage;
 pub use proof::Proof;
+pub(crate) use race::Race;
 pub use records::Records;
 pub use text::{CauseRow, describe, describe_fault, no_faults};
 pub use violation::{ExplainedViolation, moments};
@@ -87,6 +90,9 @@ pub struct Explanation {
     /// The restarts and disk faults before the violation, if there were any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) crash: Option<Crash>,
+    /// The pauses of threads before the violation, if there were any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) race: Option<Race>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub moment: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -130,6 +136,7 @@ impl Explanation {
             exit: run.results.as_ref().map_or(Exit::Unknown, Exit::of),
             violation: None,
             crash: None,
+            race: None,
             moment: None,
             proof: None,
             certain: None,
@@ -164,10 +171,17 @@ impl Explanation {
             explanation.crash = Crash::of(run, records, violation, &explained, accusation);
             explained
         });
+        explanation.race = Race::of(run, explained.time);
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);
         Ok(explanation)
+    }
+
+    /// Returns whether replays may find the pauses that cause the violation. Without `has_more_time`, they are tried once.
+    #[doc(hidden)]
+    pub fn awaits_fewer_pauses(&self, has_more_time: bool) -> bool {
+        self.race.as_ref().is_some_and(|race| !race.is_examined || has_more_time && race.cause.is_none())
     }
 
     /// Returns the violation if replays can tell which lost changes cause it, and have not done so. With `has_more_time`,

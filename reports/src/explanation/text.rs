@@ -59,6 +59,7 @@ impl Explanation {
                 lines.extend(command);
             }
         }
+        lines.extend(self.race.iter().flat_map(super::Race::lines));
         lines.extend(self.crash.iter().flat_map(Crash::lines));
         lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
     }
@@ -72,6 +73,9 @@ impl Explanation {
                 CauseRow { name: "cause", text: cause, is_cause: true },
                 CauseRow { name: "proof", text, is_cause: false },
             ];
+        }
+        if let Some(cause) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
+            return vec![CauseRow { name: "cause", text: cause, is_cause: true }];
         }
         let mut rows = Vec::from_iter(violation.cause.iter().map(|cause| CauseRow {
             name: if cause.is_shown { "likely cause" } else { "context" },

@@ -27,6 +27,7 @@ pub fn rows(explanation: &Explanation) -> Markup {
             dt { "Before" }
             dd { (crash.incidents[crash.focus].outline(&crash.node)) " " a href="#crash" { "Details" } }
         }
+        @if let Some(race) = &explanation.race { (super::race::row(race)) }
         @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (certain) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {

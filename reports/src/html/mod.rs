@@ -12,6 +12,7 @@ mod measure;
 mod messages;
 mod moment;
 mod proof;
+mod race;
 mod second;
 mod timeline;
 mod violation;

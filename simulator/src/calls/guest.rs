@@ -5,7 +5,7 @@ use crate::{
     Clock, Relation,
     clock::NEVER,
     guest::{Direct, NewFile, Request},
-    kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, sysfs},
+    kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, Scope, sysfs},
     linux::Pointer,
     net::{self, HostId, Joint, SocketId, Way},
 };
@@ -16,7 +16,7 @@ use nix::{
 use std::{net::Ipv4Addr, time::Duration};
 
 /// No encoded request is longer.
-const REQUEST_BYTES_MAX: usize = 256;
+const REQUEST_BYTES_MAX: usize = 4096;
 
 impl Kernel {
     /// Serves prctl(2) with [`crate::guest::OPTION`]. An empty request only asks whether there is a simulator.
@@ -87,7 +87,17 @@ impl Kernel {
                 let file = self.inode_in_memory(file)?;
                 return Ok(self.unflushed(file) as i64);
             }
-            Request::Hold { pid, sort, passing } => return Ok(self.add_hold(pid as i32, sort, passing) as i64),
+            Request::Hold { pid, sort, passing } => {
+                return Ok(self.add_hold(Scope::of_family(pid as i32), sort, passing) as i64);
+            }
+            Request::HoldInNode { pid, sort, passing } => {
+                return Ok(self.add_hold(self.scope_of_node(pid as i32), sort, passing) as i64);
+            }
+            Request::Preempt(plan) => return Ok(self.add_preemption(plan).ok_or(Errno::ENOTSUP)? as i64),
+            Request::EndPreemption { number } => {
+                let totals = self.end_preemption(number).ok_or(Errno::ESRCH)?;
+                self.write_answer(postcard::to_stdvec(&totals), text, room)?;
+            }
             Request::EndHold { number } => {
                 let (time, words) = self.end_hold(number).ok_or(Errno::ESRCH)?;
                 self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;

@@ -65,6 +65,7 @@ pub use epoll::Epoll;
 pub use futex::Waiter;
 pub use limit::Limits;
 pub use ring::Rings;
+pub use signal::Dispositions;
 pub use sync::PendingSync;
 pub use table::{name, unseen};
 pub use timer::{TimerId, Timers};

@@ -23,6 +23,22 @@ const fn bit(signal: i32) -> SignalSet {
 const SIMULATOR: Tid = 1;
 const IGNORED_BY_DEFAULT: SignalSet = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
 
+/// The signals for which a process has a handler, and those that it ignores.
+pub struct Dispositions {
+    pub caught: SignalSet,
+    ignored: SignalSet,
+}
+
+impl Dispositions {
+    pub fn of(tid: Tid) -> Dispositions {
+        let status = fs::read(format!("/proc/{tid}/status")).unwrap_or_default();
+        let status = String::from_utf8_lossy(&status);
+        let set =
+            |name| status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix(name)?, 16).ok()).unwrap_or(0);
+        Dispositions { caught: set("SigCgt:\t"), ignored: set("SigIgn:\t") }
+    }
+}
+
 impl Kernel {
     /// Serves rt_sigqueueinfo(2), too.
     pub(super) fn sys_kill(&mut self, target: pid_t, signal: i32) -> Reply {
@@ -118,11 +134,8 @@ impl Kernel {
     /// Returns whether a signal is pending that has an effect. A traced thread also gets those that it ignores.
     fn has_signal(&mut self, blocked: SignalSet) -> bool {
         let pending @ 1.. = self.thread().tracee.pending() & !blocked else { return false };
-        let status = fs::read(format!("/proc/{}/status", self.current)).unwrap_or_default();
-        let status = String::from_utf8_lossy(&status);
-        let set =
-            |name| status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix(name)?, 16).ok()).unwrap_or(0);
-        pending & (set("SigCgt:\t") | !(set("SigIgn:\t") | IGNORED_BY_DEFAULT)) != 0
+        let Dispositions { caught, ignored } = Dispositions::of(self.current);
+        pending & (caught | !(ignored | IGNORED_BY_DEFAULT)) != 0
     }
 
     /// Reads the last argument of pselect6(2) and io_pgetevents(2): the address and the size of a signal mask.

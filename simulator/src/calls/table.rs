@@ -63,11 +63,19 @@ const OTHERS: Calls = calls!(
 );
 
 /// Returns the calls that cause no stop. Those that may let a program write to a file through its memory do, and so
-/// do those that map code.
-pub fn unseen() -> Vec<Unseen> {
+/// do those that map code. With breakpoints, so do those that change the mask or the action of a signal.
+pub fn unseen(has_breakpoints: bool) -> Vec<Unseen> {
     let maps = [(SYS_mmap, vec![(3, MAP_SHARED), (2, PROT_EXEC)]), (SYS_mprotect, vec![(2, PROT_WRITE)])];
     let calls = UNSEEN.iter().map(|(number, _)| (*number, Vec::new())).chain(maps);
-    calls.map(|(number, unless)| Unseen { number, unless }).collect()
+    let mut calls = Vec::from_iter(calls.map(|(number, unless)| Unseen { number, unless }));
+    if has_breakpoints {
+        calls.retain(|call| call.number != SYS_rt_sigreturn);
+        for call in calls.iter_mut().filter(|call| [SYS_rt_sigaction, SYS_rt_sigprocmask].contains(&call.number)) {
+            // Without a second argument, the call only reads.
+            call.unless.push((1, !0));
+        }
+    }
+    calls
 }
 
 /// Returns the reply to a call without a handler.

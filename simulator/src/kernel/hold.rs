@@ -1,7 +1,7 @@
 //! Holds one thread before a call, or the packets that one end of a connection sends. On Linux, a busy processor, a slow disk
 //! or a congested path can do the same.
 
-use super::{Descriptor, Kernel, Kind};
+use super::{Descriptor, Kernel, Kind, Scope};
 use crate::{
     calls::{self, argument::Argument},
     guest::Sort,
@@ -11,8 +11,7 @@ use nix::libc::*;
 use std::{fs, net::SocketAddr};
 
 pub struct Hold {
-    /// The process whose threads and descendants may be held.
-    root: Tid,
+    scope: Scope,
     sort: Sort,
     /// The number of fitting calls that still pass.
     passing: u64,
@@ -35,9 +34,9 @@ enum Held {
 
 impl Kernel {
     /// Returns the number of a new hold.
-    pub fn add_hold(&mut self, root: Tid, sort: Sort, passing: u64) -> u64 {
+    pub fn add_hold(&mut self, scope: Scope, sort: Sort, passing: u64) -> u64 {
         let number = self.holds.last_key_value().map_or(0, |(last, _)| last + 1);
-        self.holds.insert(number, Hold { root, sort, passing, catch: None });
+        self.holds.insert(number, Hold { scope, sort, passing, catch: None });
         number
     }
 
@@ -78,7 +77,7 @@ impl Kernel {
     fn candidate(&mut self, hold: &Hold) -> Option<Catch> {
         let number = self.call.number;
         let descriptor = Descriptor::from_register(self.call.arguments[0]);
-        self.process().lineage.contains(&hold.root).then_some(())?;
+        self.is_in(hold.scope).then_some(())?;
         let sort = match number {
             SYS_fsync | SYS_fdatasync | SYS_msync | SYS_sync_file_range => Sort::Sync,
             SYS_open | SYS_openat | SYS_creat | SYS_mkdir | SYS_mkdirat => Sort::Open,

@@ -1,5 +1,6 @@
 //! The state of a simulation, and its life from the first program to the last kill.
 
+mod breakpoint;
 mod call;
 mod cue;
 mod file;
@@ -11,10 +12,12 @@ mod lap;
 pub mod machine;
 mod pace;
 mod place;
+mod preemption;
 mod process;
 pub mod processor;
 mod rdrand;
 mod schedule;
+mod scope;
 mod sleep;
 mod spin;
 mod stack;
@@ -22,6 +25,8 @@ mod step;
 pub mod storage;
 pub mod sysfs;
 mod thread;
+mod trail;
+mod trap_signal;
 mod turn;
 
 pub use call::{Call, Progress, Question};
@@ -29,10 +34,11 @@ pub use file::{Descriptor, FileId, Kind, with_normal_events};
 pub use inode::Inode;
 pub use process::{Missed, real_status};
 pub use schedule::{Alarm, AlarmKey};
+pub use scope::Scope;
 pub use thread::{Reply, Restart, Stop};
 
 use crate::{
-    DEFAULT_START_S, End, Outcome, START_NS, Simulation, Stacks, UsedFiles,
+    DEFAULT_START_S, End, Observations, Outcome, Probed, Probes, START_NS, Simulation, UsedFiles,
     calls::{self, Appended, Disks, Timers, Waiter},
     clock::{Clocks, NEVER},
     fingerprint::Recorder,
@@ -71,6 +77,9 @@ pub struct Kernel {
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
+    breakpoints: breakpoint::Breakpoints,
+    preemptions: preemption::Preemptions,
+    trails: trail::Trails,
     pub files: file::Files,
     pub inodes: inode::Inodes,
     /// The files and folders of [`Simulation::mounts`].
@@ -112,7 +121,7 @@ pub struct Host {
     namespace: (u64, File),
 }
 
-pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<(Outcome, Stacks)> {
+pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {
     linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
     let _processor = machine::enter(simulation)?;
@@ -132,6 +141,9 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
+        breakpoints: breakpoint::Breakpoints::new(probes),
+        preemptions: preemption::Preemptions::default(),
+        trails: trail::Trails::default(),
         files: file::Files::default(),
         inodes: inode::Inodes::new()?,
         mounted: simulation.mounts.iter().flat_map(|(_, path)| path.metadata()).map(|it| Inode::from(&it)).collect(),
@@ -173,7 +185,11 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>) -> io::Result<
     }
     kernel.missing_for.retain(|_, processes| processes.is_empty());
     kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
-    Ok((Outcome { end, fingerprint: kernel.recorder.finish() }, kernel.unwinder.so_far))
+    Ok(Probed {
+        outcome: Outcome { end, fingerprint: kernel.recorder.finish() },
+        stacks: kernel.unwinder.so_far,
+        observations: Observations { pauses: kernel.trails.into_pauses(), ..kernel.breakpoints.so_far },
+    })
 }
 
 impl Kernel {
@@ -185,7 +201,7 @@ impl Kernel {
         command.args(arguments).env_clear().envs(&simulation.environment).current_dir(&simulation.folder);
         // Hides rdrand and rdseed from OpenSSL, also where the simulator cannot answer `cpuid`.
         command.env("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000").stdin(std::process::Stdio::null());
-        let tracee = linux::process::start(&mut command, &calls::unseen())?;
+        let tracee = linux::process::start(&mut command, &calls::unseen(self.breakpoints.probes.need_breakpoints()))?;
         calls::Limits::default().enforce_all(tracee.tid)?;
         loop {
             match tracee.wait() {

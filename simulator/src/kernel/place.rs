@@ -2,9 +2,14 @@
 
 use super::{Kernel, real_status};
 use crate::linux::Tid;
-use std::{fs, ops::Range};
+use std::{
+    fs::{self, File},
+    ops::Range,
+    path::{Path, PathBuf},
+};
 
 /// A part of a file in the memory of a process.
+#[derive(Clone, PartialEq)]
 pub struct Mapping {
     addresses: Range<u64>,
     /// The offset in the file of the first address.
@@ -25,6 +30,16 @@ impl Mapping {
             offset: hexadecimal(fields.next()?)?,
             path: line[line.find('/')?..].to_owned(),
         })
+    }
+
+    /// Returns the file of a thread's mapping and the path at which that thread sees it, unless it was deleted.
+    pub fn open(&self, tid: Tid) -> Option<(File, PathBuf)> {
+        // The thread may have its own mounts. After chroot(2), the path of a mapping begins with that of its root.
+        let root = format!("/proc/{tid}/root");
+        let path = Path::new(&self.path);
+        let below_root = path.strip_prefix(fs::read_link(&root).ok()?).ok();
+        let file = File::open(below_root.map_or(path.to_owned(), |rest| Path::new(&root).join(rest))).ok()?;
+        Some((file, Path::new("/").join(below_root.unwrap_or(path))))
     }
 
     pub fn address_of(&self, offset: u64) -> Option<u64> {

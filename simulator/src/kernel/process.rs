@@ -1,8 +1,8 @@
 //! The beginning and the end of processes and threads.
 
 use super::{
-    FileId, Host, Kernel, inspector::Inspection, machine::SHARED_MEMORY, sleep::IdleSleeps, stack::Code,
-    turn::CALL_TIME,
+    FileId, Host, Kernel, breakpoint::ProcessCode, inspector::Inspection, machine::SHARED_MEMORY,
+    preemption::Preempted, sleep::IdleSleeps, stack::Code, turn::CALL_TIME,
 };
 use crate::{
     End,
@@ -49,6 +49,10 @@ pub struct Process {
     pub(super) inspection: Option<Inspection>,
     /// The files that it can execute, if a stack has needed them since it last mapped code.
     pub(super) code: Option<Vec<Code>>,
+    pub(super) own_code: ProcessCode,
+    pub(super) preempted: Preempted,
+    /// The number of trailed pauses for which it has got its breakpoints.
+    pub(super) trails_seen: u64,
 }
 
 /// The last file or call of the machine that a process has missed.
@@ -110,10 +114,14 @@ impl Kernel {
             may_have_own_users: false,
             inspection: None,
             code: None,
+            own_code: ProcessCode::default(),
+            preempted: Preempted::default(),
+            trails_seen: 0,
         };
         self.keep_spare_descriptors(&process.handle);
         if creator.is_some() {
             process.lineage.clone_from(&self.process().lineage);
+            process.own_code = self.process().own_code.clone();
             process.limits = self.process().limits;
             process.may_have_own_users = self.process().may_have_own_users;
             // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
@@ -143,6 +151,9 @@ impl Kernel {
             self.fail(format!("the simulator cannot follow a new process: {error}"));
         }
         self.add_thread(child, pid, host);
+        if !is_vfork {
+            self.note_sharing();
+        }
         is_vfork.then_some(NEVER)
     }
 
@@ -163,6 +174,9 @@ impl Kernel {
         self.process().threads = vec![pid];
         self.process().code = None;
         self.process().is_go = false;
+        let trap_action = self.process().own_code.trap_action.in_new_program();
+        self.process().own_code = ProcessCode { is_stale: true, trap_action, ..ProcessCode::default() };
+        self.process().preempted = Preempted::default();
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe"))
@@ -189,6 +203,7 @@ impl Kernel {
         // The place of the 16 random bytes is free until the program starts.
         memory.write_array(random, format!("{SHARED_MEMORY}\0").as_bytes()).ok()?;
         let instruction = vdso + self.vdso.call_offset;
+        self.process().own_code.call_instruction = instruction;
         self.thread().tracee.prepare(instruction, SYS_getcpu, |tracee| {
             let file = tracee.execute(SYS_open, registers![random, O_RDWR])? as u64;
             let rights = PROT_READ | PROT_WRITE | PROT_EXEC;

@@ -9,7 +9,7 @@
 //! again without performance counters, which most virtual machines lack. The turn ends if the call waits, and otherwise at
 //! one of 16 calls. The seed then draws the next thread from all that are ready. There are no priorities, so each order is
 //! possible and no thread starves. The two exceptions are a thread that has to get a signal, and the first process after
-//! a cue (`cue.rs`).
+//! a cue (`cue.rs`). Only a preemption also ends turns at breakpoints (`preemption.rs`).
 //!
 //! **Computing takes no time,** because its length cannot be measured in a way that repeats. A call takes 1 µs, and a
 //! reading of the clock 40 ns or more. All threads share this time, as on one CPU. If none is ready, the time jumps to the

@@ -158,6 +158,7 @@ impl Kernel {
     pub(super) fn spin_pause(&mut self) -> i64 {
         self.record(Entry::Spin, format_args!("spins"));
         self.thread().pace.has_spun = true;
+        self.release_for_spin();
         if self.thread().lap.is_some() { MILLISECOND + 10 * self.next_backoff() } else { 5 * TICK.as_nanos() as i64 }
     }
 }

@@ -1,4 +1,4 @@
-//! Takes the stack of a system call. That only reads the thread's registers and memory, so it does not change the run.
+//! Takes the stack of a system call or of a pause. That only reads the thread's registers and memory, so it does not change the run.
 
 use super::{
     Inode, Kernel,
@@ -10,15 +10,10 @@ use crate::{
     input::hash_of,
     linux::{
         Tid,
-        unwind::{Registers, StackMemory, UnwindTable},
+        unwind::{Layout, Registers, StackMemory, UnwindTable},
     },
 };
-use std::{
-    collections::BTreeMap,
-    fs::{self, File},
-    os::unix::fs::MetadataExt,
-    path::Path,
-};
+use std::{collections::BTreeMap, os::unix::fs::MetadataExt};
 
 /// More frames would mostly tell apart the depths of a recursion.
 const FRAMES_MAX: usize = 24;
@@ -54,20 +49,37 @@ impl Kernel {
         if let Some(number) = self.call.stack {
             return number;
         }
-        let frames = self.unwind();
+        let number = self.stack_in_call();
+        self.call.stack = Some(number);
+        number
+    }
+
+    pub(super) fn stack_in_call(&mut self) -> u64 {
+        let frames = self.unwind(0, None);
+        self.number_of_stack(frames)
+    }
+
+    /// Returns the number for the stack of a thread that stands before an instruction.
+    pub(super) fn stack_at_breakpoint(&mut self, is_entry: bool) -> u64 {
+        // The frame pointer of Go would skip the caller of a function that has not begun.
+        let frames = self.unwind(1, is_entry.then_some(Layout::AT_ENTRY));
+        self.number_of_stack(frames)
+    }
+
+    pub(super) fn number_of_stack(&mut self, frames: Vec<CodePlace>) -> u64 {
         let Stacks { files, frames: known } = &mut self.unwinder.so_far;
         let number = frames.iter().fold(0, |hash, place| mix(mix(hash, files[place.file].hash), place.offset));
         if number != 0 {
             known.entry(number).or_insert(frames);
         }
-        self.call.stack = Some(number);
         number
     }
 
-    /// Returns the frames up to the first one that is in no file, such as one in generated code.
-    fn unwind(&mut self) -> Vec<CodePlace> {
+    /// Returns the frames up to the first one that is in no file, such as one in generated code. The first frame is that of the
+    /// byte before the instruction pointer, after this has advanced by `ahead`.
+    fn unwind(&mut self, ahead: u64, mut first_layout: Option<Layout>) -> Vec<CodePlace> {
         let all = self.thread().tracee.read_registers();
-        let mut next = Some(Registers { rip: all.rip, rsp: all.rsp, rbp: all.rbp });
+        let mut next = Some(Registers { rip: all.rip + ahead, rsp: all.rsp, rbp: all.rbp });
         let mut stack = StackMemory::new(self.memory);
         let mut frames = Vec::with_capacity(FRAMES_MAX);
         // The address after a call may belong to the next line, or to the next function.
@@ -75,10 +87,15 @@ impl Kernel {
             && let Some(place) = self.place_of(registers.rip.wrapping_sub(1))
         {
             frames.push(place);
-            let layout = self.unwinder.tables[place.file].layout_at(place.offset);
+            let layout = first_layout.take().or_else(|| self.unwinder.tables[place.file].layout_at(place.offset));
             next = layout.and_then(|layout| layout.caller(registers, &mut stack));
         }
         frames
+    }
+
+    /// Returns the position in the stacks of a file that the current thread has mapped.
+    pub(super) fn position_of(&mut self, mapping: &Mapping) -> Option<usize> {
+        self.unwinder.add_file(self.current, mapping, |inode| self.inodes.hash_of_input(inode))
     }
 
     fn place_of(&mut self, address: u64) -> Option<CodePlace> {
@@ -101,11 +118,7 @@ fn code_of(tid: Tid) -> Vec<Code> {
 impl Unwinder {
     /// Returns the position of a file that a thread has mapped, or `None` if it was deleted or cannot be read.
     fn add_file(&mut self, tid: Tid, mapping: &Mapping, known_hash: impl Fn(Inode) -> Option<u64>) -> Option<usize> {
-        // The thread may have its own mounts. After chroot(2), the path of a mapping begins with that of its root.
-        let root = format!("/proc/{tid}/root");
-        let path = Path::new(&mapping.path);
-        let below_root = path.strip_prefix(fs::read_link(&root).ok()?).ok();
-        let file = File::open(below_root.map_or(path.to_owned(), |rest| Path::new(&root).join(rest))).ok()?;
+        let (file, path) = mapping.open(tid)?;
         let status = file.metadata().ok()?;
         let version =
             Version { inode: Inode::from(&status), changed_s: status.ctime(), changed_ns: status.ctime_nsec() };
@@ -119,7 +132,7 @@ impl Unwinder {
         let position = files.iter().position(|known| known.hash == hash).unwrap_or(files.len());
         if position == files.len() {
             self.tables.push(UnwindTable::read(&file)?);
-            files.push(CodeFile { path: Path::new("/").join(below_root.unwrap_or(path)), length, hash });
+            files.push(CodeFile { path, length, hash });
         }
         self.positions.insert(version, position);
         Some(position)

@@ -41,6 +41,9 @@ pub struct Thread {
     pub pace: super::pace::Pace,
     /// The number of instructions in the loop in which it spins.
     pub(super) lap: Option<usize>,
+    pub(super) pause: Option<super::preemption::Paused>,
+    /// Whether it has blocked SIGTRAP. That is known only in a simulation with breakpoints, from its first turn on.
+    pub(super) blocks_trap: Option<bool>,
     /// Its virtual processor time, in ns.
     pub used: i64,
 }
@@ -104,6 +107,8 @@ impl Kernel {
             futile: 0,
             pace: Default::default(),
             lap: None,
+            pause: None,
+            blocks_trap: None,
             used: 0,
         };
         let earlier = self.threads.insert(tid, thread);

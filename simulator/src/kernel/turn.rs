@@ -11,7 +11,8 @@ use crate::{
     },
 };
 use nix::libc::{
-    MAP_SHARED, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap, SYS_mprotect,
+    MAP_SHARED, PROT_WRITE, SIGCHLD, SIGSYS, STDERR_FILENO, SYS_close, SYS_execve, SYS_execveat, SYS_mmap,
+    SYS_mprotect, SYS_shmat,
 };
 use rand::RngExt;
 use std::{fmt::Arguments, io::Write, mem};
@@ -20,6 +21,8 @@ use std::{fmt::Arguments, io::Write, mem};
 pub const CALL_TIME: i64 = MICROSECOND;
 /// A turn ends at one of so many calls, on average.
 const CALLS_PER_TURN: u32 = 16;
+/// A thread that only changes its signal mask so often in a row probably spins.
+const SILENT_STOPS_MAX: u32 = 2_000_000;
 /// The `si_code` of a SIGSYS from a filter.
 const SYS_SECCOMP: i32 = 1;
 
@@ -38,6 +41,9 @@ pub(super) enum Entry {
     Rdtsc,
     Spin,
     Rdrand,
+    Pause {
+        offset: u64,
+    },
 }
 
 impl Entry {
@@ -51,6 +57,7 @@ impl Entry {
             Entry::Rdtsc => [-4, 0],
             Entry::Spin => [-5, 0],
             Entry::Rdrand => [-6, 0],
+            Entry::Pause { offset } => [-7, offset.cast_signed()],
         }
     }
 }
@@ -62,6 +69,9 @@ impl Kernel {
         let mut signal = 0;
         while self.end.is_none() {
             self.call = Call::default();
+            if let Some(pause) = self.threads[&self.current].pause.filter(|pause| pause.until > self.now) {
+                return self.park(pause.until);
+            }
             if let Some(call) = self.thread().call.take() {
                 self.call = call;
                 if !self.holds.is_empty() && !self.call.is_resumed && self.is_held() {
@@ -72,7 +82,8 @@ impl Kernel {
                     return;
                 }
             }
-            let pause = match self.run_code(mem::take(&mut signal)) {
+            let Some(event) = self.run_code(mem::take(&mut signal)) else { continue };
+            let pause = match event {
                 Event::Call => self.begin_call(),
                 Event::Cloned { is_vfork } => self.add_child(is_vfork),
                 Event::Executed => {
@@ -92,20 +103,56 @@ impl Kernel {
         }
     }
 
-    /// Lets the thread run until its next event. [`Event::Halted`] means that it spins.
-    fn run_code(&mut self, signal: i32) -> Event {
+    /// Lets the thread run until its next event. [`Event::Halted`] means that it spins, and `None` that it has begun a pause.
+    fn run_code(&mut self, signal: i32) -> Option<Event> {
         let readings_max = self.readings_without_call();
         let clocks = self.clocks();
         let show = |clock| Reading { time: clocks.read(clock, self.now), step: clocks.advance(clock, READING_TIME) };
         self.vdso.set(show(Clock::Monotonic), show(Clock::Wall), readings_max);
-        let event = self.still_spins().unwrap_or_else(|| {
-            self.thread().tracee.resume(signal);
-            self.await_event(signal != 0 || [SYS_execve, SYS_execveat].contains(&self.call.number))
-        });
+        let event = match self.breakpoints.probes.need_breakpoints() {
+            true => self.run_through_breakpoints(signal),
+            false => Some(self.still_spins().unwrap_or_else(|| self.resume(signal))),
+        };
         let readings = self.vdso.take_readings();
         self.thread().pace.count_readings(readings);
         self.spend(vdso::time_of(readings));
         event
+    }
+
+    fn resume(&mut self, signal: i32) -> Event {
+        self.thread().tracee.resume(signal);
+        self.await_event(signal != 0 || [SYS_execve, SYS_execveat].contains(&self.call.number))
+    }
+
+    /// Goes on after each stop that only a simulation with breakpoints has. The page of the clocks stays as it is meanwhile,
+    /// because the run would otherwise depend on these stops.
+    fn run_through_breakpoints(&mut self, mut signal: i32) -> Option<Event> {
+        self.thread().pause = None;
+        if self.thread().blocks_trap.is_none() {
+            self.read_trap_mask();
+        }
+        self.update_breakpoints();
+        let mut early = self.still_spins();
+        if early.is_none()
+            && let Some(event) = self.enter_handler(signal)
+        {
+            early = event;
+            signal = 0;
+        }
+        for _ in 0..SILENT_STOPS_MAX {
+            let event = early.take().unwrap_or_else(|| self.resume(mem::take(&mut signal)));
+            if event == Event::Halted && self.thread().lap.is_some() {
+                self.restore_trap_signal();
+            }
+            if !self.take_hit(event) && !self.follow_signal_call(event) {
+                return Some(event);
+            }
+            if self.thread().pause.is_some() {
+                return None;
+            }
+        }
+        self.mark_inexact(&format!("{} kept changing its signals without another call", self.describe_thread()));
+        Some(Event::Halted)
     }
 
     pub(super) fn spend(&mut self, time: i64) {
@@ -126,11 +173,22 @@ impl Kernel {
         if number == SYS_mmap && arguments[3] & MAP_SHARED as u64 == 0 {
             // A private map causes a stop only if it has code. That leaves no trace either.
             self.process().code = None;
+            self.process().own_code.is_loading = true;
             return None;
         }
         thread.call = Some(Call { number, arguments, ..Call::default() });
         if number == SYS_close {
             self.trap_random_instructions();
+            let code = &mut self.process().own_code;
+            code.is_stale |= mem::take(&mut code.is_loading);
+        }
+        if number == SYS_shmat || number == SYS_mmap && arguments[2] & PROT_WRITE as u64 != 0 {
+            self.process().own_code.has_shared_memory = true;
+            self.note_sharing();
+        }
+        if self.breakpoints.probes.may_preempt {
+            self.note_call_in_pauses(number);
+            self.earn_credit();
         }
         self.recorder.so_far.calls += 1;
         self.spend(CALL_TIME);

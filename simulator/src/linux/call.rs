@@ -149,6 +149,24 @@ impl Tracee {
         calls: impl FnOnce(&mut Tracee) -> Option<()>,
     ) -> Option<()> {
         (self.go(Command::FinishCall) == Event::Returned).then_some(())?;
+        self.interpose(instruction, trapped, calls)
+    }
+
+    /// Lets a thread that stands between two instructions make a call that the filter stops, and that does not wait.
+    pub fn insert_call(&mut self, instruction: u64, number: i64, arguments: &[u64]) {
+        self.interpose(instruction, number, |tracee| {
+            // The filter has to see the arguments.
+            tracee.call.own.arguments[..arguments.len()].copy_from_slice(arguments);
+            tracee.execute(number, arguments).map(drop)
+        });
+    }
+
+    fn interpose(
+        &mut self,
+        instruction: u64,
+        trapped: i64,
+        calls: impl FnOnce(&mut Tracee) -> Option<()>,
+    ) -> Option<()> {
         let first = self.read_registers();
         let arguments = [first.rdi, first.rsi, first.rdx, first.r10, first.r8, first.r9];
         self.call = CallState {

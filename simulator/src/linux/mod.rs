@@ -6,6 +6,7 @@ pub mod aio;
 mod call;
 pub mod descriptor;
 pub mod elf;
+pub mod instructions;
 pub mod limit;
 mod memory;
 mod plain;

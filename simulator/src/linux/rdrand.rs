@@ -18,8 +18,9 @@ const INDEX_HEADER_BYTES: usize = 12;
 const ENTRY_BYTES: usize = 8;
 /// The place of the function's address in a frame description. The function's length follows.
 const FUNCTION_FIELD: u64 = 8;
-/// A library with this message hashes its own code, and ends the program if that has changed.
-const SELF_TEST: &[u8] = b"FIPS integrity test failed";
+/// A library with this message hashes its own code, and ends the program if that has changed: "FIPS integrity test
+/// failed". It is stored backwards, so that the program with the simulator does not have it, too.
+const REVERSED_SELF_TEST: &[u8] = b"deliaf tset ytirgetni SPIF";
 /// Code is searched in blocks of this size, which stay in the CPU's cache and need no new pages.
 const BLOCK_BYTES: u64 = 128 << 10;
 
@@ -49,6 +50,12 @@ fn matches(code: &[u8]) -> Vec<usize> {
     let tested = code.len().saturating_sub(1) / 8 * 8;
     let positions = blocks.into_iter().flat_map(|block| 8 * block..8 * block + 8).chain(tested..code.len());
     positions.filter(|at| code[*at..].starts_with(&OPCODE) && code.get(at + 2) >= Some(&OPERAND_BYTE_MIN)).collect()
+}
+
+/// Returns whether a file with these bytes would notice a change of its code.
+pub fn tests_itself(bytes: &[u8]) -> bool {
+    let message = Vec::from_iter(std::hint::black_box(REVERSED_SELF_TEST).iter().rev().copied());
+    contains(bytes, &message)
 }
 
 /// The C library searches quickly, also in a build without optimization.
@@ -118,7 +125,7 @@ impl Elf<'_> {
 
     fn tests_itself(&self) -> bool {
         let mut contents = self.loaded().filter_map(|segment| self.bytes(segment.p_offset, segment.p_filesz));
-        contents.any(|bytes| contains(&bytes, SELF_TEST))
+        contents.any(|bytes| tests_itself(&bytes))
     }
 }
 

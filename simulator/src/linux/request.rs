@@ -60,6 +60,19 @@ pub fn set_register(tid: Tid, register: i32, value: u64) {
     check(result, PTRACE_POKEUSER);
 }
 
+/// Replaces a byte in the memory of a thread, also in its code, and returns the old one.
+pub fn replace_byte(tid: Tid, address: u64, byte: u8) -> Option<u8> {
+    let mut word = [0_u8; size_of::<u64>()];
+    let position = address as usize % word.len();
+    let start = address - position as u64;
+    // SAFETY: the kernel writes one word. Unlike the function of the C library, the call returns only whether it has failed.
+    let result = unsafe { syscall(SYS_ptrace, u64::from(PTRACE_PEEKTEXT), i64::from(tid), start, &raw mut word) };
+    Errno::result(result).ok()?;
+    let old = std::mem::replace(&mut word[position], byte);
+    // SAFETY: the request uses no memory of this process.
+    Errno::result(unsafe { ptrace(PTRACE_POKETEXT, tid, start, u64::from_le_bytes(word)) }).ok().map(|_| old)
+}
+
 /// Returns the first signals that wait for a thread, or with PTRACE_PEEKSIGINFO_SHARED for its process.
 pub fn queued_signals(tid: Tid, flags: u32) -> impl Iterator<Item = i32> {
     let mut signals = [SignalInfo::zeroed(); 64];

@@ -111,6 +111,20 @@ impl Tracee {
         Some(self.go(Command::Step)).filter(|event| *event != Event::Signal(SIGTRAP))
     }
 
+    /// Delivers a signal that has a handler, and runs no instruction. Returns the event that this has caused, if any.
+    pub fn step_into_handler(&self, signal: i32) -> Option<Event> {
+        let _killed = Command::Step.send(self.tid, signal);
+        match self.wait() {
+            Event::Halted => self.step(),
+            event => Some(event).filter(|event| *event != Event::Signal(SIGTRAP)),
+        }
+    }
+
+    /// Replaces a byte of code, and returns the old one.
+    pub fn replace_code(&self, address: u64, byte: u8) -> Option<u8> {
+        replace_byte(self.tid, address, byte)
+    }
+
     /// Stops the running thread, and returns why it has stopped.
     pub fn interrupt(&mut self) -> Event {
         let _killed = Command::Interrupt.send(self.tid, 0);
@@ -127,6 +141,10 @@ impl Tracee {
     /// Returns the blocked signals. Bit 0 stands for signal 1.
     pub fn blocked(&self) -> u64 {
         GET_BLOCKED.get(self.tid)
+    }
+
+    pub fn set_blocked(&self, mut signals: u64) {
+        SET_BLOCKED.send(self.tid, &mut signals);
     }
 
     /// Returns the signals that wait for the thread or for its process.

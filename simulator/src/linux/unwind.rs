@@ -41,6 +41,9 @@ enum Cfa {
 const FRAME_POINTER: Layout = Layout { cfa: Cfa::FromRbp(16), return_address: -8, rbp: Some(-16) };
 
 impl Layout {
+    /// The layout before the first instruction of any function.
+    pub const AT_ENTRY: Layout = Layout { cfa: Cfa::FromRsp(8), return_address: -8, rbp: None };
+
     pub fn caller(self, callee: Registers, stack: &mut StackMemory) -> Option<Registers> {
         let cfa = match self.cfa {
             Cfa::FromRsp(distance) => callee.rsp.checked_add_signed(distance)?,

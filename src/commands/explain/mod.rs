@@ -1,5 +1,6 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
+mod pauses;
 mod replays;
 
 use crate::{Failure, cli::ExplainOptions, exit::Exit};
@@ -20,8 +21,14 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
     let read =
         || Explanation::read(&run, &question, &name).map_err(|error| Failure::bad_input(format!("{name}: {error}")));
     let mut explanation = read()?;
-    if let Some(subject) = explanation.awaits_replays(options.budget.is_some()).filter(|_| options.key.is_none()) {
-        match replays::find_cause(&run, subject, options.budget.map(|budget| budget.0)) {
+    let budget = options.budget.map(|budget| budget.0);
+    let replayed = match explanation.awaits_replays(budget.is_some()) {
+        _ if options.key.is_some() => None,
+        Some(subject) => Some(replays::find_cause(&run, subject, budget)),
+        None => explanation.awaits_fewer_pauses(budget.is_some()).then(|| pauses::find_pauses(&run, budget)),
+    };
+    if let Some(replayed) = replayed {
+        match replayed {
             Ok(()) => explanation = read()?,
             Err(failure) if failure.exit == Exit::Interrupted => return Ok(Exit::Interrupted),
             Err(failure) => eprint!("{}", beside("warning: ", &format!("no cause was proved: {}", failure.text))),

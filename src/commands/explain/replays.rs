@@ -23,7 +23,19 @@ use std::{
     time::{Duration, Instant},
 };
 
-const BUDGET: Duration = Duration::from_secs(120);
+pub const BUDGET: Duration = Duration::from_secs(120);
+
+/// A replay starts the programs that the files of the run name, so a stranger's run needs the user's consent.
+pub fn check_consent(run: &RunDir, recorded: &Recorded, budget: Option<Duration>) -> Result<(), Failure> {
+    let made_on = read_json::<Test>(&run.test()).map_err(Failure::bad_input)?.host;
+    let is_at_hand = |file: &SystemFile| fs::read_to_string(&file.path).is_ok_and(|text| text == file.text);
+    if budget.is_none() && !(made_on == recorded.test.host && recorded.test.system_file.iter().all(is_at_hand)) {
+        return Err(Failure::bad_input(
+            "the run is from another machine or another system file; with --budget, replays start its programs here",
+        ));
+    }
+    Ok(())
+}
 
 /// Saves the result in the run's folder, and renders the report again.
 pub fn find_cause(run: &RunDir, subject: &Accusation, budget: Option<Duration>) -> Result<(), Failure> {
@@ -32,14 +44,7 @@ pub fn find_cause(run: &RunDir, subject: &Accusation, budget: Option<Duration>) 
     }
     let earlier = Record::read(run).map_err(Failure::bad_input)?;
     let mut recorded = Recorded::read(run.path(), None).map_err(Failure::bad_input)?;
-    // A replay starts the programs that the files of the run name, so a stranger's run needs the user's consent.
-    let made_on = read_json::<Test>(&run.test()).map_err(Failure::bad_input)?.host;
-    let is_at_hand = |file: &SystemFile| fs::read_to_string(&file.path).is_ok_and(|text| text == file.text);
-    if budget.is_none() && !(made_on == recorded.test.host && recorded.test.system_file.iter().all(is_at_hand)) {
-        return Err(Failure::bad_input(
-            "the run is from another machine or another system file; with --budget, replays start its programs here",
-        ));
-    }
+    check_consent(run, &recorded, budget)?;
     let results = recorded.results().map_err(Failure::bad_input)?.clone();
     let nodes = recorded.test.node_names().into_iter().chain(recorded.test.spare_names());
     let records: Vec<(String, FileRecord)> =

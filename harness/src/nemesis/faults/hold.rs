@@ -2,7 +2,7 @@
 //! which a pause of the whole process cannot. The evidence is the simulator's word on what it has held, and for how long.
 
 use super::*;
-use crate::words::duration_of;
+use crate::{system::Profile, words::duration_of};
 use simulator::guest::{Hold, Sort};
 
 pub(super) const FAMILY: Family = Family {
@@ -67,9 +67,14 @@ const CONNECTION: FaultKind = FaultKind {
 async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault, sort: Sort) {
     let Some(Choice { planned, nodes, notes }) = context.choose_living(planned, fault).await else { return };
     let holds = Vec::from_iter(nodes.iter().map(|node| {
+        let skip = planned.parameters.count(SKIP.name);
+        // Without a server, the commands that begin later are the node.
+        if !Profile::flags_of(context.cluster.system()).has_server {
+            return Hold::begin_in_node(context.cluster.pid(node)?, sort, skip).ok();
+        }
         let pids = context.cluster.pids(node);
         let pid = pids.get((planned.random as usize).checked_rem(pids.len())?)?;
-        Hold::begin(*pid, sort, planned.parameters.count(SKIP.name)).ok()
+        Hold::begin(*pid, sort, skip).ok()
     }));
     context.begin(fault, "under way");
     context.await_end(&planned, fault).await;

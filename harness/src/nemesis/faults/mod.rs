@@ -41,6 +41,7 @@ cfg_if! { if #[cfg(all())] {
     mod disk;
     mod hold;
     mod burst;
+    mod preempt;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

@@ -33,7 +33,7 @@ impl Caller {
         self.function.is_some() || self.line.is_some()
     }
 
-    fn of(frame: &Frame) -> Caller {
+    pub(in crate::explanation) fn of(frame: &Frame) -> Caller {
         let line = frame.line.as_ref().ok();
         Caller {
             function: frame.function.clone(),

@@ -17,8 +17,6 @@ const PACKAGED: [&str; 8] =
 const RUST_COMMENT: &str = "rustc version";
 const RUST_SYMBOLS: [&str; 2] = ["_R", "_ZN"];
 
-/// Returns the frames at each offset, with inlined functions first. `path` is the place of the bytes on this machine, and
-/// `seen` the one in the run.
 pub(super) fn frames(
     path: &Path,
     seen: &Path,

@@ -67,6 +67,8 @@ pub(super) struct Table<'a> {
     data_base: u64,
 }
 
+type Entry = [[u8; 4]; 2];
+
 /// The addresses of a function's first instruction and of its record.
 #[derive(Clone, Copy)]
 struct Function {
@@ -148,6 +150,22 @@ impl<'a> Table<'a> {
         None
     }
 
+    /// Returns the addresses of the functions that were compiled from Go, and whose names are wanted. The other entries are
+    /// written in assembly or in C, or only mark a place.
+    pub fn functions(&self, is_wanted: fn(&str) -> bool) -> Option<Vec<Range<u64>>> {
+        let entries = self.entries()?;
+        let mut functions = Vec::new();
+        for (entry, next) in entries.iter().zip(entries.get(1..)?) {
+            let function = self.function_of(entry)?;
+            let is_go =
+                || self.line(function, function.start).is_some_and(|it| it.file.extension() == Some("go".as_ref()));
+            if is_wanted(&self.name(function.record.checked_add(NAME_FIELD)?)?) && is_go() {
+                functions.push(function.start..self.function_of(next)?.start);
+            }
+        }
+        Some(functions)
+    }
+
     fn number(&self, base: u64, distance: u64) -> Option<u64> {
         u32_at(self.elf, base.checked_add(distance)?)
     }
@@ -162,14 +180,25 @@ impl<'a> Table<'a> {
     }
 
     /// Each entry has the distances to a function and to its record. The last one only marks the end of the code.
+    fn entries(&self) -> Option<&'a [Entry]> {
+        let halves = bytes_at(self.elf, self.module[ENTRIES])?.as_chunks().0;
+        halves.as_chunks().0.get(..self.module[ENTRY_COUNT] as usize)
+    }
+
+    fn function_of(&self, entry: &Entry) -> Option<Function> {
+        let [start, record] = entry.map(|half| u64::from(u32::from_le_bytes(half)));
+        Some(Function {
+            start: self.module[TEXT].checked_add(start)?,
+            record: self.module[RECORDS].checked_add(record)?,
+        })
+    }
+
     fn function_at(&self, address: u64) -> Option<Function> {
-        let halves = bytes_at(self.elf, self.module[ENTRIES])?.as_chunks::<4>().0;
-        let entries = halves.as_chunks::<2>().0.get(..self.module[ENTRY_COUNT] as usize)?;
+        let entries = self.entries()?;
         let distance = u32::try_from(address.checked_sub(self.module[TEXT])?).ok()?;
         let following = entries.partition_point(|[start, _]| u32::from_le_bytes(*start) <= distance);
         (following < entries.len()).then_some(())?;
-        let [start, record] = entries[..following].last()?.map(|half| u64::from(u32::from_le_bytes(half)));
-        Some(Function { start: self.module[TEXT] + start, record: self.module[RECORDS].checked_add(record)? })
+        self.function_of(entries[..following].last()?)
     }
 
     /// Returns the value for an address in the list to which a field of the record leads. The list has pairs of variable

@@ -1,0 +1,121 @@
+//! Trials that pause threads inside of their code. A system gets them only after it has shown threads or processes that share
+//! memory, and they have a share of the time of their own.
+
+use super::{Search, Settings, Space, space::SIMULATED_RATE_MAX, trials::Task};
+use crate::{
+    exit::Failure,
+    nemesis::{Aim, Aims, FaultKind, PlannedFault, Target, Value, pauses},
+    seed,
+    series::{Outcome, Proposal},
+    store::{RunDir, read_json},
+    test::Test,
+};
+use rand::{
+    RngExt,
+    seq::{IndexedRandom, SliceRandom},
+};
+use simulator::Observations;
+use std::{path::Path, time::Duration};
+
+/// Most crash bugs show within this time, so these trials get a smaller share until then.
+const HEAD_START: Duration = Duration::from_secs(15);
+const EARLY_SHARE: f64 = 0.1;
+const SHARE: f64 = 0.3;
+/// The real time at which the length of a trial aims, and the limits of that length.
+const COST: Duration = Duration::from_secs(2);
+const LENGTH_MIN: Duration = Duration::from_secs(2);
+const LENGTH_MAX: Duration = Duration::from_secs(30);
+const NODES: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Races {
+    can_race: bool,
+    /// Whether a thread has paused in any trial; `None` until one of them was judged.
+    has_paused: Option<bool>,
+    /// The real time of these trials, and of all.
+    spent: Duration,
+    spent_in_all: Duration,
+    /// The length of the next trial.
+    length: Duration,
+}
+
+impl Races {
+    pub fn note(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome, took: Duration) {
+        self.spent_in_all += took;
+        if !matches!(task, Task::Race) {
+            return;
+        }
+        self.spent += took;
+        let factor = COST.div_duration_f64(took).min(2.0);
+        self.length = Duration::from_millis(proposal.test.time_limit_ms).mul_f64(factor);
+        if let Some(results) = outcome.results.as_ref().filter(|_| !outcome.is_interrupted()) {
+            *self.has_paused.get_or_insert(false) |= results.faults.iter().any(|fault| pauses::count(fault) > 0);
+        }
+    }
+}
+
+impl Space {
+    /// Returns the kind of fault for these trials, unless the user has ruled it out.
+    fn kind_for_races(&self) -> Option<&'static FaultKind> {
+        let usual = &self.usual;
+        let is_free = ["nemesis", "role", "process"].iter().all(|setting| self.is_free(setting));
+        let is_allowed = usual.deterministic && usual.elections_max.is_none() && is_free;
+        Some(pauses::kind()).filter(|kind| is_allowed && !usual.skips(kind.name))
+    }
+}
+
+impl Search<'_> {
+    /// Draws such a trial if it is the turn of one. It has a fault for each sort of places, one after the other.
+    pub(super) fn draw_race(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
+        let is_wanted = |kind: &&FaultKind| !self.avoided(seed).iter().any(|name| name == kind.name);
+        let Some(kind) = space.kind_for_races().filter(|_| self.is_race_due()).filter(is_wanted) else {
+            return Ok(None);
+        };
+        let rng = &mut seed::rng(seed, "race");
+        let least = LENGTH_MIN.max(Duration::from_millis(space.usual.election_timeout_ms_min + 1));
+        let settings = Settings {
+            seed,
+            workload: space.workloads.choose(rng).cloned(),
+            nodes: Some(NODES),
+            rate: Some(space.usual.rate.unwrap_or(f64::MAX).min(SIMULATED_RATE_MAX)),
+            time_limit: Some(self.races.length.min(LENGTH_MAX).max(least)),
+            ..Settings::default()
+        };
+        let (test, _) = space.planner.plan(settings).map_err(Failure::bad_input)?;
+
+        let mut sorts = pauses::SORTS;
+        sorts.shuffle(rng);
+        let period_ns = test.time_limit_ms * 1_000_000 / sorts.len() as u64;
+        // The first trial decides whether there are more, so it must not miss the node with the threads.
+        let targets = match kind.aims {
+            Aims::Nodes(targets) if self.races.has_paused.is_some() => targets,
+            _ => &[Target::All],
+        };
+        let mut faults = Vec::new();
+        for (id, sort) in (0..).zip(sorts) {
+            let aim = Aim::Nodes(targets[rng.random_range(0..targets.len())]);
+            let mut fault = PlannedFault::drawn(kind, aim, rng.random(), &test);
+            fault.parameters.set(pauses::PLACES, Value::Word(sort));
+            faults.push(PlannedFault { id, start_ns: id * period_ns, end_ns: (id + 1) * period_ns, ..fault });
+        }
+        let faults = crate::nemesis::for_schedule(&faults, &*space.system);
+        let nemesis = PlannedFault::families(&faults);
+        let test = Test { nemesis, pacing: None, fail_fast: false, keep_data: space.keep_data(&test), ..test };
+        Ok(Some((Proposal::new("trial", (test, faults)), Task::Race)))
+    }
+
+    /// Reads what the simulator has seen of the code in a trial.
+    pub(super) fn note_code(&mut self, run: Option<&Path>) {
+        let Some(run) = run.map(RunDir::new) else { return };
+        let observations: Observations = read_json(&run.observations()).unwrap_or_default();
+        self.races.can_race |= observations.can_race;
+    }
+
+    fn is_race_due(&self) -> bool {
+        let Races { can_race, has_paused, spent, spent_in_all, .. } = self.races;
+        let share = if self.now_s() < HEAD_START.as_secs_f64() { EARLY_SHARE } else { SHARE };
+        let running = self.running.values().filter(|trial| matches!(trial.task, Task::Race)).count() as u32;
+        // Half of the next trial counts, so that the share is right on average.
+        can_race && has_paused != Some(false) && spent + COST * running + COST / 2 <= spent_in_all.mul_f64(share)
+    }
+}

@@ -1,0 +1,100 @@
+//! The ways to look into the code of programs, and their results.
+
+use crate::Stacks;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// Finds the code of the system under test. The results must depend only on the path and on the content of a file.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct CodeReader {
+    /// Returns whether a file can have such code, and is no runtime, interpreter or common library.
+    pub is_own: fn(&Path) -> bool,
+    pub functions: fn(&[u8]) -> Result<Functions, String>,
+}
+
+/// The offsets of functions in their file, in rising order. Each range begins with an instruction.
+#[doc(hidden)]
+pub type Functions = Vec<Range<u64>>;
+
+/// None of these settings changes a run, except that a [`Preemption`](crate::guest::Preemption) needs `may_preempt`.
+#[doc(hidden)]
+#[derive(Clone, Default)]
+pub struct Probes {
+    pub reader: Option<CodeReader>,
+    pub may_preempt: bool,
+    pub measures_coverage: bool,
+}
+
+impl Probes {
+    pub(crate) fn need_breakpoints(&self) -> bool {
+        self.may_preempt || self.measures_coverage
+    }
+}
+
+/// The results of the [`Probes`]. The numbers of files and of stacks are those of the run's [`Stacks`].
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Observations {
+    /// Whether a process with own code has shared its memory with another thread or process.
+    pub can_race: bool,
+    /// The last pauses of each preemption, in the order of their starts.
+    pub pauses: Vec<Pause>,
+    /// The offsets of the functions that have run, for each file whose coverage was measured.
+    pub reached: BTreeMap<usize, BTreeSet<u64>>,
+    /// The real time that this measurement has taken.
+    pub coverage_cost: Duration,
+    /// The files that got no breakpoints, each with the reason.
+    pub unreadable: BTreeMap<PathBuf, String>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pause {
+    /// The [label](crate::guest::PreemptionPlan::label) of its preemption, and the name of its node.
+    pub label: u64,
+    pub node: String,
+    pub thread: i32,
+    /// The times of a right monotonic clock, in ns.
+    pub start_ns: i64,
+    pub end_ns: i64,
+    /// The name of the file and the offset, as [`PreemptionPlan::place`](crate::guest::PreemptionPlan::place) takes them.
+    pub place: String,
+    pub stack: u64,
+    /// The first distinct steps of the node's other threads. Only the last pauses of a preemption with a limit have them.
+    pub meanwhile: Vec<Activity>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Activity {
+    pub thread: i32,
+    pub kind: ActivityKind,
+    pub stack: u64,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ActivityKind {
+    /// The thread has made the system call with this name.
+    Call(String),
+    /// It has entered a function.
+    Function,
+    /// It has come to the place of the pause.
+    SamePlace,
+}
+
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Probed {
+    pub outcome: crate::Outcome,
+    pub stacks: Stacks,
+    pub observations: Observations,
+}
