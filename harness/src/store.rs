@@ -19,6 +19,12 @@ pub use whitewater_machine::world::StateChange;
 
 use std::path::{Path, PathBuf};
 
+/// If the folder of runs has this file, a simulation measures which functions run, except those that the file lists.
+pub(crate) const REACHED_BEFORE: &str = "reached-before.json";
+/// If the folder of runs has this directory, a simulation that stops opens its sockets for gdb there, and can go on.
+#[doc(hidden)]
+pub const SOCKETS: &str = "gdb";
+
 /// The directory of a run.
 #[derive(Clone, Debug)]
 pub struct RunDir(PathBuf);

@@ -46,7 +46,10 @@ const HARNESS: &[(&str, &str)] = &[
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test verdict"),
-    ("search", "checker disk exit history nemesis points series shrink simulation store system test verdict"),
+    (
+        "search",
+        "checker disk exit history nemesis points series shrink simulation source_lines store system test verdict",
+    ),
 ];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.

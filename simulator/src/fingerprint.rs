@@ -95,8 +95,8 @@ impl Recorder {
         self.hash = words.iter().copied().fold(mix(self.hash, now as u64), mix);
     }
 
-    pub fn finish(self) -> Fingerprint {
-        Fingerprint { hash: format!("{:016x}", self.hash), ..self.so_far }
+    pub fn fingerprint(&self) -> Fingerprint {
+        Fingerprint { hash: format!("{:016x}", self.hash), ..self.so_far.clone() }
     }
 }
 
@@ -121,7 +121,7 @@ mod tests {
     fn run(length_ms: i64, odd_ms: i64) -> Fingerprint {
         let mut recorder = Recorder::new();
         (0..length_ms).for_each(|ms| recorder.add(START_NS + ms * 1_000_000, &[u64::from(ms == odd_ms)]));
-        recorder.finish()
+        recorder.fingerprint()
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! The ways to look into the code of programs, and their results.
 
-use crate::Stacks;
+use crate::{Fingerprint, Stacks};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
     path::{Path, PathBuf},
+    rc::Rc,
     time::Duration,
 };
 
@@ -28,12 +29,25 @@ pub type Functions = Vec<Range<u64>>;
 pub struct Probes {
     pub reader: Option<CodeReader>,
     pub may_preempt: bool,
-    pub measures_coverage: bool,
+    /// Asks for the functions that run, except those with these offsets in the files with these hashes. The program of the
+    /// first process is left out.
+    pub coverage: Option<BTreeMap<u64, BTreeSet<u64>>>,
+    pub debugging: Option<Debugging>,
+}
+
+/// Lets a simulation wait for gdb at [its time to stop](crate::Simulation::stop_at_ns), and go on afterwards.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Debugging {
+    /// It gets a socket for each process, whose name is the ID in the simulation. Only the present user is served.
+    pub directory: PathBuf,
+    /// Gets the fingerprint so far, once the sockets exist.
+    pub on_stop: Rc<dyn Fn(Fingerprint)>,
 }
 
 impl Probes {
     pub(crate) fn need_breakpoints(&self) -> bool {
-        self.may_preempt || self.measures_coverage
+        self.may_preempt || self.coverage.is_some() || self.debugging.is_some()
     }
 }
 

@@ -219,8 +219,8 @@ fn a_stopped_replay_shows_the_files_of_that_moment_and_ends_with_its_command() {
     let said = Vec::from_iter(lines.take_while(|line| !line.starts_with("Ctrl-C"))).join(" ");
     let after = |start| said.split_once(start).and_then(|(_, rest)| rest.split(' ').next()).unwrap_or_default();
     let (early, status) =
-        (fs::read(format!("{}/data/log", after(" ls "))), format!("/proc/{}/status", after("gdb -p ")));
-    wait_for("a stopped node", || fs::read_to_string(&status).is_ok_and(|it| it.contains("T (stopped)")));
+        (fs::read(format!("{}/data/log", after(" ls "))), after("set sysroot ").replace("root'", "status"));
+    wait_for("a stopped node", || fs::read_to_string(&status).is_ok_and(|it| it.contains("t (tracing stop)")));
     signal(&replay, Signal::SIGKILL);
     replay.wait().unwrap();
     let (early, whole) = (early.unwrap(), fs::read(system.folder().join("runs/latest/nodes/n1/data/log")).unwrap());

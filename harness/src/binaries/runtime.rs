@@ -8,10 +8,12 @@ use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 const BINARIES: &str = "ld ld-linux-x ld-musl-x libc libpthread librt libaio libgcc_s libstdc++ libc++ \
      libasan libtsan python libpython libjvm libjava libnio libjli node libnode libuv ruby libruby perl libperl beam \
      libcoreclr libSystem";
-/// Shells, and libraries that many programs load. Their frames are shown, but they get no breakpoints.
+/// Shells, launchers, and libraries that many programs or runtimes load. Their frames are shown, but they get no breakpoints.
 const COMMON: &str = "sh dash bash busybox env libm libmvec libdl libutil libresolv libnsl libnss_files libcrypt libatomic \
      libz libbz liblzma liblz libzstd libsnappy libexpat libffi libtinfo libreadline libpcre libselinux libssl libcrypto \
-     libgnutls libgcrypt libgpg-error libsystemd libcap libicuuc libicui libicudata libxml libjemalloc libtcmalloc libubsan";
+     libgnutls libgcrypt libgpg-error libsystemd libcap libicuuc libicui libicudata libxml libjemalloc libtcmalloc libubsan \
+     libuuid java libjimage libzip libnet libextnet libverify libjsvml libmanagement libmanagement_ext dotnet libhostfxr \
+     libhostpolicy libclrjit";
 /// Rust's standard library as a file of its own has a hash after this name.
 const RUST_LIBRARY: &str = "libstd-";
 /// The modules of CPython that are written in C are in this directory.

@@ -30,7 +30,7 @@ impl Search<'_> {
     pub(super) fn end_trial(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome) -> Result<End, Failure> {
         let (is_drawn, out) = (task.is_drawn(), &proposal.test.out);
         let run = saved::run_in(out);
-        self.note_code(run.as_deref());
+        self.note_code(run.as_deref())?;
         let end = self.judge(task, proposal, outcome, run.as_deref().unwrap_or(out))?;
         self.state.count(&end, is_drawn);
         if let End::Undecided(kind, reason) = &end {

@@ -56,6 +56,7 @@ pub fn merge(
 /// Adds a search, with copies of the trials that it has kept.
 fn add(whole: &mut State, merged: &Path, (part, folder): (State, &Path)) -> Result<(), Failure> {
     pack::copy_store(folder, merged).map_err(|error| Failure::trouble(format!("{}: {error}", folder.display())))?;
+    super::functions::merge(folder, merged).map_err(Failure::trouble)?;
     for (kind, _) in part.account.kinds.iter().filter(|(_, group)| group.reproduce.is_some()) {
         if !kind.folder(merged).exists() {
             saved::copy(&kind.folder(folder), &kind.folder(merged))?;

@@ -76,6 +76,7 @@ mod episodes;
 mod finding;
 mod findings;
 mod first_start;
+mod functions;
 mod judge;
 mod learning;
 mod load;
@@ -128,6 +129,8 @@ pub use account::{Account, Group, Undecided};
 pub use coverage::{Coverage, Tally};
 pub use finding::{Case, Finding};
 pub use findings::MESSAGES_MAX;
+#[doc(hidden)]
+pub use functions::reached_in;
 pub use learning::Measurements;
 pub use load::Load;
 pub use merge::{merge, read_parts};

@@ -105,10 +105,11 @@ impl Search<'_> {
     }
 
     /// Reads what the simulator has seen of the code in a trial.
-    pub(super) fn note_code(&mut self, run: Option<&Path>) {
-        let Some(run) = run.map(RunDir::new) else { return };
+    pub(super) fn note_code(&mut self, run: Option<&Path>) -> Result<(), Failure> {
+        let Some(run) = run.map(RunDir::new) else { return Ok(()) };
         let observations: Observations = read_json(&run.observations()).unwrap_or_default();
         self.races.can_race |= observations.can_race;
+        self.note_functions(&run, &observations).map_err(Failure::trouble)
     }
 
     fn is_race_due(&self) -> bool {

@@ -92,6 +92,7 @@ pub struct Search<'a> {
     /// The number of trials with scenarios, for each variant.
     pub(super) scenario_turns: BTreeMap<Option<String>, usize>,
     pub(super) walks: Walks,
+    pub(super) functions: super::functions::Functions,
     pub(super) races: super::races::Races,
     pub(super) spent: Spent,
     /// The trials that ended during an outage, each with a longer load.
@@ -126,6 +127,7 @@ impl<'a> Search<'a> {
     ) -> Result<Search<'a>, Failure> {
         Ok(Search {
             _lock: lock(&folder)?,
+            functions: super::functions::Functions::of(&folder),
             listener,
             jobs,
             variants,

@@ -362,6 +362,9 @@ impl Strategy for Search<'_> {
         self.state.deterministic_trials += u64::from(trial.test.deterministic);
         self.state.branches += u64::from(matches!(task, Task::Branch(_) | Task::AtPoint(..)));
         self.prepare(&mut trial);
+        if task.is_drawn() {
+            self.ask_for_functions(&trial.test);
+        }
         let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), effort: self.effort() };
         self.running.insert(trial.test.out.clone(), running);
         Ok(Some(trial))

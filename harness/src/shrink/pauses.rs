@@ -20,7 +20,7 @@ const FEW: u64 = 3;
 /// The number of seeds that are tried for the start, for each place, and for a few pauses.
 const START_SEEDS: u64 = 4;
 const PLACE_SEEDS: u64 = 4;
-const FEW_SEEDS: u64 = 24;
+const FEW_SEEDS: u64 = 12;
 const PLACES_MAX: usize = 4;
 /// A run goes on for this time after its violation, in ns.
 const TAIL_NS: u64 = 100_000_000;
@@ -141,7 +141,7 @@ impl Shown {
         changed(&reseeded(&self.scenario, seed), |position, fault| {
             let skipped = fault.parameters.count(SKIP) + self.counts[position].saturating_sub(FEW);
             // Without the earlier pauses, the same numbers come at other times, so half of the tries begin anywhere.
-            let skipped = if seed % 2 == 0 { skipped } else { fault.random % (skipped + 1) };
+            let skipped = if seed.is_multiple_of(2) { skipped } else { fault.random % (skipped + 1) };
             fault.parameters.set(SKIP, Value::Count(skipped.min(UNLIMITED)));
             fault.parameters.set(MOST, Value::Count(if Some(position) == last { FEW } else { 0 }));
         })

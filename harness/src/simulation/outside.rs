@@ -28,8 +28,8 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::{Child, Command},
+    io::{AsyncBufReadExt, BufReader, Lines},
+    process::{Child, ChildStdout, Command},
     sync::watch,
 };
 
@@ -95,6 +95,8 @@ pub struct Simulated {
     /// Whether the runner has ended with an error. It has looked for violations before.
     has_runner_failed: bool,
     supervisor: Child,
+    /// Its output, unless that is being read or has ended.
+    lines: Option<Lines<BufReader<ChildStdout>>>,
     _in_progress: Option<fs::File>,
 }
 
@@ -133,7 +135,7 @@ impl Simulated {
         command.arg(COMMAND).arg(run.path()).args(stop_at_ns.map(|time| time.to_string()));
         // With a process group of its own, the supervisor gets no Ctrl-C from the terminal.
         command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
-        let supervisor = command.spawn().map_err(Failure::machine)?;
+        let mut supervisor = command.spawn().map_err(Failure::machine)?;
         Ok(Simulated {
             test,
             project: record.project(),
@@ -141,11 +143,13 @@ impl Simulated {
             run,
             inside: None,
             has_runner_failed: false,
+            lines: supervisor.stdout.take().map(|output| BufReader::new(output).lines()),
             supervisor,
         })
     }
 
     /// Passes the events on until the simulation ends. If it stops before, returns the processes of the nodes.
+    /// If gdb can let it go on, a second call follows the rest.
     ///
     /// # Errors
     /// As for [`run`].
@@ -154,8 +158,9 @@ impl Simulated {
         observers: &[Arc<dyn Observer>],
         mut interrupt: watch::Receiver<bool>,
     ) -> Result<Option<Vec<StoppedNode>>, Failure> {
-        let (Some(output), Some(pid)) = (self.supervisor.stdout.take(), self.supervisor.id()) else { return Ok(None) };
-        let (mut lines, mut failure, mut is_interrupted) = (BufReader::new(output).lines(), None, false);
+        let (Some(mut lines), Some(pid)) = (self.lines.take(), self.supervisor.id()) else { return Ok(None) };
+        let mut failure = None;
+        let mut is_interrupted = false;
         let start = Instant::now();
         let mut setup = None;
         loop {
@@ -188,7 +193,10 @@ impl Simulated {
                     failure.get_or_insert(Failure { exit: Exit::from(code), text });
                 }
                 Some(Message::SimulatorFailed(text)) => _ = failure.get_or_insert(Failure::trouble(text)),
-                Some(Message::Stopped) => return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside))),
+                Some(Message::Stopped) => {
+                    self.lines = Some(lines);
+                    return Ok(self.inside.as_ref().map(|inside| stopped::find(pid, inside)));
+                }
                 None => break,
             }
         }

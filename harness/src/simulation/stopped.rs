@@ -39,7 +39,14 @@ pub(super) fn find(supervisor: u32, inside: &Path) -> Vec<StoppedNode> {
     let describe = |folder: fs::DirEntry| {
         let name = folder.file_name().to_string_lossy().into_owned();
         let own = pids.iter().copied().filter(|pid| ancestors(*pid).find_map(node_of).as_ref() == Some(&name));
-        let processes = own.filter_map(|pid| Some((pid, name_and_parent(pid)?.0))).collect();
+        let own = Vec::from_iter(own);
+        // The output of a command goes elsewhere, but it shares the network of its node, if that has one of its own.
+        let network = |pid: &u32| link(*pid, "ns/net");
+        let own_network = own.first().and_then(network).filter(|it| Some(it) != harness.and_then(network).as_ref());
+        let commands =
+            pids.iter().filter(|pid| !own.contains(pid) && own_network.is_some() && network(pid) == own_network);
+        let processes =
+            own.iter().chain(commands).copied().filter_map(|pid| Some((pid, name_and_parent(pid)?.0))).collect();
         StoppedNode { name, folder: folder.path(), processes }
     };
     let mut found = Vec::from_iter(folders.into_iter().flatten().flatten().map(describe));

@@ -7,7 +7,7 @@ use crate::{
     exit::Exit,
     machine::Mend,
     mounts,
-    store::{RunDir, save_json},
+    store::{REACHED_BEFORE, RunDir, SOCKETS, read_json, save_json},
     test::Test,
     world::sandbox::{self, Obstacle},
 };
@@ -18,8 +18,10 @@ use nix::{
     sys::{prctl::set_pdeathsig, signal::Signal},
     unistd::{getppid, pause},
 };
-use simulator::{End, Observations, Probed, Probes, Simulation, UsedFiles};
-use std::{convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command};
+use simulator::{Debugging, End, Observations, Probed, Probes, Simulation, UsedFiles};
+use std::{
+    convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command, rc::Rc,
+};
 
 /// The variable that asks for a log of all system calls, and the name of that file in the run's folder.
 const CALLS: [&str; 2] = ["WHITEWATER_CALLS", "calls.txt"];
@@ -49,12 +51,18 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     let log = env::var_os(CALLS[0]).map(|_| reachable.path().join(CALLS[1]));
     let mut simulation = Simulation { stop_at_ns, log, ..simulation_of(&record).map_err(unsaved)? };
     let test = test_inside(&record)?;
+    let runs = reachable.path().join("..");
+    let sockets = File::open(runs.join(SOCKETS)).ok().filter(|_| stop_at_ns.is_some());
+    let probes = Probes {
+        reader: Some(binaries::READER),
+        may_preempt: record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code),
+        coverage: read_json(&runs.join(REACHED_BEFORE)).ok(),
+        debugging: sockets.as_ref().map(|sockets| debugging(sockets, &record, &reachable)),
+    };
     enter_namespaces(&record)?;
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
     sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
-    let may_preempt = record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code);
-    let probes = Probes { reader: Some(binaries::READER), may_preempt, ..Probes::default() };
     let Probed { outcome, stacks, observations } = simulation
         .run_with_probes(used.as_mut(), &probes)
         .map_err(|error| Obstacle::of_simulation(error).to_string())?;
@@ -91,6 +99,20 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         End::Exited(code @ 1..) => Err(format!("the harness in the simulation has ended with the code {code}")),
         _ => Ok(()),
     }
+}
+
+fn debugging(sockets: &File, record: &Record, run: &RunDir) -> Debugging {
+    let record = record.clone();
+    let path = run.simulation();
+    let on_stop = move |fingerprint| {
+        let mut stopped = record.clone();
+        stopped.is_stopped = true;
+        stopped.fingerprint = Some(fingerprint);
+        // Without this fingerprint, the caller says that the replay is not exact.
+        let _optional = save_json(&path, &stopped);
+        Message::Stopped.send();
+    };
+    Debugging { directory: mounts::path_of(sockets), on_stop: Rc::new(on_stop) }
 }
 
 /// Gives this process the user of the simulation, and mounts of its own. It ends with its caller from then on.

@@ -3,10 +3,13 @@
 //! The run has only offsets in programs and libraries, with a hash of each such *binary*. So lines come from the binaries
 //! of this machine, and only from those that still have that hash.
 
+mod reached;
 #[cfg(test)]
 mod tests;
 
 pub use crate::binaries::{Frame, Line, NoLine};
+#[doc(hidden)]
+pub use reached::{Function, Functions, Reached};
 #[doc(hidden)]
 pub use simulator::{Activity, ActivityKind, Observations};
 

@@ -90,7 +90,10 @@ impl Race {
         // Among many places, the last one may only have shifted the timing.
         let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
         race.cause = last.filter(|_| is_replay && is_located).and_then(|pause| {
-            Some(format!("a race: a replay has the violation if a thread pauses at {}", pause.own_frames().next()?))
+            let first = pause.own_frames().next()?;
+            let caller = pause.own_frames().find_map(|frame| frame.function.as_ref()).filter(|_| !first.is_named());
+            let below = caller.map(|function| format!(", below {function}")).unwrap_or_default();
+            Some(format!("a race: a replay has the violation if a thread pauses at {first}{below}"))
         });
         Some(race)
     }

@@ -75,7 +75,7 @@ impl Explanation {
             ];
         }
         if let Some(cause) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
-            return vec![CauseRow { name: "cause", text: cause, is_cause: true }];
+            return vec![CauseRow { name: "likely cause", text: cause, is_cause: true }];
         }
         let mut rows = Vec::from_iter(violation.cause.iter().map(|cause| CauseRow {
             name: if cause.is_shown { "likely cause" } else { "context" },

@@ -1,5 +1,6 @@
 //! The result of a search as text, and in the files of its folder.
 
+mod functions;
 mod page;
 
 use crate::{
@@ -156,7 +157,12 @@ pub fn text(state: &State, folder: &Path) -> String {
 
 /// Writes the page and the JUnit file into the folder of a search.
 pub fn write(state: &State, folder: &Path) -> Result<(), String> {
-    fs::write(folder.join(page::FILE), page::page(state, folder))
+    let coverage = functions::Coverage::of(&harness::search::reached_in(folder));
+    if let Some(text) = coverage.as_ref().and_then(functions::Coverage::lcov) {
+        fs::write(folder.join(functions::LCOV_FILE), text)
+            .map_err(|error| format!("{}: {error}", functions::LCOV_FILE))?;
+    }
+    fs::write(folder.join(page::FILE), page::page(state, folder, coverage.as_ref()))
         .map_err(|error| format!("{}: {error}", page::FILE))?;
     write_junit(state, &folder.join("junit.xml"))
 }

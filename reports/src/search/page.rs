@@ -24,7 +24,7 @@ section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; 
 const CHART: (f64, f64) = (600.0, 120.0);
 const MARGIN: (f64, f64) = (44.0, 8.0);
 
-pub fn page(state: &State, folder: &Path) -> String {
+pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Coverage>) -> String {
     let (exit, reason) = state.verdict_in_parts();
     let tone = match exit {
         Exit::Valid => "good",
@@ -68,6 +68,7 @@ pub fn page(state: &State, folder: &Path) -> String {
         }
         (crash_points(state))
         (moments(state))
+        @if let Some(coverage) = coverage { (coverage.section()) }
     };
     frame(POLICY, head, body).into_string()
 }

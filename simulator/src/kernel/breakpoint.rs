@@ -13,7 +13,7 @@ use crate::{
     CodePlace, Functions, Observations, Probes,
     guest::Places,
     linux::{
-        Event, Pointer,
+        Event, Pointer, Tid,
         instructions::{self, INT3},
         rdrand,
     },
@@ -22,7 +22,7 @@ use nix::libc::{SI_KERNEL, SIGTRAP};
 use rustc_hash::FxHashSet;
 use std::{
     collections::BTreeMap,
-    fs::File,
+    fs::{self, File},
     io::{self, Read},
     mem,
     os::unix::fs::FileExt,
@@ -97,7 +97,7 @@ impl Kernel {
     /// Sets the breakpoints that the current process lacks. It is about to run.
     pub(super) fn update_breakpoints(&mut self) {
         if mem::take(&mut self.process().own_code.is_stale) {
-            if self.breakpoints.probes.measures_coverage && self.thread().pid != self.first {
+            if self.breakpoints.probes.coverage.is_some() && self.thread().pid != self.first {
                 self.await_functions();
             }
             self.process().preempted.is_complete = false;
@@ -149,11 +149,15 @@ impl Kernel {
     /// Sets a breakpoint at each function that no process has run yet.
     fn await_functions(&mut self) {
         let start = Instant::now();
-        for text in self.find_texts() {
+        let program = |pid| fs::read_link(format!("/proc/{pid}/exe")).ok();
+        let texts = if program(self.current) == program(self.first) { Vec::new() } else { self.find_texts() };
+        for text in &texts {
             let mut offsets = Vec::from_iter(self.breakpoints.file(text.file).entries());
+            let hash = self.unwinder.so_far.files[text.file].hash;
+            let before = self.breakpoints.probes.coverage.as_ref().and_then(|before| before.get(&hash));
             let reached = self.breakpoints.so_far.reached.entry(text.file).or_default();
-            offsets.retain(|offset| !reached.contains(offset));
-            self.set_breakpoints(&text, &offsets);
+            offsets.retain(|offset| !reached.contains(offset) && !before.is_some_and(|it| it.contains(offset)));
+            self.set_breakpoints(text, &offsets);
         }
         self.breakpoints.so_far.coverage_cost += start.elapsed();
     }
@@ -184,9 +188,9 @@ impl Kernel {
         }
     }
 
-    /// Returns the place of an address in the current process, if that has had a breakpoint.
-    pub(super) fn breakpoint_place(&mut self, address: u64) -> Option<CodePlace> {
-        let mut texts = self.process().own_code.texts.iter();
+    /// Returns the place of an address in a process, if that has had a breakpoint.
+    fn breakpoint_place(&self, pid: Tid, address: u64) -> Option<CodePlace> {
+        let mut texts = self.processes[&pid].own_code.texts.iter();
         let place =
             texts.find_map(|text| Some(CodePlace { file: text.file, offset: text.mapping.offset_of(address)? }))?;
         self.breakpoints.file(place.file).used.contains(&place.offset).then_some(place)
@@ -194,7 +198,7 @@ impl Kernel {
 
     /// Sets a breakpoint in the current process, at a place that has had one in any process.
     pub(super) fn set_breakpoint(&mut self, address: u64) -> Option<()> {
-        let place = self.breakpoint_place(address)?;
+        let place = self.breakpoint_place(self.threads[&self.current].pid, address)?;
         // munmap(2) causes no stop, so the memory may have another use by now.
         let distance = address % COMPARED_BYTES;
         let present: Vec<u8> =
@@ -202,6 +206,15 @@ impl Kernel {
         let original = &self.breakpoints.file(place.file).bytes[(place.offset - distance) as usize..];
         let is_same = present.iter().zip(original).all(|(present, original)| [INT3, *original].contains(present));
         is_same.then(|| self.thread().tracee.replace_code(address, INT3))?.map(drop)
+    }
+
+    /// Replaces the breakpoints in bytes of a process, which begin at this address, with the original code.
+    pub(super) fn hide_breakpoints(&self, pid: Tid, start: u64, bytes: &mut [u8]) {
+        for (address, byte) in (start..).zip(bytes).filter(|(_, byte)| **byte == INT3) {
+            if let Some(place) = self.breakpoint_place(pid, address) {
+                *byte = self.breakpoints.file(place.file).bytes[place.offset as usize];
+            }
+        }
     }
 
     /// Removes the breakpoint that has caused an event, and tells its users. Returns whether there was one.
@@ -213,7 +226,7 @@ impl Kernel {
         }
         let mut registers = tracee.read_registers();
         registers.rip -= 1;
-        let Some(place) = self.breakpoint_place(registers.rip) else { return false };
+        let Some(place) = self.breakpoint_place(self.threads[&self.current].pid, registers.rip) else { return false };
         let file = self.breakpoints.file(place.file);
         let original = file.bytes[place.offset as usize];
         let is_entry = file.is_entry(place.offset);

@@ -90,7 +90,7 @@ impl Kernel {
         }
     }
 
-    fn registers_of(&self, tid: Tid) -> user_regs_struct {
+    pub(super) fn registers_of(&self, tid: Tid) -> user_regs_struct {
         let thread = &self.threads[&tid];
         // During a call, the real registers may be those of another call that the simulator has made.
         if thread.call.is_some() { thread.tracee.registers_in_call() } else { thread.tracee.read_registers() }

@@ -3,6 +3,7 @@
 mod breakpoint;
 mod call;
 mod cue;
+mod debugger;
 mod file;
 mod hold;
 mod inode;
@@ -16,6 +17,7 @@ mod preemption;
 mod process;
 pub mod processor;
 mod rdrand;
+mod remote;
 mod schedule;
 mod scope;
 mod sleep;
@@ -80,6 +82,7 @@ pub struct Kernel {
     breakpoints: breakpoint::Breakpoints,
     preemptions: preemption::Preemptions,
     trails: trail::Trails,
+    debugger: debugger::Debugger,
     pub files: file::Files,
     pub inodes: inode::Inodes,
     /// The files and folders of [`Simulation::mounts`].
@@ -144,6 +147,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         breakpoints: breakpoint::Breakpoints::new(probes),
         preemptions: preemption::Preemptions::default(),
         trails: trail::Trails::default(),
+        debugger: debugger::Debugger::default(),
         files: file::Files::default(),
         inodes: inode::Inodes::new()?,
         mounted: simulation.mounts.iter().flat_map(|(_, path)| path.metadata()).map(|it| Inode::from(&it)).collect(),
@@ -186,7 +190,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     kernel.missing_for.retain(|_, processes| processes.is_empty());
     kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
     Ok(Probed {
-        outcome: Outcome { end, fingerprint: kernel.recorder.finish() },
+        outcome: Outcome { end, fingerprint: kernel.recorder.fingerprint() },
         stacks: kernel.unwinder.so_far,
         observations: Observations { pauses: kernel.trails.into_pauses(), ..kernel.breakpoints.so_far },
     })

@@ -179,6 +179,7 @@ impl Kernel {
         self.process().preempted = Preempted::default();
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
+        self.end_session(pid, 0);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe"))
             && let Ok(status) = program.metadata()
         {
@@ -265,6 +266,7 @@ impl Kernel {
             }
         }
         self.leave_program(pid, true);
+        self.end_session(pid, code);
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code);
         let is_recent = |missed: &Missed| process.used - missed.used < LAST_STEPS && self.now - missed.time < LAST_WAIT;

@@ -84,6 +84,13 @@ impl Kernel {
             if process::has_ticked() {
                 self.look_outside();
             }
+            if self.now >= self.schedule.stop_at
+                && self.end.is_none()
+                && let Some(debugging) = self.breakpoints.probes.debugging.clone()
+            {
+                self.schedule.stop_at = NEVER;
+                self.begin_debugging(&debugging);
+            }
             if let Some(end) = self.end.take().or((self.now >= self.schedule.stop_at).then_some(End::Stopped)) {
                 return end;
             }
@@ -190,6 +197,7 @@ impl Kernel {
             self.send_signal(self.first, SIGTERM);
         }
         self.check_memory();
+        self.heed_gdb();
     }
 
     /// Counts a tick. Once in a real second, ends the simulation if it needs too much memory.

@@ -119,8 +119,15 @@ impl Kernel {
         event
     }
 
-    fn resume(&mut self, signal: i32) -> Event {
-        self.thread().tracee.resume(signal);
+    fn resume(&mut self, mut signal: i32) -> Event {
+        self.resume_for_gdb(&mut signal).unwrap_or_else(|| {
+            self.thread().tracee.resume(signal);
+            self.await_resumed(signal)
+        })
+    }
+
+    /// Waits for a thread that has gone on with this signal.
+    pub(super) fn await_resumed(&mut self, signal: i32) -> Event {
         self.await_event(signal != 0 || [SYS_execve, SYS_execveat].contains(&self.call.number))
     }
 

@@ -108,3 +108,13 @@ pub fn start_loopback() -> Result<(), Errno> {
     // SAFETY: the kernel reads a `struct ifreq`.
     Errno::result(unsafe { ioctl(socket.as_raw_fd(), SIOCSIFFLAGS, &raw const request) }).map(drop)
 }
+
+/// Returns the user of the process that has connected to a Unix socket.
+pub fn peer_user(socket: &impl AsRawFd) -> Option<uid_t> {
+    let mut peer = ucred { pid: 0, uid: 0, gid: 0 };
+    let mut length = size_of::<ucred>() as socklen_t;
+    // SAFETY: the kernel writes at most `length` bytes, and the length itself.
+    let result =
+        unsafe { getsockopt(socket.as_raw_fd(), SOL_SOCKET, SO_PEERCRED, (&raw mut peer).cast(), &mut length) };
+    (result == 0).then_some(peer.uid)
+}

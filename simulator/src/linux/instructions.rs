@@ -66,7 +66,7 @@ mod tests {
         let code = [0x85, 0xc0, 0x74, 0x04, 0x90, 0xf0, 0xff, 0x07, 0x0f, 0x05, 0xc3];
         assert_eq!(of(&code, Places::Functions), [0]);
         assert_eq!(of(&code, Places::Atomics), [5]);
-        assert_eq!(of(&code, Places::Blocks), [0, 4, 5]);
+        assert_eq!(of(&code, Places::Blocks), [0, 4, 5, 10]);
     }
 
     #[test]

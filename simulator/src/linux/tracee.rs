@@ -84,6 +84,10 @@ impl Tracee {
         let _killed = Command::Continue.send(self.tid, signal);
     }
 
+    pub fn begin_step(&self, signal: i32) {
+        let _killed = Command::Step.send(self.tid, signal);
+    }
+
     pub fn wait(&self) -> Event {
         loop {
             match Event::next(self.tid, 0) {
@@ -113,7 +117,7 @@ impl Tracee {
 
     /// Delivers a signal that has a handler, and runs no instruction. Returns the event that this has caused, if any.
     pub fn step_into_handler(&self, signal: i32) -> Option<Event> {
-        let _killed = Command::Step.send(self.tid, signal);
+        self.begin_step(signal);
         match self.wait() {
             Event::Halted => self.step(),
             event => Some(event).filter(|event| *event != Event::Signal(SIGTRAP)),

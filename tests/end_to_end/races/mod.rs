@@ -1,7 +1,13 @@
 //! Tests of the breakpoints in a simulation. A racy program has hundreds of chances in each run, so no seed has to be lucky.
 
 use super::{commands::machine, latest, small_system::SmallSystem};
-use std::{fs, process::Command};
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    os::unix::fs::PermissionsExt,
+    path::Path,
+    process::{Child, Command, Stdio},
+};
 
 const BUILD: &str = "cc -O1 -g -pthread account.c -o account";
 const PREEMPT: &str = "nemesis = 'preempt', target = 'all', start = 0, duration = '1s', places = 'blocks', every = 2, \
@@ -111,4 +117,59 @@ fn replays_leave_a_few_pauses_and_show_where_the_thread_stood() {
     let left = super::results(&shrunk)["faults"][0]["evidence"]["numbers"]["pauses"].as_u64();
     assert!(matches!(left, Some(1..=3)), "{left:?}");
     assert_has(&system.run(&format!("explain {} --budget 0", shrunk.display()), 0), &parts);
+}
+
+/// A stopped replay waits for ever, so a test that fails has to end it.
+struct Replay(Child);
+
+impl Drop for Replay {
+    fn drop(&mut self) {
+        let _ended = self.0.kill().and(self.0.wait());
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox and gdb"]
+fn gdb_stops_at_a_breakpoint_and_steps_on_without_a_change_to_the_run() {
+    let system = account("cc -O0 -g -pthread account.c -o account", "mutex masked");
+    system.test(OPTIONS, 0);
+    let mut replay = Replay(system.command("replay latest --stop-at 20ms").stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(replay.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let said = Vec::from_iter(lines.by_ref().take_while(|line| !line.starts_with("Ctrl-C")));
+    let gdb = said.iter().find_map(|line| line.strip_suffix("# account")).unwrap_or_else(|| panic!("{said:?}"));
+    let socket = gdb.split_once("target remote ").unwrap().1.split_once('\'').unwrap().0;
+    let access = Path::new(socket).parent().unwrap().metadata().unwrap().permissions().mode() & 0o777;
+    let debug = |script: &str| {
+        fs::write(system.folder().join("script"), script).unwrap();
+        let command = format!("{gdb} -nx -batch -iex 'set debuginfod enabled off' -x script 2>&1");
+        let output = Command::new("sh").args(["-c", &command]).current_dir(system.folder()).output().unwrap();
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+
+    let steps = "next\n".repeat(20);
+    let stepped = debug(&format!("break deposit\ncontinue\nbacktrace\nprint lock\ndelete\n{steps}echo stepped\\n"));
+    let written = debug("set variable account->balance = 0");
+    let ended = debug("continue");
+    assert_eq!(access, 0o700);
+    assert_has(&stepped, &["Breakpoint 1, deposit ()", "in work (", "\"mutex\""]);
+    assert_has(&stepped, &["usleep(500)", "stepped"]);
+    assert_has(&written, &["Cannot access memory"]);
+    assert_has(&ended, &["exited normally"]);
+    assert_has(&Vec::from_iter(lines).join(" "), &["exact: the same fingerprint"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_search_names_the_functions_that_never_ran() {
+    let system = account(BUILD, "mutex masked");
+    system.search_until("search --system system.toml --deterministic --jobs 1 --nemesis kill --out found", 0, &[]);
+    let searches = fs::read_dir(system.folder().join("found")).unwrap().map(|entry| entry.unwrap().path());
+    let search = searches.filter(|path| path.join("coverage.lcov").exists()).max().unwrap();
+    let read = |name| fs::read_to_string(search.join(name)).unwrap();
+    assert_has(
+        &read("coverage.lcov"),
+        &["account.c\n", "FNDA:0,never_called", "FNDA:1,deposit", "FNDA:1,on_user_signal"],
+    );
+    let page = read("report.html");
+    assert!(page.contains("<code>never_called</code>") && !page.contains("<code>deposit</code>"), "{page}");
 }
