@@ -1,6 +1,6 @@
 //! Breakpoints in the code of the system, for pauses and for coverage.
 //!
-//! A breakpoint is an `int3` in the memory of one process, and its first hit removes it. The hit itself takes no virtual time
+//! A breakpoint is an `int3` in the memory of one process, and its first hit removes it, except at a spin lock. The hit itself takes no virtual time
 //! and leaves no trace. Each user keeps its own list of the places that it awaits, and ignores all other hits. So users cannot
 //! disturb each other, and none has to remove its breakpoints.
 
@@ -21,6 +21,7 @@ use crate::{
 use nix::libc::{SI_KERNEL, SIGTRAP};
 use rustc_hash::FxHashSet;
 use std::{
+    cell::OnceCell,
     collections::BTreeMap,
     fs::{self, File},
     io::{self, Read},
@@ -49,6 +50,7 @@ pub struct OwnFile {
     pub functions: Functions,
     /// The offsets that have had a breakpoint. An `int3` at any other one belongs to the program.
     used: FxHashSet<u64>,
+    hints: OnceCell<Vec<u64>>,
 }
 
 /// The code of an [`OwnFile`] in a process.
@@ -86,6 +88,10 @@ impl Breakpoints {
 impl OwnFile {
     pub fn entries(&self) -> impl Iterator<Item = u64> {
         self.functions.iter().flat_map(|function| instructions::places(&self.bytes, function, Places::Functions))
+    }
+
+    pub fn spin_hints(&self) -> &[u64] {
+        self.hints.get_or_init(|| instructions::spin_hints(&self.bytes, &self.functions))
     }
 
     pub fn is_entry(&self, offset: u64) -> bool {
@@ -139,7 +145,7 @@ impl Kernel {
         }
         let functions = (reader.functions)(&bytes)?;
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        Ok(OwnFile { name, bytes, functions, used: FxHashSet::default() })
+        Ok(OwnFile { name, bytes, functions, used: FxHashSet::default(), hints: OnceCell::new() })
     }
 
     fn note_unreadable(&mut self, file: usize, reason: String) {
@@ -227,13 +233,16 @@ impl Kernel {
         let mut registers = tracee.read_registers();
         registers.rip -= 1;
         let Some(place) = self.breakpoint_place(self.threads[&self.current].pid, registers.rip) else { return false };
+        self.restore_trap_signal();
+        if self.pass_hint(registers.rip, place) {
+            return true;
+        }
         let file = self.breakpoints.file(place.file);
         let original = file.bytes[place.offset as usize];
         let is_entry = file.is_entry(place.offset);
         let tracee = &self.thread().tracee;
         tracee.replace_code(registers.rip, original);
         tracee.store(registers);
-        self.restore_trap_signal();
 
         let Observations { reached, coverage_cost, .. } = &mut self.breakpoints.so_far;
         if is_entry && reached.get_mut(&place.file).is_some_and(|reached| reached.insert(place.offset)) {

@@ -22,6 +22,7 @@ mod schedule;
 mod scope;
 mod sleep;
 mod spin;
+mod spin_lock;
 mod stack;
 mod step;
 pub mod storage;

@@ -7,7 +7,7 @@
 //!
 //! A preemption has random numbers of its own. So a run with a limit on the pauses is the same until it reaches that limit.
 
-use super::{Kernel, breakpoint::OwnFile, turn::Entry};
+use super::{Kernel, breakpoint::OwnFile, spin_lock::Hints, turn::Entry};
 use crate::{
     CodePlace,
     fingerprint::mix,
@@ -69,6 +69,7 @@ pub struct Preempted {
     awaited: FxHashSet<u64>,
     idle: Vec<u64>,
     armed: FxHashSet<u64>,
+    pub hints: Hints,
 }
 
 /// The pause of a thread. No signal ends it.
@@ -76,8 +77,8 @@ pub struct Preempted {
 pub struct Paused {
     /// The true time, in ns.
     pub until: i64,
-    owner: (u64, usize),
-    place: CodePlace,
+    pub owner: (u64, usize),
+    pub place: CodePlace,
 }
 
 impl Preemption {
@@ -204,6 +205,9 @@ impl Kernel {
                 }
             }
             self.set_breakpoints(&text, &unreached);
+            let hints = self.breakpoints.file(text.file).spin_hints().to_vec();
+            state.hints.watched.extend(hints.iter().filter_map(|offset| text.mapping.address_of(*offset)));
+            self.set_breakpoints(&text, &hints);
         }
         self.process().preempted = state;
         Some(())
@@ -260,12 +264,14 @@ impl Kernel {
         Some(())
     }
 
-    /// Ends the pauses in the node of the current thread, which spins. It probably waits for a lock that one of them holds.
-    pub(super) fn release_for_spin(&mut self) -> Option<()> {
+    /// Ends the pauses in the node of the current thread, which spins, and returns their number. It probably waits for a lock
+    /// that one of them holds.
+    pub(super) fn release_for_spin(&mut self) -> Option<usize> {
         let own = self.preempted_node()?;
-        for place in self.end_pauses(|owner| owner == own) {
+        let places = self.end_pauses(|owner| owner == own);
+        for place in &places {
             self.preemption()?.0.places.get_mut(&place.file)?.insert(place.offset, PlaceState::Avoided);
         }
-        Some(())
+        Some(places.len())
     }
 }

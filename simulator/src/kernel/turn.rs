@@ -196,6 +196,7 @@ impl Kernel {
         if self.breakpoints.probes.may_preempt {
             self.note_call_in_pauses(number);
             self.earn_credit();
+            self.reset_hints();
         }
         self.recorder.so_far.calls += 1;
         self.spend(CALL_TIME);

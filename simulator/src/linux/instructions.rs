@@ -1,10 +1,12 @@
 //! Finds the instructions of a function that can have a breakpoint. One at any other byte would change the program.
 
+use super::rdrand::contains;
 use crate::guest::Places;
 use iced_x86::{Decoder, DecoderOptions, FlowControl, Instruction, Mnemonic, OpKind};
 use std::ops::Range;
 
 pub const INT3: u8 = 0xcc;
+pub const PAUSE: [u8; 2] = [0xf3, 0x90];
 const SYSCALL: [u8; 2] = [0x0f, 0x05];
 
 /// Returns offsets in a file, for the function at these offsets.
@@ -28,6 +30,18 @@ pub fn places(file: &[u8], function: &Range<u64>, sort: Places) -> Vec<u64> {
     places.sort_unstable();
     places.dedup();
     places
+}
+
+/// Returns the offsets of the instructions `pause` in these functions of a file.
+pub fn spin_hints(file: &[u8], functions: &[Range<u64>]) -> Vec<u64> {
+    let mut offsets = Vec::new();
+    for function in functions {
+        let code = file.get(function.start as usize..function.end as usize).filter(|code| contains(code, &PAUSE));
+        let instructions = code.and_then(|code| decode(code, function)).unwrap_or_default();
+        let hints = instructions.iter().filter(|it| it.mnemonic() == Mnemonic::Pause && it.len() == PAUSE.len());
+        offsets.extend(hints.map(Instruction::ip));
+    }
+    offsets
 }
 
 fn is_atomic(instruction: &Instruction) -> bool {

@@ -59,7 +59,7 @@ pub fn tests_itself(bytes: &[u8]) -> bool {
 }
 
 /// The C library searches quickly, also in a build without optimization.
-fn contains(bytes: &[u8], text: &[u8]) -> bool {
+pub(super) fn contains(bytes: &[u8], text: &[u8]) -> bool {
     // SAFETY: the function reads only the two slices.
     !unsafe { memmem(bytes.as_ptr().cast(), bytes.len(), text.as_ptr().cast(), text.len()) }.is_null()
 }

@@ -1,5 +1,5 @@
 // account LOCK WORKERS. Three workers add to one balance, and the exit code says whether a deposit was lost.
-// LOCK: `broken` releases a mutex between the read and the write. `mutex`, `spin` and `counting` are correct.
+// LOCK: `broken` releases a mutex between the read and the write. `mutex`, `spin`, `counting` and `backoff` are correct.
 // WORKERS: `threads` or `processes`. With `masked`, threads also check that their signals stay as they are.
 #include <pthread.h>
 #include <signal.h>
@@ -21,10 +21,20 @@ static struct {
 static const char *lock;
 static int is_masked;
 
+static void back_off(unsigned *random) {
+    *random = *random * 1103515245 + 12345;
+    for (unsigned rounds = *random >> 29; rounds > 0; rounds--) __builtin_ia32_pause();
+}
+
 __attribute__((noinline)) void deposit(void) {
     int is_broken = !strcmp(lock, "broken"), counts = !strcmp(lock, "counting");
-    if (counts || !strcmp(lock, "spin")) {
-        while (atomic_exchange(&account->is_taken, 1)) account->rounds += counts;
+    int backs_off = !strcmp(lock, "backoff");
+    if (counts || backs_off || !strcmp(lock, "spin")) {
+        unsigned random = 1;
+        while (atomic_exchange(&account->is_taken, 1)) {
+            account->rounds += counts;
+            if (backs_off) back_off(&random);
+        }
         account->balance += 1;
         account->is_taken = 0;
         return;

@@ -70,7 +70,7 @@ fn pauses_at_atomic_instructions_show_a_race_in_stripped_go() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_correct_program_keeps_its_signals_and_repeats_also_with_spin_locks() {
-    for arguments in ["mutex masked", "mutex processes", "spin threads", "counting threads"] {
+    for arguments in ["mutex masked", "mutex processes", "spin threads", "counting threads", "backoff threads"] {
         let system = account(BUILD, arguments);
         let said = system.test(OPTIONS, 0);
         assert!(pauses(&system) > 50 && !said.contains("not be exact"), "{said}");
@@ -156,6 +156,21 @@ fn gdb_stops_at_a_breakpoint_and_steps_on_without_a_change_to_the_run() {
     assert_has(&written, &["Cannot access memory"]);
     assert_has(&ended, &["exited normally"]);
     assert_has(&Vec::from_iter(lines).join(" "), &["exact: the same fingerprint"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn measuring_the_functions_changes_no_run() {
+    let system = account(BUILD, "mutex masked");
+    system.test(OPTIONS, 0);
+    let out = system.folder().join("measured");
+    fs::create_dir(&out).unwrap();
+    fs::write(out.join("reached-before.json"), "{}").unwrap();
+    assert_has(&system.run("replay latest --out measured", 0), &["exact: the same fingerprint"]);
+    let mut runs = fs::read_dir(out).unwrap().map(|entry| entry.unwrap().path().join("code.json"));
+    let measured = runs.find_map(|path| fs::read(path).ok()).unwrap();
+    let measured: harness::source_lines::Observations = serde_json::from_slice(&measured).unwrap();
+    assert!(measured.reached.values().any(|offsets| offsets.len() > 3), "{measured:?}");
 }
 
 #[test]
