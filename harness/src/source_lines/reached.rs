@@ -9,7 +9,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use simulator::{CodeFile, Observations, Stacks};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     path::PathBuf,
 };
 
@@ -87,13 +87,39 @@ impl Binary {
         let frames = binaries::frames(path, &self.file.path, Ok(&bytes), &entries).into_values();
         let named = Vec::from_iter(frames.filter_map(|mut frames| frames.pop()).filter(|it| it.function.is_some()));
         // A stripped program still names the few functions that it exports.
-        let has_names = 4 * named.len() >= entries.len();
-        let function = |Frame { function, line, binary, offset, .. }| Function {
-            name: function.unwrap_or_default(),
-            line: line.ok(),
-            binary,
-            has_run: self.offsets.contains(&offset),
-        };
-        has_names.then(|| named.into_iter().filter(|frame| !frame.is_runtime).map(function).collect())
+        (4 * named.len() >= entries.len()).then_some(())?;
+
+        // A compiler moves the rare branches of a function into a part of their own, and copies it for constant arguments.
+        let mut functions = BTreeMap::new();
+        for Frame { function, line, binary, offset, .. } in named.into_iter().filter(|frame| !frame.is_runtime) {
+            let line = line.ok();
+            let name = function?;
+            // Only symbols have such endings, and a name in Go may look like one.
+            let name = if line.is_some() { name } else { without_part(&name).to_owned() };
+            let key = (line.as_ref().map(|line| line.file.clone()), name.clone());
+            let part = Function { name, line, binary, has_run: self.offsets.contains(&offset) };
+            match functions.entry(key) {
+                Entry::Vacant(entry) => _ = entry.insert(part),
+                Entry::Occupied(mut entry) => entry.get_mut().add_part(part),
+            }
+        }
+        Some(functions.into_values().collect())
     }
+}
+
+impl Function {
+    fn add_part(&mut self, part: Function) {
+        self.has_run |= part.has_run;
+        if let Some((line, other)) = self.line.as_mut().zip(part.line) {
+            line.number = line.number.min(other.number);
+        }
+    }
+}
+
+/// Removes the endings that GCC and Clang give to the symbols of parts and copies.
+fn without_part(name: &str) -> &str {
+    let is_ending = |ending: &&str| name.ends_with(*ending) || name.contains(&format!("{ending}."));
+    let endings = [".cold", ".part", ".isra", ".constprop"].into_iter().filter(is_ending);
+    let end = endings.chain([" [clone "]).filter_map(|ending| name.find(ending)).min();
+    &name[..end.unwrap_or(name.len())]
 }

@@ -49,7 +49,7 @@ __attribute__((noinline)) void deposit(void) {
     pthread_mutex_unlock(&account->mutex);
 }
 
-__attribute__((noinline)) void never_called(void) { puts("unreachable"); }
+__attribute__((noinline, cold)) void never_called(void) { puts("unreachable"); }
 
 static void on_trap(int number) { _exit(number); }
 

@@ -176,7 +176,7 @@ fn measuring_the_functions_changes_no_run() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_search_names_the_functions_that_never_ran() {
-    let system = account(BUILD, "mutex masked");
+    let system = account("cc -O2 -g -pthread account.c -o account", "mutex masked");
     system.search_until("search --system system.toml --deterministic --jobs 1 --nemesis kill --out found", 0, &[]);
     let searches = fs::read_dir(system.folder().join("found")).unwrap().map(|entry| entry.unwrap().path());
     let search = searches.filter(|path| path.join("coverage.lcov").exists()).max().unwrap();
@@ -186,5 +186,7 @@ fn a_search_names_the_functions_that_never_ran() {
         &["account.c\n", "FNDA:0,never_called", "FNDA:1,deposit", "FNDA:1,on_user_signal"],
     );
     let page = read("report.html");
-    assert!(page.contains("<code>never_called</code>") && !page.contains("<code>deposit</code>"), "{page}");
+    assert!(page.contains("<code>never_called</code>"), "{page}");
+    // The call of that function is in a part of `main` that never runs.
+    assert!(!page.contains("<code>deposit</code>") && !page.contains("<code>main</code>"), "{page}");
 }
