@@ -14,6 +14,8 @@ pub const MOST: &str = "most";
 pub const UNLIMITED: u64 = 1_000_000_000;
 /// The name of the number of pauses in the evidence.
 pub const PAUSES: &str = "pauses";
+/// The same for the number of times that another thread has run own code during a pause.
+pub const OVERLAPS: &str = "overlaps";
 
 /// Returns the kind of these faults.
 pub fn kind() -> &'static FaultKind {

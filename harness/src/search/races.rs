@@ -4,6 +4,7 @@
 use super::{Search, Settings, Space, space::SIMULATED_RATE_MAX, trials::Task};
 use crate::{
     exit::Failure,
+    history::Fault,
     nemesis::{Aim, Aims, FaultKind, PlannedFault, Target, Value, pauses},
     seed,
     series::{Outcome, Proposal},
@@ -19,6 +20,8 @@ use std::{path::Path, time::Duration};
 
 /// Most crash bugs show within this time, so these trials get a smaller share until then.
 const HEAD_START: Duration = Duration::from_secs(15);
+/// A verdict needs a try of most nemeses, so these come first, too.
+const HEAD_START_OF_UNTRIED: Duration = Duration::from_secs(60);
 const EARLY_SHARE: f64 = 0.1;
 const SHARE: f64 = 0.3;
 /// The real time at which the length of a trial aims, and the limits of that length.
@@ -30,8 +33,9 @@ const NODES: usize = 3;
 #[derive(Default)]
 pub(super) struct Races {
     can_race: bool,
-    /// Whether a thread has paused in any trial; `None` until one of them was judged.
-    has_paused: Option<bool>,
+    /// Whether a thread has run own code while another one paused, in any trial; `None` until a trial has decided that.
+    has_overlap: Option<bool>,
+    trials: u64,
     /// The real time of these trials, and of all.
     spent: Duration,
     spent_in_all: Duration,
@@ -49,7 +53,14 @@ impl Races {
         let factor = COST.div_duration_f64(took).min(2.0);
         self.length = Duration::from_millis(proposal.test.time_limit_ms).mul_f64(factor);
         if let Some(results) = outcome.results.as_ref().filter(|_| !outcome.is_interrupted()) {
-            *self.has_paused.get_or_insert(false) |= results.faults.iter().any(|fault| pauses::count(fault) > 0);
+            let overlaps = |fault: &Fault| fault.evidence.numbers.get(pauses::OVERLAPS).is_some_and(|count| *count > 0);
+            let has_overlap = results.faults.iter().any(overlaps);
+            // The threads of a program may work together only now and then.
+            let has_second_try = self.trials == 0 && results.faults.iter().any(|fault| pauses::count(fault) > 0);
+            self.trials += 1;
+            if has_overlap || !has_second_try {
+                *self.has_overlap.get_or_insert(false) |= has_overlap;
+            }
         }
     }
 }
@@ -86,9 +97,9 @@ impl Search<'_> {
         let mut sorts = pauses::SORTS;
         sorts.shuffle(rng);
         let period_ns = test.time_limit_ms * 1_000_000 / sorts.len() as u64;
-        // The first trial decides whether there are more, so it must not miss the node with the threads.
+        // The first trials decide whether there are more, so they must not miss the node with the threads.
         let targets = match kind.aims {
-            Aims::Nodes(targets) if self.races.has_paused.is_some() => targets,
+            Aims::Nodes(targets) if self.races.has_overlap.is_some() => targets,
             _ => &[Target::All],
         };
         let mut faults = Vec::new();
@@ -113,10 +124,11 @@ impl Search<'_> {
     }
 
     fn is_race_due(&self) -> bool {
-        let Races { can_race, has_paused, spent, spent_in_all, .. } = self.races;
-        let share = if self.now_s() < HEAD_START.as_secs_f64() { EARLY_SHARE } else { SHARE };
+        let Races { can_race, has_overlap, spent, spent_in_all, .. } = self.races;
+        let head_start = if self.untried.is_empty() { HEAD_START } else { HEAD_START_OF_UNTRIED };
+        let share = if self.now_s() < head_start.as_secs_f64() { EARLY_SHARE } else { SHARE };
         let running = self.running.values().filter(|trial| matches!(trial.task, Task::Race)).count() as u32;
         // Half of the next trial counts, so that the share is right on average.
-        can_race && has_paused != Some(false) && spent + COST * running + COST / 2 <= spent_in_all.mul_f64(share)
+        can_race && has_overlap != Some(false) && spent + COST * running + COST / 2 <= spent_in_all.mul_f64(share)
     }
 }

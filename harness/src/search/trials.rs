@@ -362,7 +362,8 @@ impl Strategy for Search<'_> {
         self.state.deterministic_trials += u64::from(trial.test.deterministic);
         self.state.branches += u64::from(matches!(task, Task::Branch(_) | Task::AtPoint(..)));
         self.prepare(&mut trial);
-        if task.is_drawn() {
+        // A walk starts hundreds of processes, each of which would need its breakpoints.
+        if task.is_drawn() && !matches!(task, Task::Walk) {
             self.ask_for_functions(&trial.test);
         }
         let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), effort: self.effort() };

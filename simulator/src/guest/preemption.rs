@@ -40,6 +40,8 @@ pub struct PreemptionTotals {
     pub reached: u64,
     pub pauses: u64,
     pub paused: Duration,
+    /// How often a thread has come to a place while another one of its node paused.
+    pub overlaps: u64,
 }
 
 /// A period in which threads pause inside of their code.
@@ -53,7 +55,7 @@ impl Preemption {
 
     /// Lets all threads go on.
     pub fn end(self) -> io::Result<PreemptionTotals> {
-        let mut answer = [0; 64];
+        let mut answer = [0; 128];
         Request::EndPreemption { number: self.0 }.send_for_text(&mut answer)?;
         postcard::from_bytes(&answer).map_err(io::Error::other)
     }

@@ -64,6 +64,8 @@ pub struct Text {
 #[derive(Clone, Default)]
 pub struct ProcessCode {
     pub texts: Vec<Text>,
+    /// The texts that have got their breakpoints for coverage.
+    pub measured: Vec<Text>,
     /// Whether the process has mapped code, which it does not run before it has closed the file.
     pub is_loading: bool,
     /// Whether `texts` may lack some code.
@@ -157,7 +159,8 @@ impl Kernel {
         let start = Instant::now();
         let program = |pid| fs::read_link(format!("/proc/{pid}/exe")).ok();
         let texts = if program(self.current) == program(self.first) { Vec::new() } else { self.find_texts() };
-        for text in &texts {
+        let measured = mem::replace(&mut self.process().own_code.measured, texts.clone());
+        for text in texts.iter().filter(|text| !measured.contains(text)) {
             let mut offsets = Vec::from_iter(self.breakpoints.file(text.file).entries());
             let hash = self.unwinder.so_far.files[text.file].hash;
             let before = self.breakpoints.probes.coverage.as_ref().and_then(|before| before.get(&hash));

@@ -233,7 +233,9 @@ impl Kernel {
         let state = &mut self.process().preempted;
         let is_armed = state.armed.remove(&address);
         (is_armed || state.awaited.remove(&address)).then_some(())?;
+        let is_overlap = !self.lasting_records().is_empty();
         let (preemption, owner) = self.preemption()?;
+        preemption.totals.overlaps += u64::from(is_overlap);
         let known = preemption.places.get_mut(&place.file)?.get_mut(&place.offset)?;
         (*known != PlaceState::Avoided).then_some(())?;
         preemption.totals.reached += u64::from(*known == PlaceState::Unreached);

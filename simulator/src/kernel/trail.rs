@@ -64,7 +64,7 @@ impl Kernel {
     }
 
     /// Returns the positions of the records of the pauses that last in the current thread's node.
-    fn lasting_records(&mut self) -> Vec<usize> {
+    pub(super) fn lasting_records(&mut self) -> Vec<usize> {
         let Some(owner) = self.preempted_node() else { return Vec::new() };
         let records = &self.trails.records;
         let is_lasting = |record: &Record| record.owner == Some(owner) && record.pause.end_ns > self.now;

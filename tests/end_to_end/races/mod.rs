@@ -42,6 +42,7 @@ fn only_pauses_show_a_race_between_threads_or_processes_of_a_stripped_program() 
         let system = account("cc -O2 -s -pthread account.c -o account", &format!("broken {workers}"));
         system.test("--deterministic --nemesis none --time-limit 1s --rate 10", 0);
         assert_has(&system.test(OPTIONS, 1), &[LOST]);
+        assert!(system.results()["faults"][0]["evidence"]["numbers"]["overlaps"].as_u64() > Some(0));
         assert_has(&system.run("replay latest", 1), &["exact: the same fingerprint"]);
     }
 }

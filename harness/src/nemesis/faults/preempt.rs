@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::{
-    nemesis::pauses::{EVERY, LONGEST, MOST, PAUSES, PLACE, PLACES, SKIP, SORTS, UNLIMITED},
+    nemesis::pauses::{EVERY, LONGEST, MOST, OVERLAPS, PAUSES, PLACE, PLACES, SKIP, SORTS, UNLIMITED},
     words::{count, duration_of, plural},
 };
 use simulator::guest::{Places, Preemption, PreemptionPlan, PreemptionTotals};
@@ -79,10 +79,11 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         fault.evidence.effect = Effect::Installed;
     }
     fault.evidence.numbers.insert(PAUSES.to_owned(), totals.pauses);
+    fault.evidence.numbers.insert(OVERLAPS.to_owned(), totals.overlaps);
     fault.evidence.note = [vec![describe(totals)], notes].concat().join("; ");
 }
 
-fn describe(PreemptionTotals { places, reached, pauses, paused }: PreemptionTotals) -> String {
+fn describe(PreemptionTotals { places, reached, pauses, paused, .. }: PreemptionTotals) -> String {
     if places == 0 {
         return "no process that shares memory has such a place in compiled code of the system".to_owned();
     }
