@@ -33,6 +33,8 @@ struct State {
     times_seen_full: i64,
     /// Whether a sync has failed since the last reset.
     has_failed_sync: bool,
+    /// Whether the disk is not used any more. A power failure that has begun is still carried out.
+    is_removed: bool,
 }
 
 /// The space for new data on a disk.
@@ -56,8 +58,6 @@ enum Power {
     Failing(Option<Loss>),
     /// It has failed: syncs end without an effect, as the processes that wait for them do.
     Off(Option<Loss>),
-    /// The disk is not used any more.
-    Removed,
 }
 
 /// How a sync ends.
@@ -144,7 +144,7 @@ impl Faults {
     /// Waits until the power fails, or the processes are to be killed without a loss. Returns `None` if the disk is not used
     /// any more.
     pub fn await_power_failure(&self) -> Option<Option<Loss>> {
-        let lasts = |state: &mut State| !matches!(state.power, Power::Failing(_) | Power::Removed);
+        let lasts = |state: &mut State| !state.is_removed && !matches!(state.power, Power::Failing(_));
         let state = self.power_changed.wait_while(lock(&self.state), lasts).unwrap_or_else(PoisonError::into_inner);
         if let Power::Failing(loss) = state.power { Some(loss) } else { None }
     }
@@ -155,7 +155,8 @@ impl Faults {
     }
 
     pub fn remove(&self) {
-        self.set_power(Power::Removed);
+        lock(&self.state).is_removed = true;
+        self.power_changed.notify_all();
     }
 
     fn set_power(&self, power: Power) {
@@ -262,5 +263,24 @@ impl Faults {
             return SyncEnd::Failed;
         }
         SyncEnd::Stored
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::mpsc;
+
+    #[test]
+    fn a_disk_that_is_removed_during_a_power_failure_waits_for_no_further_one() {
+        let faults = Faults::default();
+        faults.set_power(Power::Failing(Some(Loss::Whole)));
+        assert_eq!(faults.await_power_failure(), Some(Some(Loss::Whole)));
+        faults.remove();
+        faults.cut_power(Some(Loss::Whole));
+
+        let (sender, receiver) = mpsc::channel();
+        thread::spawn(move || sender.send(faults.await_power_failure()));
+        assert_eq!(receiver.recv_timeout(Duration::from_secs(120)), Ok(None));
     }
 }
