@@ -66,3 +66,15 @@ fn elections_are_counted_without_a_trace() {
     let faults = r#"{ nemesis = "partition", nodes = ["n3"], episode = "1", start = "200ms", duration = "2500ms" }"#;
     ends_only_with_the_bug(3, "no-pre-vote", faults, "--max-elections 0 --election-timeout 1s..1500ms");
 }
+
+/// The old leader answers reads for some milliseconds after its successor has taken a write.
+#[test]
+#[cfg(target_arch = "x86_64")]
+#[ignore = "needs a sandbox"]
+fn a_search_sends_a_burst_while_the_leader_hands_over() {
+    let out = crate::folder();
+    let system = "--black-box --bug lease-outlives-transfer --reads lease --nemesis delay,membership,burst";
+    let output = run(&format!("search {system} --deterministic --budget 10m --fail-fast --seed 1"), out.path());
+    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+    assert!(stdout(&output).contains("wrong answers"), "{}", stdout(&output));
+}

@@ -196,6 +196,14 @@ fn a_server_is_struck_in_its_first_start() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn a_search_says_so_if_it_cannot_strike_the_first_start() {
+    let system = with_format("open(path, 'w').write('1')").node("setup = ['true']");
+    let has_remark = |summary: &str| summary.contains("faults began after the first start of the nodes");
+    search_without_finding(&system, "--workload set --nemesis kill", has_remark);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn a_first_start_with_a_kill_in_it_may_outlast_a_fail_over_and_the_recovery() {
     let creation = "time.sleep(3); open(DATA + '/new', 'w').write('1'); os.rename(DATA + '/new', path)";
     let kill = r#"nemesis = "kill", nodes = ["n1"], before_write = "new", start = 0, duration = "10ms""#;

@@ -14,13 +14,19 @@ use crate::{
 /// The time of the trial that records them, in fail-overs, besides the time that a node needs to start.
 const FAIL_OVERS: u32 = 3;
 
+const NOT_STRUCK: &str = "faults began after the first start of the nodes, whose crash points were not tried";
+
+impl Space {
+    fn can_strike_first_start(&self) -> bool {
+        self.is_free("faults_at_start") && can_have_faults_at_start(&*self.system, &self.usual)
+    }
+}
+
 impl Search<'_> {
     /// Returns that trial if it is due: once for each variant, when its other points have had a try, or a part of the budget.
     pub(super) fn draw_first_start(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
         let variant = &space.usual.variant;
-        let is_possible = space.has_points()
-            && space.is_free("faults_at_start")
-            && can_have_faults_at_start(&*space.system, &space.usual);
+        let is_possible = space.has_points() && space.can_strike_first_start();
         let is_due = !self.aims.has_untried(variant) || self.left() < self.budget / 2;
         let is_wanted = is_possible && is_due && !self.first_starts.contains(variant);
         let Some(profile) = self.state.profile.as_ref().filter(|_| is_wanted) else { return Ok(None) };
@@ -28,6 +34,15 @@ impl Search<'_> {
         let mut trial = space.calm_trial(seed, 2 * start + profile.fail_over.0 * FAIL_OVERS)?;
         trial.test.faults_at_start = true;
         Ok(Some((trial, Task::Explore { is_bearable: true })))
+    }
+
+    /// Notes a trial of a server whose first start no trial can strike. Without a server, walks cover the creation of a store.
+    pub(super) fn note_spared_start(&mut self, test: &Test) {
+        let space = self.space_of(&test.variant);
+        let is_spared = !test.faults_at_start && !space.can_strike_first_start();
+        if is_spared && test.deterministic && space.has_points() && space.profile.has_server {
+            *self.state.unchecked.entry(NOT_STRUCK.to_owned()).or_default() += 1;
+        }
     }
 
     /// Returns whether the search, and not its user, has let faults hit the first start in a trial.

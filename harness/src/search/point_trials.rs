@@ -107,6 +107,9 @@ impl Search<'_> {
         recording: &Recording,
         origin: Option<&Origin>,
     ) {
+        if task.is_drawn() && !recording.passings.is_empty() {
+            self.note_spared_start(&proposal.test);
+        }
         let passings = match self.is_about_start(&proposal.test) {
             true => first_start::passings(task, outcome, recording),
             false => recording.passings.clone(),
