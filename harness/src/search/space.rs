@@ -41,7 +41,7 @@ pub(super) const SIMULATED_RATE_MAX: f64 = 200.0;
 const MEASURING_RATE: f64 = 50.0;
 const MEASURING_NODES: usize = 3;
 /// The number of commands that the first trial starts on one machine, on average.
-const FIRST_COMMANDS: f64 = 5.0;
+const FIRST_COMMANDS: f64 = 3.0;
 /// The length of a deterministic trial in fail-overs, and the share of that for which a branch goes on after its moment.
 const SIMULATED_FAIL_OVERS: u32 = 8;
 const BRANCH_SHARE: f64 = 0.3;
@@ -177,7 +177,7 @@ impl Space {
         let has_one = self.usual.commands.as_ref().is_some_and(|commands| commands.of(&drawn).len() == 1);
         let rate = self.usual.rate.filter(|rate| *rate > 0.0 && has_one && !self.profile.has_server);
         let seconds = rate.map_or(f64::MAX, |rate| FIRST_COMMANDS / rate);
-        Duration::from_secs_f64(seconds.clamp(0.5, 2.0))
+        Duration::from_secs_f64(seconds.clamp(0.3, 2.0))
     }
 
     /// Returns a small trial without faults, whose load costs a simulation little.

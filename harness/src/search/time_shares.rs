@@ -7,6 +7,9 @@ use std::time::Duration;
 /// Until this time, or this part of the budget, new points come before all other trials.
 const HEAD_START: Duration = Duration::from_secs(15);
 const HEAD_START_PARTS: u32 = 4;
+/// Slow trials prolong that time until there were so many, but to no more than this part of the budget.
+const HEAD_START_TRIALS: u64 = 6;
+const SLOW_HEAD_START_PARTS: u32 = 2;
 
 /// The shares of scenarios in their first trials and later, and the greatest share that they have together with points.
 const SCENARIOS_FIRST: f64 = 0.3;
@@ -83,8 +86,10 @@ impl Search<'_> {
         !self.is_early() && spent.scenarios < spent.total().mul_f64(share)
     }
 
-    fn is_early(&self) -> bool {
-        self.start.elapsed() < HEAD_START.min(self.budget / HEAD_START_PARTS)
+    pub(super) fn is_early(&self) -> bool {
+        let elapsed = self.start.elapsed();
+        elapsed < HEAD_START.min(self.budget / HEAD_START_PARTS)
+            || self.drawn < HEAD_START_TRIALS && elapsed < self.budget / SLOW_HEAD_START_PARTS
     }
 
     fn spent_with_running(&self) -> Spent {
