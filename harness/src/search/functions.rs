@@ -12,9 +12,6 @@ use std::{fs, io, path::Path, time::Duration};
 
 const FILE: &str = "functions.json";
 const SHARE: f64 = 0.03;
-/// No trial measures before this time or this part of the budget, so that a bug that shows at once is found as quickly.
-const HEAD_START: Duration = Duration::from_secs(15);
-const HEAD_START_PARTS: u32 = 4;
 
 /// Returns the functions that the search in this folder has reached.
 #[doc(hidden)]
@@ -41,11 +38,11 @@ impl Functions {
 }
 
 impl Search<'_> {
-    /// Lets a trial measure if there is time for that. A trial whose file cannot be written does not.
+    /// Lets a trial measure if there is time for that, after the head start of the crash points. A trial whose file cannot be written does not.
     pub(super) fn ask_for_functions(&self, test: &Test) {
         let elapsed = self.budget - self.left();
         let has_time = self.functions.cost <= elapsed.mul_f64(SHARE * self.jobs());
-        if test.deterministic && has_time && elapsed >= HEAD_START.min(self.budget / HEAD_START_PARTS) {
+        if test.deterministic && has_time && !self.is_early() {
             let known = self.functions.reached.offsets();
             let _optional =
                 fs::create_dir_all(&test.out).and_then(|()| save_json(&test.out.join(REACHED_BEFORE), &known));

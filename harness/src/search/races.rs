@@ -18,12 +18,13 @@ use rand::{
 use simulator::Observations;
 use std::{path::Path, time::Duration};
 
-/// Most crash bugs show within this time, so these trials get a smaller share until then.
-const HEAD_START: Duration = Duration::from_secs(15);
-/// A verdict needs a try of most nemeses, so these come first, too.
+/// These trials get a small share during the head start of the crash points. A verdict needs a try of most nemeses, so untried
+/// ones prolong that up to this time.
 const HEAD_START_OF_UNTRIED: Duration = Duration::from_secs(60);
 const EARLY_SHARE: f64 = 0.1;
+/// The later share. A cluster has more kinds of other trials.
 const SHARE: f64 = 0.3;
+const SHARE_IN_CLUSTER: f64 = 0.15;
 /// The real time at which the length of a trial aims, and the limits of that length.
 const COST: Duration = Duration::from_secs(2);
 const LENGTH_MIN: Duration = Duration::from_secs(2);
@@ -79,7 +80,7 @@ impl Search<'_> {
     /// Draws such a trial if it is the turn of one. It has a fault for each sort of places, one after the other.
     pub(super) fn draw_race(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
         let is_wanted = |kind: &&FaultKind| !self.avoided(seed).iter().any(|name| name == kind.name);
-        let Some(kind) = space.kind_for_races().filter(|_| self.is_race_due()).filter(is_wanted) else {
+        let Some(kind) = space.kind_for_races().filter(|_| self.is_race_due(space)).filter(is_wanted) else {
             return Ok(None);
         };
         let rng = &mut seed::rng(seed, "race");
@@ -123,10 +124,11 @@ impl Search<'_> {
         self.note_functions(&run, &observations).map_err(Failure::trouble)
     }
 
-    fn is_race_due(&self) -> bool {
+    fn is_race_due(&self, space: &Space) -> bool {
         let Races { can_race, has_overlap, spent, spent_in_all, .. } = self.races;
-        let head_start = if self.untried.is_empty() { HEAD_START } else { HEAD_START_OF_UNTRIED };
-        let share = if self.now_s() < head_start.as_secs_f64() { EARLY_SHARE } else { SHARE };
+        let has_untried = !self.untried.is_empty() && self.now_s() < HEAD_START_OF_UNTRIED.as_secs_f64();
+        let later_share = if space.usual.nodes > 1 { SHARE_IN_CLUSTER } else { SHARE };
+        let share = if self.is_early() || has_untried { EARLY_SHARE } else { later_share };
         let running = self.running.values().filter(|trial| matches!(trial.task, Task::Race)).count() as u32;
         // Half of the next trial counts, so that the share is right on average.
         can_race && has_overlap != Some(false) && spent + COST * running + COST / 2 <= spent_in_all.mul_f64(share)
