@@ -170,7 +170,7 @@ fn deeds(activities: &[&Activity], known: &BTreeMap<u64, Vec<Frame>>) -> String 
         let mut own = frames.filter(|frame| !frame.is_runtime).filter_map(|frame| frame.function.clone());
         match (&activity.kind, own.next()) {
             (ActivityKind::SamePlace, _) => parts.push("passed the same place".to_owned()),
-            (ActivityKind::Function, first) => functions.extend(own.last().or(first)),
+            (ActivityKind::Function, first) => functions.extend(own.next_back().or(first)),
             (ActivityKind::Call(name), Some(function)) => calls.push(format!("{name} in {function}")),
             (ActivityKind::Call(name), None) => calls.push(name.clone()),
         }
