@@ -4,6 +4,7 @@ use super::{
     commands::{assert_says, machine},
     small_system::SmallSystem,
 };
+use std::process::Command;
 
 const POWER: &str = r#"nemesis = "power", kind = "whole", target = "all", sync = 9, start = "2s", duration = "200ms""#;
 const FULL: &str =
@@ -111,4 +112,29 @@ fn a_command_is_accused_only_if_it_has_done_without_io_uring() {
         let script = script.replace("PROGRAM", r#"python3 -Sc "$(ring)""#);
         assert_says(&machine("", &[("singleton_driver_a", &script)]), "--nemesis none", code, &[sentence]);
     }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_map_that_has_moved_before_it_became_writable_is_stored_by_its_sync() {
+    let program = r#"#define _GNU_SOURCE
+        #include <fcntl.h>
+        #include <sys/mman.h>
+        int main(void) {
+            char *bytes = mmap(0, 4096, PROT_READ, MAP_SHARED, open("data", O_RDWR), 0);
+            char *elsewhere = mmap(0, 4096, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+            bytes = mremap(bytes, 4096, 4096, MREMAP_MAYMOVE | MREMAP_FIXED, elsewhere);
+            mprotect(bytes, 4096, PROT_READ | PROT_WRITE);
+            *bytes = '1';
+            return msync(bytes, 4096, MS_SYNC);
+        }"#;
+    let driver = "test -e $WHITEWATER_NOTES/done || { $WHITEWATER_SYSTEM/store && touch $WHITEWATER_NOTES/done; }";
+    let check = "test -e $WHITEWATER_NOTES/done && grep -q 1 data";
+    let power = r#"nemesis = "power", kind = "whole", target = "all", sync = 0, start = "2s", duration = "200ms""#;
+    let system =
+        machine("", &[("first_a", "echo 0 >data; sync"), ("serial_driver_a", driver), ("eventually_a", check)]);
+    let system = system.file("store.c", program).faults(&[power]);
+    let built = Command::new("cc").args(["store.c", "-o", "store"]).current_dir(system.folder()).status();
+    assert!(built.expect("cc starts").success());
+    assert_says(&system, "--schedule faults.toml", 0, &[]);
 }

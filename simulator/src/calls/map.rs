@@ -71,8 +71,6 @@ pub fn maps(pid: Tid) -> Vec<Map> {
 pub struct MappedFile {
     /// Has its own position, and no locks.
     file: File,
-    /// The addresses of its maps, in any process, as long as none of them is writable.
-    readable: Vec<Range<u64>>,
     /// The pages as the watcher knows them, by their offset, once a map is writable. Missing ones have zeros.
     known: Option<BTreeMap<u64, Vec<u8>>>,
 }
@@ -136,7 +134,7 @@ impl Kernel {
     pub(super) fn sys_mmap(
         &mut self,
         _: Pointer<u8>,
-        length: u64,
+        _: u64,
         rights: ProtFlags,
         flags: MapFlags,
         descriptor: Descriptor,
@@ -159,11 +157,9 @@ impl Kernel {
         if !disk.mapped.contains_key(&number) {
             disk.newly_mapped_bytes += file.metadata()?.len().max(FILE_BYTES_MIN);
         }
-        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, readable: Vec::new(), known: None });
+        let mapped = disk.mapped.entry(number).or_insert(MappedFile { file, known: None });
         if rights.contains(ProtFlags::PROT_WRITE) {
-            mapped.make_writable()
-        } else {
-            mapped.readable.push(address as u64..address as u64 + length)
+            mapped.make_writable();
         }
         Ok(address)
     }
@@ -193,19 +189,19 @@ impl Kernel {
         disk.newly_mapped_bytes = 0;
     }
 
-    /// Notes that the current thread makes some memory writable.
+    /// Notes that the current thread makes some memory writable. mremap(2) causes no stop, so only the kernel knows where a
+    /// file is mapped now.
     pub fn note_writable(&mut self, range: Range<u64>) {
-        let overlaps = |other: &Range<u64>| other.start < range.end && range.start < other.end;
-        for (device, disk) in &mut self.disks.0 {
-            for (number, mapped) in
-                disk.mapped.iter_mut().filter(|(_, it)| it.known.is_none() && it.readable.iter().any(overlaps))
+        if self.disks.0.values().flat_map(|disk| disk.mapped.values()).all(|mapped| mapped.known.is_some()) {
+            return;
+        }
+        for Map { addresses, inode, .. } in maps(self.current) {
+            let disk = self.disks.0.get_mut(&inode.device);
+            if let Some(mapped) = disk.and_then(|disk| disk.mapped.get_mut(&inode.number))
+                && addresses.start < range.end
+                && range.start < addresses.end
             {
-                if maps(self.current)
-                    .iter()
-                    .any(|map| map.inode == Inode { device: *device, number: *number } && overlaps(&map.addresses))
-                {
-                    mapped.make_writable();
-                }
+                mapped.make_writable();
             }
         }
     }
