@@ -70,6 +70,12 @@ impl Race {
             race.summary += " `explain --budget` and `shrink` look for the pauses that matter.";
             return Some(race);
         }
+        // Among many places, the last one may only have shifted the timing.
+        if left > PAUSES_MAX as u64 && !results.faults.iter().any(pauses::has_place) {
+            race.summary +=
+                " The replays have not found the pauses that matter; `shrink --budget` can look for longer.";
+            return Some(race);
+        }
         race.read_pauses(&shown, results.epoch);
         let last = race.pauses.last();
         if is_replay {
@@ -87,9 +93,7 @@ impl Race {
                 ),
             };
         }
-        // Among many places, the last one may only have shifted the timing.
-        let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
-        race.cause = last.filter(|_| is_replay && is_located).and_then(|pause| {
+        race.cause = last.filter(|_| is_replay).and_then(|pause| {
             let first = pause.own_frames().next()?;
             let caller = pause.own_frames().find_map(|frame| frame.function.as_ref()).filter(|_| !first.is_named());
             let below = caller.map(|function| format!(", below {function}")).unwrap_or_default();
@@ -106,7 +110,11 @@ impl Race {
         let known = source_lines::unmarked_frames(run, &stacks);
         for pause in pauses {
             let frames = known.get(&pause.stack).map_or(&[][..], Vec::as_slice);
-            if let Some(Frame { line: Err(reason), binary, .. }) = frames.first() {
+            // The stubs through which a program calls its libraries have no lines, even if the program has.
+            let has_lines = |binary| known.values().flatten().any(|frame| frame.binary == binary && frame.line.is_ok());
+            if let Some(Frame { line: Err(reason), binary, .. }) =
+                frames.first().filter(|it| !has_lines(it.binary.clone()))
+            {
                 self.hint = Some(format!("{} {reason}.", binary.display()));
             }
             self.pauses.push(Pause {
