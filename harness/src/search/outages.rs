@@ -215,9 +215,8 @@ impl Search<'_> {
             let last = self.state.last_number;
             self.add_findings(&again, shown);
             self.note(again, run)?;
-            let shown = replays.shown.max(1);
             for finding in self.state.findings.iter_mut().filter(|finding| finding.number > last) {
-                finding.replays = Some(Rate { shown, trials: shown });
+                finding.replays = (replays.shown == ALONE).then_some(Rate { shown: ALONE, trials: ALONE });
                 finding.is_shrunk = replays.rounds.len() > 1 || finding.first().signature.nemeses.len() <= 1;
             }
             self.settle(Some(number))?;
