@@ -26,7 +26,7 @@ fn points(system: &SmallSystem) -> Vec<Value> {
 
 /// Searches with growing budgets until the summary is complete enough. None of them may have a finding.
 fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&str) -> bool) -> String {
-    let mut summaries = ["12s", "40s", "3m"].into_iter().map(|budget| {
+    let mut summaries = ["12s", "40s", "3m", "12m"].into_iter().map(|budget| {
         let _absent = fs::remove_dir_all(system.folder().join("runs"));
         let output = system.command(&format!("{SEARCH} {options} --budget {budget}")).output().expect("it starts");
         assert!(matches!(output.status.code(), Some(0 | PROVED_NOTHING)), "{}", stdout(&output));
@@ -65,6 +65,18 @@ fn a_correct_store_is_tried_at_each_point_in_each_way() {
         search_without_finding(&system, "--nemesis kill,power,disk", |_| has_rename("data") && has_rename("index"));
     assert!(said.contains(&format!("{} crash points: ", points(&system).len())), "{said}");
     assert!(!said.contains("a crash state had"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn an_ignored_error_is_found_although_the_next_write_would_repair_it() {
+    let driver = "n=$(($(cat $WHITEWATER_NOTES/done) + 1)); echo $n 1<>data; echo $n >$WHITEWATER_NOTES/done";
+    let check = "cmp -s data $WHITEWATER_NOTES/done || { echo a count is lost; exit 1; }";
+    let first = "echo 0 | tee data >$WHITEWATER_NOTES/done";
+    let system = machine("", &[("first_a", first), ("serial_driver_a", driver), ("eventually_a", check)]);
+    let only_calls = "--nemesis disk --skip-faults full,slow-sync,fail-sync";
+    let said = system.run(&format!("{SEARCH} {only_calls} --jobs 1 --budget 10m --fail-fast"), 1);
+    assert!(said.contains("a count is lost"), "{said}");
 }
 
 #[test]

@@ -160,6 +160,12 @@ fn on_one_machine(
     faults.push(fault);
     let length = latest + AFTERWARDS;
     let has_failed_sync = *way == Way::Error && passing.point.call == FileCall::Sync;
+    if *way == Way::Error && !has_failed_sync && !turn.is_multiple_of(2) && test.walk.is_none() {
+        // The checks follow the command with the error, before another one can write the same data again.
+        let last_ms = (passing.time / 1_000_000 + 1).max(test.election_timeout_ms_min + 1);
+        let length = Duration::from_millis(last_ms);
+        return Round { faults: beginning_before(&faults, length), length };
+    }
     if let Some(power) = kind_for(kinds, AtCall::WholeLoss).filter(|_| has_failed_sync) {
         let mut power = PlannedFault::at_once(power, &passing.node, rng.random(), test);
         // The program either goes on for long, or ends after its error, and leaves the next sync to another one.
