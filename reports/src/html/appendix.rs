@@ -19,8 +19,8 @@ pub fn how_to_read(run: &Run) -> Markup {
         ),
         (
             "installed, skipped, not shown",
-            "a fault that was felt, with numbers to show it; one that was not attempted; one that \
-            nothing shows anybody to have felt. A run is not called valid on the strength of faults that were not felt.",
+            "a fault whose effect Whitewater has measured; one that it did not attempt; one for which it measured \
+            no effect. Only faults with a measured effect count towards a valid verdict.",
         ),
     ];
     let of_clusters = [
