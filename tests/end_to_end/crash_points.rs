@@ -1,10 +1,16 @@
 //! Faults at single calls on a disk, and the search through all such calls.
 
 use super::{ALL_FAULTS, PROVED_NOTHING, commands::machine, search::state, small_system::SmallSystem, stdout};
-use serde_json::Value;
-use std::fs;
+use nix::{
+    sys::signal::{Signal, kill},
+    unistd::Pid,
+};
+use serde_json::{Value, json};
+use std::{fs, process::Stdio, thread::sleep, time::Duration};
 
 const SEARCH: &str = "search --system system.toml --deterministic --seed 1";
+/// The least number of trials in a search of a correct system.
+const TRIALS_MIN: u64 = 8;
 
 /// Returns a machine whose driver counts in two files. It replaces them in this order, and `index` must never be ahead.
 fn counter(order: &str, notes: &str) -> SmallSystem {
@@ -20,19 +26,31 @@ test ! -s {notes}/done || test $(cat data) -ge $(cat {notes}/done) || {{ echo a 
     machine("", &[("first_a", "echo 0 >data; echo 0 >index"), ("serial_driver_a", &driver), ("eventually_a", &check)])
 }
 
-fn points(system: &SmallSystem) -> Vec<Value> {
-    state(system.folder())["coverage"]["points"].as_array().expect("a list").clone()
+fn points(state: &Value) -> &[Value] {
+    state["coverage"]["points"].as_array().expect("a list")
 }
 
-/// Searches with growing budgets until the summary is complete enough. None of them may have a finding.
-fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&str) -> bool) -> String {
-    let mut summaries = ["12s", "40s", "3m", "12m"].into_iter().map(|budget| {
-        let _absent = fs::remove_dir_all(system.folder().join("runs"));
-        let output = system.command(&format!("{SEARCH} {options} --budget {budget}")).output().expect("it starts");
-        assert!(matches!(output.status.code(), Some(0 | PROVED_NOTHING)), "{}", stdout(&output));
-        stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ")
-    });
-    summaries.find(|summary| is_enough(summary)).expect("a budget is enough")
+fn is_unchecked(state: &Value, words: &str) -> bool {
+    state["unchecked"].to_string().contains(words)
+}
+
+/// Searches until the stored state is complete enough, however long this machine needs, and returns the summary. The search
+/// must have no finding.
+fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&Value) -> bool) -> String {
+    let _absent = fs::remove_dir_all(system.folder().join("runs"));
+    let mut command = system.command(&format!("{SEARCH} {options} --budget 30m --fail-fast"));
+    let mut search = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
+    let is_done = |state: Value| state["trials"].as_u64() >= Some(TRIALS_MIN) && is_enough(&state);
+    while !is_done(state(system.folder())) {
+        if search.try_wait().expect("a process").is_some() {
+            panic!("the search has ended too early: {}", stdout(&search.wait_with_output().expect("its output")));
+        }
+        sleep(Duration::from_millis(200));
+    }
+    kill(Pid::from_raw(search.id().cast_signed()), Signal::SIGINT).expect("it runs");
+    let said = stdout(&search.wait_with_output().expect("its output"));
+    assert_eq!(state(system.folder())["findings"], json!([]), "{said}");
+    said.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -57,13 +75,13 @@ fn a_crash_between_two_renames_is_found_by_a_walk_and_its_run_replays() {
 fn a_correct_store_is_tried_at_each_point_in_each_way() {
     let system = counter("data index", "$WHITEWATER_NOTES");
     let is_complete = |point: &Value| ["kills", "power_failures", "errors"].iter().all(|way| point[way] != 0);
-    let has_rename = |file: &str| {
+    let has_rename = |state: &Value, file: &str| {
         let is_it = |it: &&Value| it["point"]["call"] == "rename" && it["point"]["file"] == file;
-        points(&system).iter().filter(is_it).any(is_complete)
+        points(state).iter().filter(is_it).any(is_complete)
     };
-    let said =
-        search_without_finding(&system, "--nemesis kill,power,disk", |_| has_rename("data") && has_rename("index"));
-    assert!(said.contains(&format!("{} crash points: ", points(&system).len())), "{said}");
+    let has_renames = |state: &Value| has_rename(state, "data") && has_rename(state, "index");
+    let said = search_without_finding(&system, "--nemesis kill,power,disk", has_renames);
+    assert!(said.contains(&format!("{} crash points: ", points(&state(system.folder())).len())), "{said}");
     assert!(!said.contains("a crash state had"), "{said}");
 }
 
@@ -84,7 +102,9 @@ fn an_ignored_error_is_found_although_the_next_write_would_repair_it() {
 fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
     // A walk cannot restore these notes, so its states seem to have lost counts.
     let system = counter("data index", "/tmp");
-    search_without_finding(&system, "--nemesis kill,power", |said| said.contains("a run with the same crash did not"));
+    let remark = "a run with the same crash did not";
+    let said = search_without_finding(&system, "--nemesis kill,power", |state| is_unchecked(state, remark));
+    assert!(said.contains(remark), "{said}");
 }
 
 #[test]
@@ -107,7 +127,9 @@ fn faults_hit_the_creation_of_a_store_only_if_its_file_allows_that() {
     assert!(said.contains("the header is empty"), "{said}");
 
     let system = machine("", &scripts);
-    search_without_finding(&system, "--nemesis kill,power", |said| said.contains(", 0 not at all"));
+    let is_tried = |point: &Value| point["kills"] != 0 || point["power_failures"] != 0;
+    let is_enough = |state: &Value| !points(state).is_empty() && points(state).iter().all(is_tried);
+    search_without_finding(&system, "--nemesis kill,power", is_enough);
 
     let first = "echo 1 >new && sync new && mv new header && sync .";
     let kill = r#"nemesis = "kill", nodes = ["n1"], when = "n1 is about to rename header", start = 0, duration = "1s""#;
@@ -180,7 +202,8 @@ serve(compacting)",
     );
     system.run(&format!("{SEARCH} --workload set --nemesis kill --jobs 1 --budget 10m --fail-fast"), 1);
     let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
-    assert!(points(&system).iter().any(is_hit), "{:?}", points(&system));
+    let state = state(system.folder());
+    assert!(points(&state).iter().any(is_hit), "{:?}", points(&state));
 }
 
 /// The store notes its format in its first start, and never changes that file again.
@@ -210,8 +233,18 @@ fn a_server_is_struck_in_its_first_start() {
 #[ignore = "needs a sandbox and Python"]
 fn a_search_says_so_if_it_cannot_strike_the_first_start() {
     let system = with_format("open(path, 'w').write('1')").node("setup = ['true']");
-    let has_remark = |summary: &str| summary.contains("faults began after the first start of the nodes");
-    search_without_finding(&system, "--workload set --nemesis kill", has_remark);
+    let remark = "faults began after the first start of the nodes";
+    let said = search_without_finding(&system, "--workload set --nemesis kill", |state| is_unchecked(state, remark));
+    assert!(said.contains(remark), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_search_says_so_if_its_settings_rule_out_crash_points() {
+    let system = counter("data index", "$WHITEWATER_NOTES");
+    let remark = "the given settings ruled out crash points";
+    let said = search_without_finding(&system, "--nemesis kill --time-limit 1s", |state| is_unchecked(state, remark));
+    assert!(said.contains(remark), "{said}");
 }
 
 #[test]

@@ -28,6 +28,10 @@ pub struct Coverage {
     #[doc(hidden)]
     #[serde(default)]
     pub points: Points,
+    /// The judged trials of each scenario that the system allows.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub scenarios: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +84,9 @@ impl Coverage {
         }
         for (name, time) in other.overlaps {
             self.overlaps.entry(name).and_modify(|first| *first = first.min(time)).or_insert(time);
+        }
+        for (name, trials) in other.scenarios {
+            *self.scenarios.entry(name).or_default() += trials;
         }
         self.moments.merge(other.moments);
         self.points.merge(Vec::from(other.points));

@@ -47,6 +47,11 @@ impl Search<'_> {
     /// Looks at everything that a trial has shown, and returns how it has ended.
     fn judge(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome, run: &Path) -> Result<End, Failure> {
         let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
+        if let Some((Undecided::Interrupted, reason)) = &mut shown.obstacle
+            && self.is_ended_by_finding()
+        {
+            "--fail-fast has ended the search".clone_into(reason);
+        }
         let is_cut_short = shown.obstacle.as_ref().is_some_and(|(kind, _)| kind.is_cut_short());
         let evidence = evidence_of(outcome, run);
         let variant = proposal.test.variant.as_deref();
@@ -56,7 +61,11 @@ impl Search<'_> {
         let recording = Recording::of(run);
         self.end_walk(&task, proposal, &recording, &mut violations);
         let has_crash = violations.iter().any(Observed::is_crash);
-        self.count(proposal, outcome, shown.obstacle.is_none() || !violations.is_empty());
+        let is_judged = shown.obstacle.is_none() || !violations.is_empty();
+        self.count(proposal, outcome, is_judged);
+        if let Task::Scenario { name, .. } = task {
+            *self.state.coverage.scenarios.entry(name.to_owned()).or_default() += u64::from(is_judged);
+        }
         self.count_gaps(&evidence, outcome);
         let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
         let is_origin =

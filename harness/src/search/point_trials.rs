@@ -39,6 +39,7 @@ const RESTARTING_AFTER_ERROR: f64 = 0.5;
 pub(super) const MARGIN: Duration = Duration::from_millis(300);
 pub(super) const AFTERWARDS: Duration = Duration::from_secs(1);
 
+const RULED_OUT: &str = "the given settings ruled out crash points and scenarios";
 const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
 
 impl Passing {
@@ -107,6 +108,9 @@ impl Search<'_> {
         recording: &Recording,
         origin: Option<&Origin>,
     ) {
+        if task.is_drawn() && proposal.test.deterministic && !self.space_of(&proposal.test.variant).can_branch() {
+            *self.state.unchecked.entry(RULED_OUT.to_owned()).or_default() += 1;
+        }
         if task.is_drawn() && !recording.passings.is_empty() {
             self.note_spared_start(&proposal.test);
         }

@@ -121,6 +121,15 @@ impl Search<'_> {
         let Some(run) = run.map(RunDir::new) else { return Ok(()) };
         let observations: Observations = read_json(&run.observations()).unwrap_or_default();
         self.races.can_race |= observations.can_race;
+        if let Some(kind) = self.variants.spaces.iter().find_map(Space::kind_for_races).filter(|_| self.races.can_race)
+        {
+            // The verdict names each listed nemesis that was not tested.
+            self.state.coverage.faults.entry(kind.full_name()).or_default();
+        }
+        for (path, reason) in &observations.unreadable {
+            let name = path.file_name().unwrap_or_default().display();
+            *self.state.unchecked.entry(format!("{name} got no breakpoints: {reason}")).or_default() += 1;
+        }
         self.note_functions(&run, &observations).map_err(Failure::trouble)
     }
 

@@ -195,12 +195,15 @@ impl<'a> Search<'a> {
         self.failure.filter(|_| !has_finding).map_or(Ok(self.state), Err)
     }
 
-    /// Lists the faults, the workloads and the variants, so that the report can name those that were never tested.
+    /// Lists the faults, workloads, scenarios and variants, so that the report can name those that were never tested.
     pub(super) fn list_choices(&mut self) {
         let state = &mut self.state;
         for space in &self.variants.spaces {
             space.kinds.iter().for_each(|kind| _ = state.coverage.faults.entry(kind.full_name()).or_default());
             space.workloads.iter().for_each(|name| _ = state.coverage.workloads.entry(name.clone()).or_default());
+            for scenario in space.scenarios(&space.kinds) {
+                state.coverage.scenarios.entry(scenario.name.to_owned()).or_default();
+            }
             space.usual.variant.iter().for_each(|name| _ = state.variants.entry(name.clone()).or_default());
         }
         self.variants.left_out.iter().for_each(|(name, _)| _ = state.variants.entry(name.clone()).or_default());
@@ -269,9 +272,11 @@ impl<'a> Search<'a> {
 
     /// Returns whether the search ends before its budget does.
     pub(super) fn is_ended(&self) -> bool {
-        self.listener.is_interrupted()
-            || self.failure.is_some()
-            || self.variants.first().usual.fail_fast && self.has_finding()
+        self.listener.is_interrupted() || self.failure.is_some() || self.is_ended_by_finding()
+    }
+
+    pub(super) fn is_ended_by_finding(&self) -> bool {
+        self.variants.first().usual.fail_fast && self.has_finding()
     }
 
     pub(super) fn left(&self) -> Duration {

@@ -51,12 +51,9 @@ impl Scenario {
 impl Search<'_> {
     /// Draws a trial of the next scenario, if it is the turn of one.
     pub(super) fn draw_scenario(&self, space: &Space, seed: u64) -> Result<Option<(Proposal, Task)>, Failure> {
-        let is_cluster = space.profile.has_server && space.usual.first_nodes().len() >= NODES_MIN;
-        let Some(profile) = self.state.profile.as_ref().filter(|_| is_cluster && space.can_branch()) else {
-            return Ok(None);
-        };
+        let Some(profile) = &self.state.profile else { return Ok(None) };
         let kinds = space.kinds_without(&self.avoided(seed));
-        let possible = Vec::from_iter(SCENARIOS.iter().filter(|scenario| scenario.is_possible(&kinds)));
+        let possible = space.scenarios(&kinds);
         let turn = self.scenario_turns.get(&space.usual.variant).copied().unwrap_or(0);
         if possible.is_empty() || !self.has_time_for_scenarios(turn < FIRST_TRIALS * possible.len()) {
             return Ok(None);
@@ -68,6 +65,13 @@ impl Search<'_> {
 }
 
 impl Space {
+    /// Returns the scenarios that trials can have with these kinds of faults.
+    pub(super) fn scenarios(&self, kinds: &[&'static FaultKind]) -> Vec<&'static Scenario> {
+        let is_cluster = self.profile.has_server && self.usual.first_nodes().len() >= NODES_MIN;
+        let is_allowed = is_cluster && self.can_branch();
+        SCENARIOS.iter().filter(|scenario| is_allowed && scenario.is_possible(kinds)).collect()
+    }
+
     fn scenario_trial(
         &self,
         scenario: &Scenario,
@@ -101,7 +105,7 @@ impl Space {
             }
         }
         let round = Round { faults: beginning_before(&PlannedFault::sorted(timeline.faults), now), length: now };
-        Ok((saved::trial(&test, &round, 1), Task::Scenario { is_bearable }))
+        Ok((saved::trial(&test, &round, 1), Task::Scenario { name: scenario.name, is_bearable }))
     }
 
     fn scenario_settings(&self, scenario: &Scenario, seed: u64, rng: &mut Rng) -> Settings {

@@ -14,6 +14,8 @@ use {Group::*, Purpose::*};
 pub(super) type Times = RangeInclusive<f64>;
 
 pub(super) struct Scenario {
+    /// Stored searches count the trials by this name.
+    pub name: &'static str,
     pub steps: &'static [Step],
     /// The workloads that show its mistakes. Others are drawn only if the system has none of these.
     pub workloads: &'static [&'static str],
@@ -105,6 +107,7 @@ const FOR_OTHER_ENTRIES: &[&str] = &["set"];
 pub(super) const SCENARIOS: &[Scenario] = &[
     // The next leader takes requests before the last one knows that it is cut off.
     Scenario {
+        name: "two-leaders",
         steps: &[
             Step::of(Cut, Leader, 0.0, 2.3),
             Step { fits: |kind| kind.needs == Need::Clock, share: 0.7, ..Step::of(Slowing, Leader, 0.0, 2.3) },
@@ -116,6 +119,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     // The last leader has a longer log than the next one. It restarts, so it misses the first messages, which would repair its
     // log. Then it catches up slowly.
     Scenario {
+        name: "longer-log",
         steps: &[
             Step::of(Cut, Leader, 0.0, 2.0),
             Step::burst(0.01, 0.2, 70..=100),
@@ -129,12 +133,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // The leader goes on after a pause, and cannot learn that it was replaced.
     Scenario {
+        name: "paused-leader",
         steps: &[Step::of(Cut, Leader, 0.0, 3.2), Step::of(Pause, Leader, 0.0, 2.0), Step::burst(1.5, 0.8, 50..=80)],
         workloads: FOR_STALE_READS,
         data: Data::Usual,
     },
     // The leader is heard, and hears no other node.
     Scenario {
+        name: "deaf-leader",
         steps: &[
             Step { length: Length::UntilJudged, ..Step::at(Cut, Place::LinksTo(Leader), 0.0, 0.0) },
             Step::burst(0.01, 0.3, 20..=40),
@@ -144,6 +150,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // The next leader commits slowly, while the last one comes back with entries of its own, and loses some messages.
     Scenario {
+        name: "slow-commit",
         steps: &[
             Step::of(Cut, Leader, 0.0, 2.0),
             Step::slow_disks(Followers, 0.0, 3.3, 1.0),
@@ -161,6 +168,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // The leader dies before the others know its last commits, and the next one takes requests while its disk is slow.
     Scenario {
+        name: "unknown-commits",
         steps: &[
             Step::slow_disks(Followers, 0.0, 3.3, 1.0),
             Step::burst(0.0, 0.8, 30..=50),
@@ -172,6 +180,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // The leader hands over, and learns late that its successor leads.
     Scenario {
+        name: "late-handover",
         steps: &[
             Step::lag(Leader, 0.0, 2.2, 1.0),
             Step::of(HandOver, FirstFollower, 0.5, 1.0),
@@ -182,6 +191,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // A follower with a complete log asks for votes again and again. The other one restarts just as the leader is cut off.
     Scenario {
+        name: "early-vote",
         steps: &[
             Step::of(Silence, All, 0.0, 1.3),
             Step::at(Cut, Place::LinksBetween(Leader, Laggards), 0.07, 2.5),
@@ -194,6 +204,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // A sync fails at all nodes, so none has a good copy when the power fails.
     Scenario {
+        name: "failed-sync",
         steps: &[
             Step {
                 fits: |kind| kind.traits.loses_unsynced,
@@ -208,6 +219,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // A node misses a change of the members, learns of it from a snapshot, and then leads.
     Scenario {
+        name: "members-in-snapshot",
         steps: &[
             Step::change(FirstFollower, 0.0, 1.0),
             Step::kill(Laggards, 0.8, 2.2),
@@ -219,6 +231,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
     // A leader that is cut off begins a change of the members, which the next leader undoes. Then it leads again.
     Scenario {
+        name: "undone-members",
         steps: &[
             Step::of(Cut, Leader, 0.0, 2.0),
             Step::change(Laggards, 0.02, 0.7),

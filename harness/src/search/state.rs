@@ -31,6 +31,7 @@ const VERSION: u32 = 1;
 const SPENT_MAX_S: f64 = 1e9;
 /// A workload or a variant does not work if it has had so many trials without a verdict, and none with one.
 const VAIN_TRIALS: u64 = 3;
+const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a scenario or `preempt`";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct State {
@@ -349,6 +350,10 @@ impl State {
         let points = || self.coverage.points.rows();
         let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
+        let scenarios = &self.coverage.scenarios;
+        let untried = Some(scenarios.values().filter(|trials| **trials == 0).count()).filter(|untried| *untried > 0);
+        remarks.extend(untried.map(|untried| format!("scenarios without a try: {untried} of {}", scenarios.len())));
+        remarks.extend((self.deterministic_trials == 0).then(|| ONLY_REAL.to_owned()));
         remarks
     }
 

@@ -211,8 +211,23 @@ fn an_untried_nemesis_is_a_remark_unless_there_is_a_finding() {
 }
 
 #[test]
+fn a_verdict_says_which_kinds_of_trials_the_search_has_left_out() {
+    let stored = Stored::of("", &[Made::default()]);
+    assert!(stored.state().verdict().1.contains("all trials were real"));
+    let scenario = |name| Task::Scenario { name, is_bearable: true };
+    let failed = Made { error: Some(Exit::Nothing), ..Made::default() };
+    stored.resume("", |search| {
+        search.state.deterministic_trials = 2;
+        Made::default().end(search, scenario("judged"));
+        failed.end(search, scenario("failed"));
+    });
+    let reason = Stored::merged(&[&stored]).state().verdict().1;
+    assert!(reason.contains("scenarios without a try: 1 of 2") && !reason.contains("were real"), "{reason}");
+}
+
+#[test]
 fn clean_trials_hide_no_workload_that_never_works_and_no_untried_nemesis() {
-    let mut state = Stored::of("", &vec![Made::default(); 9]).state();
+    let mut state = State { deterministic_trials: 9, ..Stored::of("", &vec![Made::default(); 9]).state() };
     let faults = [("pause", 0), ("power whole", 0), ("power torn", 1)];
     state.coverage.faults = faults.map(|(kind, worked)| (kind.to_owned(), Tally { tried: 1, worked })).into();
     for (tried, expected) in [(1, Exit::Valid), (3, Exit::Nothing)] {

@@ -77,6 +77,7 @@ pub(super) enum Task {
     },
     /// To repeat one scenario.
     Scenario {
+        name: &'static str,
         is_bearable: bool,
     },
     /// To go on from a moment of another trial.
@@ -108,7 +109,7 @@ impl Task {
     /// Returns whether the system has to stay available under the load and the settings of the trial.
     pub fn is_bearable(&self) -> bool {
         match self {
-            Task::Measure { is_bearable } | Task::Explore { is_bearable } | Task::Scenario { is_bearable } => {
+            Task::Measure { is_bearable } | Task::Explore { is_bearable } | Task::Scenario { is_bearable, .. } => {
                 *is_bearable
             }
             Task::Control(control) => control.is_bearable(),
