@@ -84,7 +84,18 @@ fn a_write_that_a_full_disk_refused_is_shown() {
         "! test -e \"$WHITEWATER_NOTES/hole\"",
         full,
     );
-    assert_has(&system.run("explain latest", 0), &["disk fault The disk of n1", "to log: No space left on device"]);
+    let said = system.run("explain latest", 0);
+    assert_has(&said, &["disk fault The disk of n1", "to log: No space left on device"]);
+    assert_has(&said, &["The records do not show one. context At 1.", "a call of n1 failed"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_check_that_fails_after_a_kill_is_told_with_the_last_step_before_it() {
+    let kill = r#"nemesis = "kill", nodes = ["n1"], start = "1s", when = ["n1 has renamed one"], duration = "1500ms""#;
+    let driver = "date +%N >new; cp new copy; mv new one; sleep 0.1; mv copy two";
+    let said = failed(driver, "cmp one two", kill).run("explain latest", 0);
+    assert_has(&said, &["context n1 went down at 1.", "after the rename of new to one", "Its disk kept all changes."]);
 }
 
 /// Replaces two files one after the other, and refuses to start if they differ.

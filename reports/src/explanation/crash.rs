@@ -1,11 +1,13 @@
 //! Explains a violation after a kill, a power failure or a disk error.
 //!
 //! - `incident`: the restarts and disk faults of a node, with its output.
+//! - `context`: the last failed call or the last step, in a few sentences.
 //! - `replays`: the lost changes that replays have found.
 //! - `step`: the file operations and acknowledgements before an incident.
 //! - `source`: the source lines of these operations.
 //! - `text`: all this for the terminal.
 
+mod context;
 mod incident;
 mod replays;
 mod source;
@@ -40,6 +42,9 @@ pub struct Crash {
     pub replays: Option<Replays>,
     /// Sentences that say how to get what is missing.
     pub hints: Vec<String>,
+    /// Sentences about a failed call, or else about the node's last step if the violation has no other context.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) context: Option<String>,
     /// The violation, if it follows a loss of data that replays can investigate.
     #[serde(skip)]
     pub(super) subject: Option<Accusation>,
@@ -117,7 +122,12 @@ impl Crash {
         } else if has_loss && investigation.is_none() {
             hints.push("`explain` finds the lost changes that matter with replays, and adds them here.".to_owned());
         }
+        if proof.summary != violation.summary {
+            hints.push(format!("With only the cause lost, a replay has this violation: {}.", proof.summary));
+        }
+        let last_step = || node.last_step(&incidents[focus], &steps).filter(|_| explained.cause.is_none());
         Some(Crash {
+            context: node.last_failure(explained.time, &steps).or_else(last_step),
             node: node.node.to_owned(),
             focus,
             steps,

@@ -171,7 +171,7 @@ impl Explanation {
             explanation.crash = Crash::of(run, records, violation, &explained, accusation);
             explained
         });
-        explanation.race = Race::of(run, explained.time);
+        explanation.race = Race::of(run, violation);
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);

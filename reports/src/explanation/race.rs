@@ -6,7 +6,7 @@ use crate::{
     text::{at_exactly, duration_of, plural},
 };
 use harness::{
-    checker::Results,
+    checker::{Results, Violation},
     nemesis::pauses,
     source_lines::{self, Activity, ActivityKind, Frame, Observations},
     store::{RunDir, read_json},
@@ -49,8 +49,9 @@ pub struct Pause {
 }
 
 impl Race {
-    /// Returns `None` if no thread has paused before this time.
-    pub(super) fn of(run: &Run, time: Option<u64>) -> Option<Race> {
+    /// Returns `None` if no thread has paused before the violation.
+    pub(super) fn of(run: &Run, violation: &Violation) -> Option<Race> {
+        let time = violation.time;
         let faults = run.faults.iter().filter(|fault| time.is_none_or(|time| fault.started <= Some(time)));
         let all = Some(faults.map(pauses::count).sum::<u64>()).filter(|all| *all > 0)?;
         let replay = run.dir.race().join("run");
@@ -71,12 +72,16 @@ impl Race {
             return Some(race);
         }
         // Among many places, the last one may only have shifted the timing.
-        if left > PAUSES_MAX as u64 && !results.faults.iter().any(pauses::has_place) {
+        if left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place) {
+            let all = results.checkers.values().flat_map(|checker| &checker.violations);
+            let seen = all.filter(|it| it.property == violation.property).filter_map(|it| it.time).min();
+            race.read_pauses(&shown, results.epoch, seen.unwrap_or(u64::MAX));
+        }
+        if left > 0 && race.pauses.is_empty() {
             race.summary +=
                 " The replays have not found the pauses that matter; `shrink --budget` can look for longer.";
             return Some(race);
         }
-        race.read_pauses(&shown, results.epoch);
         let last = race.pauses.last();
         if is_replay {
             let is_one_place = race.pauses.iter().all(|pause| Some(&pause.place) == last.map(|last| &last.place));
@@ -102,8 +107,10 @@ impl Race {
         Some(race)
     }
 
-    fn read_pauses(&mut self, run: &RunDir, epoch: u64) {
+    /// Reads the last pauses that began up to the time `seen` of the run.
+    fn read_pauses(&mut self, run: &RunDir, epoch: u64, seen: u64) {
         let mut pauses = read_json::<Observations>(&run.observations()).unwrap_or_default().pauses;
+        pauses.retain(|pause| pause.start_ns.cast_unsigned().saturating_sub(epoch) <= seen);
         pauses.drain(..pauses.len().saturating_sub(PAUSES_MAX));
         let of_others = pauses.iter().flat_map(|pause| &pause.meanwhile).map(|activity| activity.stack);
         let stacks = Vec::from_iter(pauses.iter().map(|pause| pause.stack).chain(of_others));

@@ -77,15 +77,16 @@ impl Explanation {
         if let Some(cause) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
             return vec![CauseRow { name: "likely cause", text: cause, is_cause: true }];
         }
-        let mut rows = Vec::from_iter(violation.cause.iter().map(|cause| CauseRow {
-            name: if cause.is_shown { "likely cause" } else { "context" },
-            text: &cause.text,
-            is_cause: cause.is_shown,
-        }));
-        rows.extend(replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false }));
-        if rows.is_empty() {
+        let (shown, circumstance): (Vec<_>, Vec<_>) = violation.cause.iter().partition(|cause| cause.is_shown);
+        let mut rows =
+            Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
+        let of_disk = self.crash.as_ref().and_then(|crash| crash.context.as_ref()).filter(|_| shown.is_empty());
+        if shown.is_empty() && replays.is_none() {
             rows.push(CauseRow { name: "cause", text: no_cause(violation), is_cause: false });
         }
+        let context = of_disk.into_iter().chain(circumstance.iter().map(|cause| &cause.text));
+        rows.extend(context.map(|text| CauseRow { name: "context", text, is_cause: false }));
+        rows.extend(replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false }));
         rows
     }
 }

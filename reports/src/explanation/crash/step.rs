@@ -72,6 +72,11 @@ impl Mark {
 }
 
 impl Step {
+    /// Returns whether it is a file operation that has succeeded.
+    pub(super) fn is_done(&self) -> bool {
+        self.operation.as_ref().is_some_and(|operation| operation.result == CallResult::Done)
+    }
+
     fn new(time: u64, kind: StepKind, text: String) -> Step {
         Step { time, kind, text, mark: None, operation: None, is_central: false, frames: Vec::new() }
     }
