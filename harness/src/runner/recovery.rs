@@ -15,7 +15,7 @@ use std::{
 use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
-const KEY: &str = "whitewater:probe";
+pub(super) const KEY: &str = "whitewater:probe";
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.

@@ -2,7 +2,7 @@
 
 use super::{
     actors::kind_of,
-    recovery::{NotServed, await_service},
+    recovery::{KEY, NotServed, await_service},
 };
 use crate::{
     client::{DataType, Endpoint},
@@ -37,10 +37,13 @@ pub async fn await_cluster(cluster: &Cluster, data: DataType) -> Result<(), NotU
         let served = await_service(system, data, &nodes, homes, timeout, limit).await;
         let sentence = |NotServed { sentence: error, has_timed_out, .. }| {
             let option = if has_timed_out { "--operation-timeout" } else { "--recovery" };
-            let doctor =
-                if cluster.profile().has_user_probes { ", and `doctor --system` tries each operation" } else { "" };
+            let key = if cluster.profile().has_user_probes {
+                format!(". Requests with a key use `{KEY}`")
+            } else {
+                String::new()
+            };
             format!(
-                "the cluster, unharmed, did not serve within {}: {error}; {option} can allow more time{doctor}",
+                "the cluster, unharmed, did not serve within {}: {error}; {option} can allow more time{key}",
                 Span(limit)
             )
         };

@@ -6,7 +6,8 @@ use crate::{
     checker::{Aftermath, AvailabilityRule, CheckResult, Checker, Record, SURVIVAL, Situation, Stats},
     history::{MISMATCH, Operation, Outcome},
     nemesis,
-    words::duration_of,
+    outcome::CallError,
+    words::{duration_of, plural},
 };
 use std::collections::BTreeMap;
 
@@ -20,6 +21,7 @@ pub(super) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> 
     warnings.extend(stopped(&checker::standstills(record)));
     let is_cut_short = facts.traffic.as_ref().is_some_and(|traffic| !traffic.mistakes.is_empty());
     warnings.extend(slow(kind_of(test).rate(test).filter(|_| !is_cut_short), stats, &record.operations));
+    warnings.extend(unclear(&record.operations).filter(|_| record.faults.is_empty()));
     warnings.extend(nemesis::warnings(&record.faults));
     let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
     let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
@@ -57,6 +59,15 @@ pub(super) fn slow(asked: Option<f64>, stats: &Stats, operations: &[Operation]) 
         ),
         _ => format!("the workload did {rate:.0} operations a second, and not the {asked} that --rate asks for"),
     })
+}
+
+/// Returns a warning about unknown outcomes in a run without faults. Except for timeouts, they point to a mistake in a client.
+fn unclear(operations: &[Operation]) -> Option<String> {
+    let timeout = CallError::Timeout.to_string();
+    let unknown = operations.iter().filter(|operation| operation.outcome == Outcome::Info);
+    let errors = Vec::from_iter(unknown.filter_map(|it| it.error.as_deref()).filter(|error| **error != timeout));
+    let operations = plural(errors.len() as u64, "operation", "operations");
+    Some(format!("without any fault, {operations} had an unknown outcome, the first with: {}", errors.first()?))
 }
 
 /// Returns a warning if the machine stood still in these intervals, in ns.
@@ -97,23 +108,35 @@ mod tests {
         assert_eq!(slow(None, 1.0), None, "as many as they can");
     }
 
+    fn operation(error: Option<&str>) -> Operation {
+        Operation {
+            process: 0,
+            f: "cas".into(),
+            input: serde_json::Value::Null.into(),
+            outcome: if error.is_some() { Outcome::Fail } else { Outcome::Ok },
+            output: serde_json::Value::Null.into(),
+            error: error.map(Into::into),
+            found: None,
+            node: None,
+            call: 0,
+            ret: Some(1),
+            call_time: 0,
+            end_time: Some(1),
+        }
+    }
+
+    #[test]
+    fn an_unknown_outcome_is_named_unless_it_is_a_timeout() {
+        let unknown = |error: &str| Operation { outcome: Outcome::Info, ..operation(Some(error)) };
+        let harmless = [operation(Some("not the leader")), unknown(&CallError::Timeout.to_string())];
+        assert_eq!(unclear(&harmless), None);
+        let said = unclear(&[&harmless[..], &[unknown("it has ended"), unknown("again")]].concat()).expect("a warning");
+        assert!(said.ends_with("2 operations had an unknown outcome, the first with: it has ended"), "{said}");
+    }
+
     #[test]
     fn many_refusals_are_named_instead_of_the_rate() {
         let said = |errors: [Option<&str>; 3]| {
-            let operation = |error: Option<&str>| Operation {
-                process: 0,
-                f: "cas".into(),
-                input: serde_json::Value::Null.into(),
-                outcome: if error.is_some() { Outcome::Fail } else { Outcome::Ok },
-                output: serde_json::Value::Null.into(),
-                error: error.map(Into::into),
-                found: None,
-                node: None,
-                call: 0,
-                ret: Some(1),
-                call_time: 0,
-                end_time: Some(1),
-            };
             slow(Some(500.0), &Stats { rate: 90.0, ..Stats::default() }, &errors.map(operation)).expect("a warning")
         };
         let refused = said([Some("not the leader"), Some("not the leader"), None]);
