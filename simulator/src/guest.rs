@@ -55,6 +55,7 @@ pub(crate) enum Request {
     HoldInNode { pid: u32, sort: Sort, passing: u64 },
     Preempt(PreemptionPlan),
     EndPreemption { number: u64 },
+    IsDeadlocked { pid: u32 },
 }
 
 /// The requests whose result is a new descriptor.
@@ -187,6 +188,12 @@ pub fn keep_as_log(file: &File) -> io::Result<()> {
 /// open.
 pub fn unflushed(file: &File) -> io::Result<Unflushed> {
     Request::Unflushed { file: file.as_raw_fd() }.send().map(|position| Unflushed::ALL[position as usize])
+}
+
+/// Returns whether a process and its descendants wait for each other for ever. Outside of a simulation, that is not known.
+#[doc(hidden)]
+pub fn is_deadlocked(pid: u32) -> bool {
+    is_inside() && Request::IsDeadlocked { pid }.send().is_ok_and(|answer| answer != 0)
 }
 
 /// The calls at which a [`Hold`] begins.

@@ -1,10 +1,16 @@
-//! Finds the functions of a binary by the tables that `strip` leaves: that of Go's runtime, and the call frame information.
+//! Finds the functions of a binary by its symbols, and by the tables that `strip` leaves: that of Go's runtime, and the call
+//! frame information.
 
 use super::{binary::Elf, go, runtime};
 use addr2line::gimli::{self, BaseAddresses, CieOrFde, EhFrame, LittleEndian, UnwindSection};
-use object::{Object, ObjectSection, ObjectSegment};
+use object::{Object, ObjectSection, ObjectSegment, ObjectSymbol, SymbolKind};
 use simulator::Functions;
 use std::ops::Range;
+
+/// The usual alignment of functions, in bytes.
+const ALIGNMENT: u64 = 16;
+/// The compiler adds up to so much code that is in no table.
+const START_CODE_BYTES: u64 = 256;
 
 /// Returns the offsets of the functions. Those of Go's standard library are left out. In other languages, functions of the
 /// standard library may have the system's code inlined, so they stay.
@@ -17,6 +23,15 @@ pub(super) fn of(bytes: &[u8]) -> Result<Functions, String> {
         addresses.extend(functions.ok_or("its table of Go functions is damaged, or older than Go 1.18")?);
     } else if addresses.is_empty() {
         return Err("it has no section .eh_frame that says where its functions are".to_owned());
+    } else {
+        let symbols = elf.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.is_definition());
+        addresses.extend(symbols.map(|symbol| symbol.address()..symbol.address().saturating_add(symbol.size())));
+        addresses.retain(|function| !function.is_empty());
+        addresses.sort_by_key(|function| function.start);
+        addresses.dedup_by(|second, first| second.start < first.end);
+        if is_mostly_unknown(&elf, &addresses) {
+            return Err("most of its code has neither symbols nor entries in .eh_frame".to_owned());
+        }
     }
     let segments = Vec::from_iter(elf.segments().map(|segment| (segment.address(), segment.file_range())));
     let in_file = |function: Range<u64>| {
@@ -31,6 +46,17 @@ pub(super) fn of(bytes: &[u8]) -> Result<Functions, String> {
     // Of two entries that overlap, the second one may begin within an instruction.
     functions.dedup_by(|second, first| second.start < first.end);
     Ok(functions)
+}
+
+/// Returns whether most of the code lies outside of these functions, which do not overlap.
+fn is_mostly_unknown(elf: &Elf<'_>, functions: &[Range<u64>]) -> bool {
+    let Some(text) = elf.section_by_name(".text") else { return false };
+    let addresses = text.address()..text.address().saturating_add(text.size());
+    let inside = functions.iter().filter(|function| addresses.contains(&function.start));
+    let with_padding =
+        |function: &Range<u64>| (function.end - function.start).saturating_add(ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
+    let unknown = inside.map(with_padding).fold(text.size(), u64::saturating_sub);
+    unknown > START_CODE_BYTES && unknown > text.size() / 2
 }
 
 /// Returns the addresses of the functions that have call frame information.

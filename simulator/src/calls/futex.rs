@@ -115,6 +115,12 @@ impl Kernel {
         waited.and(error(ETIMEDOUT))
     }
 
+    /// Returns whether a thread waits for a futex in memory that no other process has.
+    pub fn awaits_private_futex(&self, tid: Tid) -> bool {
+        let is_private = |word: &Word| !word.may_be_shared || word.origin().is_none();
+        self.waiters.iter().any(|waiter| waiter.tid == tid && is_private(&waiter.word))
+    }
+
     fn wake_at(&mut self, word: &Word, bits: u32, most: usize) -> usize {
         self.wake_waiters(most, &|waiter| waiter.bits & bits != 0 && word.is(&waiter.word))
     }

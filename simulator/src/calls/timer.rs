@@ -81,6 +81,10 @@ impl Timers {
         self.0.remove(&id);
     }
 
+    pub fn has_any_of(&self, pid: Tid) -> bool {
+        self.0.keys().any(|id| matches!(*id, TimerId::Interval(owner, _) | TimerId::Posix(owner, _) if owner == pid))
+    }
+
     /// Removes the timers of a process that has ended, or that has loaded another program.
     pub fn remove_of(&mut self, pid: Tid, has_ended: bool) {
         self.0.retain(|id, _| match *id {

@@ -1,8 +1,8 @@
 //! Breakpoints in the code of the system, for pauses and for coverage.
 //!
-//! A breakpoint is an `int3` in the memory of one process, and its first hit removes it, except at a spin lock. The hit itself takes no virtual time
-//! and leaves no trace. Each user keeps its own list of the places that it awaits, and ignores all other hits. So users cannot
-//! disturb each other, and none has to remove its breakpoints.
+//! A breakpoint is an `int3` in the memory of one process, and its first hit removes it, except at a spin lock. The hit itself
+//! takes no virtual time and leaves no trace. Each user keeps its own list of the places that it awaits, and ignores all other
+//! hits. So users cannot disturb each other, and none has to remove its breakpoints.
 
 use super::{
     Kernel,
@@ -152,6 +152,14 @@ impl Kernel {
 
     fn note_unreadable(&mut self, file: usize, reason: String) {
         self.breakpoints.so_far.unreadable.insert(self.unwinder.so_far.files[file].path.clone(), reason);
+    }
+
+    /// Notes the program of the current process, unless any of its code belongs to the system.
+    pub(super) fn note_foreign_program(&mut self) {
+        let program = fs::read_link(format!("/proc/{}/exe", self.current)).ok();
+        let reason = "its name is that of an interpreter, a runtime or a shell";
+        let entry = program.filter(|_| self.own_mappings().is_empty()).map(|path| (path, reason.to_owned()));
+        self.breakpoints.so_far.unreadable.extend(entry);
     }
 
     /// Sets a breakpoint at each function that no process has run yet.

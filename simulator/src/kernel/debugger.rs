@@ -7,6 +7,7 @@
 use super::{
     Kernel,
     remote::{Connection, Order},
+    step,
 };
 use crate::{
     Debugging,
@@ -131,6 +132,7 @@ impl Kernel {
         loop {
             let (is_stepping, breakpoints) = self.wishes_of_gdb()?;
             let tracee = &self.thread().tracee;
+            let saves_flags = is_stepping && *signal == 0 && step::saves_flags(tracee);
             let replace = |address| Some((address, tracee.replace_code(address, INT3)?));
             let originals = Vec::from_iter(breakpoints.into_iter().filter_map(replace));
             let signal = std::mem::take(signal);
@@ -156,7 +158,10 @@ impl Kernel {
                     tracee.store(registers);
                     "swbreak:;"
                 }
-                TRAP_TRACE | TRAP_BRKPT if is_stepping => "",
+                TRAP_TRACE | TRAP_BRKPT if is_stepping => {
+                    step::hide_trap_flag(tracee, saves_flags);
+                    ""
+                }
                 _ => return Some(event),
             };
             self.restore_trap_signal();

@@ -3,6 +3,7 @@
 mod breakpoint;
 mod call;
 mod cue;
+mod deadlock;
 mod debugger;
 mod file;
 mod hold;

@@ -186,7 +186,11 @@ impl Kernel {
     fn plant_places(&mut self) -> Option<()> {
         let owner = self.preempted_node()?;
         let mut state = Preempted { owner: Some(owner), is_complete: true, ..Preempted::default() };
-        for text in self.find_texts() {
+        let texts = self.find_texts();
+        if texts.is_empty() {
+            self.note_foreign_program();
+        }
+        for text in texts {
             let Preemption { plan, places, totals, .. } = self.preemptions.active.get_mut(&owner.0)?;
             let places = places.entry(text.file).or_insert_with(|| {
                 let chosen = choose_places(self.breakpoints.file(text.file), plan);

@@ -34,6 +34,8 @@ pub struct Process {
     pub death_signal: i32,
     /// The process, after those from which it descends.
     pub lineage: Vec<Tid>,
+    /// Whether it is the first process, or a copy of it that has yet to load a program. The first one waits for that.
+    pub(super) has_first_program: bool,
     /// The true time of the start, and the virtual processor time, in ns.
     pub started: i64,
     pub used: i64,
@@ -110,6 +112,7 @@ impl Kernel {
             long_readings_paid_at: 0,
             idle_sleeps: IdleSleeps::default(),
             is_go: false,
+            has_first_program: creator.is_none(),
             limits: Limits::default(),
             may_have_own_users: false,
             inspection: None,
@@ -123,6 +126,7 @@ impl Kernel {
             process.lineage.clone_from(&self.process().lineage);
             process.own_code = self.process().own_code.clone();
             process.limits = self.process().limits;
+            process.has_first_program = self.process().has_first_program;
             process.may_have_own_users = self.process().may_have_own_users;
             // An inspector shares the real descriptors of its parent, so a copy of the known ones could become wrong.
             if self.starts_inspector() {
@@ -174,6 +178,7 @@ impl Kernel {
         self.process().threads = vec![pid];
         self.process().code = None;
         self.process().is_go = false;
+        self.process().has_first_program = pid == self.first;
         let trap_action = self.process().own_code.trap_action.in_new_program();
         self.process().own_code = ProcessCode { is_stale: true, trap_action, ..ProcessCode::default() };
         self.process().preempted = Preempted::default();

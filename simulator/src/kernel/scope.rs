@@ -26,8 +26,8 @@ impl Kernel {
     /// Returns whether the current thread belongs to a scope.
     pub(super) fn is_in(&self, scope: Scope) -> bool {
         let thread = &self.threads[&self.current];
-        let is_on_host = scope.host == Some(thread.host) && thread.pid != self.first;
-        is_on_host || self.processes[&thread.pid].lineage.contains(&scope.root)
+        let process = &self.processes[&thread.pid];
+        scope.host == Some(thread.host) && !process.has_first_program || process.lineage.contains(&scope.root)
     }
 
     /// Returns whether the current process has several threads, or may share a map with another process of its host.

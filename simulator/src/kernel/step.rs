@@ -15,6 +15,8 @@ const PAGE_BYTES: u64 = 4096;
 /// The bits of `eflags` that show the result of a comparison: carry, zero, sign and overflow.
 const ORDER_FLAGS: u64 = 0x8c1;
 const PARITY_FLAG: u64 = 0x4;
+const TRAP_FLAG: u64 = 0x100;
+const PUSHES_OF_FLAGS: [Mnemonic; 2] = [Mnemonic::Pushf, Mnemonic::Pushfq];
 /// The distances from the stack pointer that count as local variables.
 const FRAME: Range<i64> = -128..4096;
 
@@ -80,15 +82,37 @@ pub fn read_code(memory: Memory, address: u64) -> Option<Vec<u8>> {
     read(INSTRUCTION_BYTES_MAX).or_else(|| read((PAGE_BYTES - address % PAGE_BYTES) as usize))
 }
 
+/// Returns whether the next instruction of a stopped thread saves its flags. In a single step, they include the trap flag.
+pub fn saves_flags(tracee: &Tracee) -> bool {
+    let code = read_code(Memory(tracee.tid), tracee.read_registers().rip).unwrap_or_default();
+    PUSHES_OF_FLAGS.contains(&Decoder::new(64, &code, DecoderOptions::NONE).decode().mnemonic())
+}
+
+/// Removes the trap flag after a single step, also from the flags that the step has saved. After a step over `popf`, Linux takes
+/// the flag for the program's own, and leaves it set.
+pub fn hide_trap_flag(tracee: &Tracee, has_saved_flags: bool) {
+    let mut registers = tracee.read_registers();
+    if has_saved_flags {
+        let (memory, place) = (Memory(tracee.tid), Pointer::<u64>::new(registers.rsp));
+        let _killed = memory.read(place).and_then(|flags| memory.write(place, &(flags & !TRAP_FLAG)));
+    }
+    if registers.eflags & TRAP_FLAG != 0 {
+        registers.eflags &= !TRAP_FLAG;
+        tracee.store(registers);
+    }
+}
+
 impl Step {
-    /// Returns `None` if the stopped thread must not make a single step, because that would begin or repeat a call.
+    /// Returns `None` if the stopped thread must not make a single step, because that would begin or repeat a call, or show
+    /// the trap flag.
     pub fn observe(tracee: &Tracee) -> Option<Step> {
         let registers = tracee.read_registers();
         let memory = Memory(tracee.tid);
         let code = read_code(memory, registers.rip)?;
         let instruction = Decoder::with_ip(64, &code, registers.rip, DecoderOptions::NONE).decode();
         let enters_kernel = [Mnemonic::Syscall, Mnemonic::Int, Mnemonic::Int3].contains(&instruction.mnemonic());
-        if enters_kernel || instruction.is_invalid() || registers.orig_rax.cast_signed() >= 0 {
+        let shows_step = PUSHES_OF_FLAGS.contains(&instruction.mnemonic());
+        if enters_kernel || shows_step || instruction.is_invalid() || registers.orig_rax.cast_signed() >= 0 {
             return None;
         }
         let flags = match instruction.rflags_read() {

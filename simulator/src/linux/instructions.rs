@@ -54,14 +54,16 @@ fn branch_target(instruction: &Instruction) -> Option<u64> {
 }
 
 /// Returns the instructions of a function, unless it shows a sign of data or of instructions that overlap: bytes that are no
-/// instruction, an operand that points into the function, or a branch into the middle of an instruction.
+/// instruction, an operand or a call that points into the function, or a branch into the middle of an instruction.
 fn decode(code: &[u8], function: &Range<u64>) -> Option<Vec<Instruction>> {
     let instructions = Vec::from_iter(Decoder::with_ip(64, code, function.start, DecoderOptions::NONE));
     let is_inside = |offset: &u64| function.contains(offset) && *offset != function.start;
     let is_start = |offset: u64| instructions.binary_search_by_key(&offset, Instruction::ip).is_ok();
     let is_plain = |instruction: &Instruction| {
         let has_data = instruction.is_ip_rel_memory_operand() && is_inside(&instruction.ip_rel_memory_address());
-        !instruction.is_invalid() && !has_data && branch_target(instruction).filter(is_inside).is_none_or(is_start)
+        // Assembly calls over a table to get its address.
+        let is_jump = |target| is_start(target) && instruction.flow_control() != FlowControl::Call;
+        !instruction.is_invalid() && !has_data && branch_target(instruction).filter(is_inside).is_none_or(is_jump)
     };
     instructions.iter().all(is_plain).then_some(instructions)
 }
@@ -90,7 +92,9 @@ mod tests {
         // jz 3; lock inc dword [rdi]; ret
         let over_prefix = [0x74, 0x01, 0xf0, 0xff, 0x07, 0xc3];
         let cut_short = [0xc3, 0x90, 0x48];
-        for code in [&with_table[..], &over_prefix, &cut_short] {
+        // call 6; a table that looks like `nop`; pop rax; ret
+        let called_over = [0xe8, 0x01, 0, 0, 0, 0x90, 0x58, 0xc3];
+        for code in [&with_table[..], &over_prefix, &cut_short, &called_over] {
             assert_eq!(of(code, Places::Blocks), [0]);
         }
     }

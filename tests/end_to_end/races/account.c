@@ -1,5 +1,6 @@
 // account LOCK WORKERS. Three workers add to one balance, and the exit code says whether a deposit was lost.
-// LOCK: `broken` releases a mutex between the read and the write. `mutex`, `spin`, `counting` and `backoff` are correct.
+// LOCK: `broken` releases a mutex between the read and the write. `crossed` takes two mutexes in both orders.
+// `mutex`, `spin`, `counting` and `backoff` are correct.
 // WORKERS: `threads` or `processes`. With `masked`, threads also check that their signals stay as they are.
 #include <pthread.h>
 #include <signal.h>
@@ -20,6 +21,7 @@ static struct {
 } *account;
 static const char *lock;
 static int is_masked;
+static pthread_mutex_t pair[2] = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_MUTEX_INITIALIZER};
 
 static void back_off(unsigned *random) {
     *random = *random * 1103515245 + 12345;
@@ -39,6 +41,7 @@ __attribute__((noinline)) void deposit(void) {
         account->is_taken = 0;
         return;
     }
+    __asm__ volatile("sub $128, %rsp; pushf; popf; add $128, %rsp"); // gdb's steps must not leave the trap flag set.
     pthread_mutex_lock(&account->mutex);
     long seen = account->balance;
     if (is_broken) {
@@ -77,10 +80,18 @@ static void check_signals(void) {
     expect_trap(0, on_trap);
 }
 
+static void take_both(pthread_mutex_t *first, pthread_mutex_t *second) {
+    pthread_mutex_lock(first);
+    pthread_mutex_lock(second);
+    pthread_mutex_unlock(second);
+    pthread_mutex_unlock(first);
+}
+
 static void *work(void *unused) {
     for (int count = 0; count < DEPOSITS; count++) {
         usleep(500);
         deposit();
+        if (!strcmp(lock, "crossed")) take_both(&pair[count % 2], &pair[1 - count % 2]);
         if (is_masked) check_signals();
     }
     return unused;

@@ -88,6 +88,49 @@ fn a_program_without_tables_of_its_functions_gets_a_remark_and_no_pause() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_program_without_unwind_tables_gets_pauses_by_its_symbols_or_a_remark() {
+    let build = format!("{BUILD} -fno-asynchronous-unwind-tables");
+    assert_has(&account(&build, "broken threads").test(OPTIONS, 1), &[LOST]);
+    let stripped = account(&format!("{build} -s"), "broken threads");
+    assert_has(&stripped.test(OPTIONS, 4), &["account got no breakpoints: most of its code"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_program_with_the_name_of_an_interpreter_gets_pauses_or_a_remark() {
+    let named = |path: &str| {
+        account(&format!("{BUILD} && install -D account {path} && ln -sf {path} account"), "broken threads")
+    };
+    assert_has(&named("node").test(OPTIONS, 1), &[LOST]);
+    assert_has(
+        &named("bin/node").test(OPTIONS, 4),
+        &["bin/node got no breakpoints: its name is that of an interpreter"],
+    );
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_deadlock_is_a_violation_but_a_long_sleep_is_none() {
+    assert_has(
+        &account(BUILD, "crossed threads").test(OPTIONS, 1),
+        &["failed by itself: its threads are in a deadlock"],
+    );
+    let sleeping =
+        r#"test -e slept || { touch slept; "$WHITEWATER_SYSTEM/account" mutex threads; exit; }; sleep 999; exec"#;
+    let system = account(BUILD, "mutex threads").replace("c/serial_driver_a", "exec", sleeping);
+    assert_has(&system.test(OPTIONS, 0), &["was stopped: it did not end"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_hold_never_catches_the_start_of_a_command() {
+    let hold = "nemesis = 'hold', kind = 'thread', skip = 0, nodes = ['n1'], start = '150ms', duration = '300ms'";
+    let system = machine("", &[("parallel_driver_a", "")]).faults(&[hold]);
+    assert_has(&system.test(OPTIONS, 0), &["held thread"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_command_is_held_on_a_machine_without_a_server() {
     let hold = "nemesis = 'hold', kind = 'call', call = 'rename', skip = 0, nodes = ['n1'], start = '200ms', duration = '500ms'";
     let system = machine("", &[("serial_driver_a", "echo a >new; mv new old")]).faults(&[hold]);
@@ -118,6 +161,25 @@ fn replays_leave_a_few_pauses_and_show_where_the_thread_stood() {
     let left = super::results(&shrunk)["faults"][0]["evidence"]["numbers"]["pauses"].as_u64();
     assert!(matches!(left, Some(1..=3)), "{left:?}");
     assert_has(&system.run(&format!("explain {} --budget 0", shrunk.display()), 0), &parts);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn no_pause_is_named_if_the_replays_have_not_reduced_them() {
+    let system = account(BUILD, "broken threads");
+    system.test(OPTIONS, 1);
+    let run = latest(&system.folder().join("runs"));
+    // The replay that is kept has all pauses, as if no other one had shown the violation.
+    assert!(
+        Command::new("sh")
+            .args(["-c", "cp -r . ../copy && mkdir race && mv ../copy race/run"])
+            .current_dir(&run)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let said = system.run(&format!("explain {}", run.display()), 0);
+    assert!(said.contains("have not found the pauses that matter") && !said.contains("stood for"), "{said}");
 }
 
 /// A stopped replay waits for ever, so a test that fails has to end it.

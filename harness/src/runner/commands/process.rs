@@ -9,6 +9,7 @@ use crate::{
     launch::{Launch, words_before_script},
     lock,
     mask::plain,
+    nemesis::pauses,
     outcome::Completion,
     output::Output,
     own_failure::{FirstError, Part},
@@ -20,6 +21,7 @@ use nix::{
     sys::signal::{Signal, killpg},
     unistd::Pid,
 };
+use simulator::guest;
 use std::{
     fs::{self, File},
     io::{self, Read, Seek, SeekFrom, Write},
@@ -32,6 +34,7 @@ use std::{
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
+const DEADLOCK: &str = "its threads are in a deadlock";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
 /// an interpreter.
@@ -187,10 +190,12 @@ impl Started<'_> {
         let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS) || self.runner.unfinished_first().is_some();
         let drivers = Some(&self.runner.cluster.activity.drivers).filter(|_| is_driver);
         drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
+        let mut is_deadlocked = false;
         let (status, cut) = tokio::select! {
             biased;
             status = self.wait() => (status?, None),
             reason = cut => {
+                is_deadlocked = self.is_deadlocked();
                 self.group.kill();
                 (self.wait().await?, Some(reason))
             }
@@ -210,6 +215,7 @@ impl Started<'_> {
             cut => cut,
         };
         let (outcome, error) = match excuse {
+            _ if is_deadlocked => (Outcome::Fail, Some(DEADLOCK.to_owned())),
             Some(excuse) => (Outcome::Info, Some(excuse)),
             None if status.success() => (Outcome::Ok, None),
             None => (Outcome::Fail, Some(status.to_string())),
@@ -220,6 +226,12 @@ impl Started<'_> {
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),
         }
         Ok(Completion { outcome, value: (outcome == Outcome::Fail).then_some(lines).into(), error, found: None })
+    }
+
+    /// A driver may wait for ever on purpose. So a deadlock counts only in a test that looks for races.
+    fn is_deadlocked(&self) -> bool {
+        let nemeses = &self.runner.cluster.test().nemesis;
+        nemeses.iter().any(|name| name == pauses::kind().family().name) && guest::is_deadlocked(self.pid())
     }
 
     async fn wait(&mut self) -> io::Result<ExitStatus> {
