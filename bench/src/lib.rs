@@ -74,7 +74,7 @@ pub enum BenchError {
         last: String,
     },
     /// The processor time of a process cannot be read.
-    #[error("process {pid}: its processor time cannot be read: {source}")]
+    #[error("process {pid}: its CPU time cannot be read: {source}")]
     Cpu {
         /// The process's ID.
         pid: u32,

@@ -100,6 +100,6 @@ impl Simulation {
         #[cfg(target_arch = "x86_64")]
         return crate::kernel::run(self, used, probes);
         #[cfg(not(target_arch = "x86_64"))]
-        Err(io::Error::other("the simulator needs an x86-64 processor"))
+        Err(io::Error::other("the simulator needs an x86-64 CPU"))
     }
 }

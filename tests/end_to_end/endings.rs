@@ -270,7 +270,7 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
             assert_eq!((judged.verdict, judged.exit_code), (Verdict::Valid, 0), "whoever watches cannot harm a run");
             let mut warnings = judged.warnings;
             warnings.retain(|warning| !warning.starts_with("this machine stood still"));
-            assert_eq!(warnings, ["somebody who watches the run panicked"]);
+            assert_eq!(warnings, ["an observer of the run panicked"]);
         } else {
             assert_eq!((judged.verdict, judged.exit_code), (Verdict::Unknown, 255), "{panics:?}");
             assert!(judged.reason.contains("this panic is part of a test"), "{}", judged.reason);

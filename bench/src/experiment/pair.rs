@@ -144,7 +144,7 @@ impl Report {
             text += &cell(throughput(with), 24, 0, "");
             text += &format!("{}{}{}\n", cell(lost, 24, 1, ""), cell(more, 26, 0, ""), cell(spent, 22, 0, ""));
         }
-        text += "\nlost and more: of the two clusters in the same round; CPU: processor time of nodes, clients and harness\n";
+        text += "\nlost and more: of the two clusters in the same round; CPU: the time of nodes, clients and harness\n";
         if !self.round_trips_us.is_empty() {
             let of = |number: fn(&[f64; 2]) -> f64| spread(self.round_trips_us.iter().map(number));
             let ([_, with, _], [_, without, _]) = (of(|[with, _]| *with), of(|[_, without]| *without));

@@ -54,7 +54,7 @@ pub fn speed(report: &Report) -> String {
     if errors > 0 {
         text += &format!("\n{errors} operations failed; they are in no other number\n");
     }
-    text += "\nCPU: processor time of all nodes together; client: that of the load generator, which has one thread\n";
+    text += "\nCPU: the time of all nodes together; client: that of the load generator, which has one thread\n";
     if report.systems.len() > 1 {
         text += "ratio: of the two systems in the same round; they took turns at each load\n";
     }

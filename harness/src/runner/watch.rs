@@ -69,7 +69,7 @@ impl<'a> Watchers<'a> {
         for observer in self.observers {
             // A panic of an observer must not end the run.
             if catch_unwind(AssertUnwindSafe(|| tell(&**observer))).is_err() {
-                let text = "somebody who watches the run panicked".to_owned();
+                let text = "an observer of the run panicked".to_owned();
                 let mut warnings = lock(&self.warnings);
                 if !warnings.contains(&text) {
                     warnings.push(text);

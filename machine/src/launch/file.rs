@@ -44,7 +44,7 @@ pub(super) enum Defect {
     Loader(PathBuf, PathBuf),
     #[error("{0} is neither a program for Linux nor a script")]
     Format(PathBuf),
-    #[error("{0} is a program for another processor")]
+    #[error("{0} is a program for another CPU")]
     Processor(PathBuf),
     #[error("{0} is a damaged program")]
     Damaged(PathBuf),

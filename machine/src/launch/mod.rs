@@ -291,7 +291,7 @@ mod tests {
             (b"#!/bin/sh\r\n", 0o755, "carriage return"),
             (b"#!/bin/sh\n", 0o644, "chmod +x"),
             (b"\xcf\xfa\xed\xfe\0\0", 0o755, "neither a program for Linux nor a script"),
-            (&foreign, 0o755, "another processor"),
+            (&foreign, 0o755, "another CPU"),
             (&program[..2000], 0o755, "damaged"),
             (&without_loader, 0o755, "needs the loader"),
         ] {

@@ -94,7 +94,7 @@ impl Kernel {
         let is_absolute = flags.contains(TimerFlags::TIMER_ABSTIME);
         if !self.call.is_resumed {
             let time = self.memory.read(request)?.to_ns()?;
-            let clock = clock(id).ok_or(Stop::Unsupported("with a clock of processor time"))?;
+            let clock = clock(id).ok_or(Stop::Unsupported("with a clock of CPU time"))?;
             let deadline =
                 if is_absolute { (clock, time) } else { (Clock::Monotonic, self.time(Clock::Monotonic) + time) };
             self.begin_sleep(deadline);
