@@ -111,14 +111,20 @@ fn a_program_with_the_name_of_an_interpreter_gets_pauses_or_a_remark() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_deadlock_is_a_violation_but_a_long_sleep_is_none() {
-    assert_has(
-        &account(BUILD, "crossed threads").test(OPTIONS, 1),
-        &["failed by itself: its threads are in a deadlock"],
-    );
-    let sleeping =
-        r#"test -e slept || { touch slept; "$WHITEWATER_SYSTEM/account" mutex threads; exit; }; sleep 999; exec"#;
-    let system = account(BUILD, "mutex threads").replace("c/serial_driver_a", "exec", sleeping);
-    assert_has(&system.test(OPTIONS, 0), &["was stopped: it did not end"]);
+    let after_a_success = |start: &str| {
+        let first = format!("test -e begun || exec touch begun; {start}");
+        account(BUILD, "crossed threads").replace("c/serial_driver_a", "exec", &first)
+    };
+    assert_has(&after_a_success("exec").test(OPTIONS, 1), &["failed by itself: its threads are in a deadlock"]);
+    assert_has(&after_a_success("sleep 999;").test(OPTIONS, 4), &["was stopped: it did not end"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_driver_that_always_waits_for_ever_is_not_accused() {
+    let idle = "#include <semaphore.h>\nint main() { sem_t never; sem_init(&never, 0, 0); return sem_wait(&never); }";
+    let system = account(&format!("echo '{idle}' | cc -x c - -pthread -o account"), "");
+    assert_has(&system.test(OPTIONS, 4), &["no command succeeded"]);
 }
 
 #[test]

@@ -83,6 +83,8 @@ struct State {
     is_creating: bool,
     /// The process of each command that has failed, by the position of its completion in the history.
     failed: BTreeMap<u64, u32>,
+    /// The names of the commands that have succeeded.
+    succeeded: BTreeSet<String>,
     has_driven: bool,
     /// Whether a command did not end by itself.
     has_unfinished: bool,
@@ -128,6 +130,9 @@ impl<'a> CommandRunner<'a> {
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
+        if completion.outcome == Outcome::Ok {
+            state.succeeded.insert(name.to_owned());
+        }
         state.has_unfinished |= completion.outcome == Outcome::Info;
         if completion.outcome == Outcome::Ok && CommandKind::is(name, &[First]) {
             state.is_creating = false;

@@ -228,10 +228,10 @@ impl Started<'_> {
         Ok(Completion { outcome, value: (outcome == Outcome::Fail).then_some(lines).into(), error, found: None })
     }
 
-    /// A driver may wait for ever on purpose. So a deadlock counts only in a test that looks for races.
+    /// A driver may wait for ever on purpose. So a deadlock counts only under pauses, and if the command can succeed.
     fn is_deadlocked(&self) -> bool {
-        let nemeses = &self.runner.cluster.test().nemesis;
-        nemeses.iter().any(|name| name == pauses::kind().family().name) && guest::is_deadlocked(self.pid())
+        let has_pauses = self.runner.cluster.test().nemesis.iter().any(|name| name == pauses::kind().family().name);
+        has_pauses && lock(&self.runner.state).succeeded.contains(&self.name) && guest::is_deadlocked(self.pid())
     }
 
     async fn wait(&mut self) -> io::Result<ExitStatus> {
