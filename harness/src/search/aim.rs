@@ -71,18 +71,21 @@ impl Aims {
     pub fn choose(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Aimed> {
         let targets = || self.0.iter().filter(|((own, _), _)| own == variant);
         let mut of_files = BTreeMap::<_, u64>::new();
+        let mut syncs = BTreeMap::<_, u64>::new();
         for ((_, point), target) in targets() {
             *of_files.entry((point.call, &point.file)).or_default() += target.trials();
+            let most = syncs.entry(&point.file).or_insert(1);
+            *most = if point.call == FileCall::Sync { target.calls.max(*most) } else { *most };
         }
         let mut candidates = Vec::new();
         for (key @ (_, point), target) in targets() {
             for (position, way) in Way::in_order(point.call).into_iter().enumerate() {
                 let hits = table.row(key).map_or(0, |row| row.tries(way));
                 let tries = target.begun.get(&way).map_or(hits, |begun| hits.max(*begun));
-                // A program that goes on after an error usually does so in its most frequent calls. A crash at a write is
-                // much like one at the sync after it.
+                // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
+                // syncs has its commits. A crash at a write is much like one at the sync after it.
                 let head_start = match point.call {
-                    _ if ways == [Way::Error] => i64::from(target.calls.max(1).ilog2()),
+                    _ if ways == [Way::Error] => i64::from(target.calls.max(1).ilog2() + syncs[&point.file].ilog2()),
                     FileCall::Rename => RENAME_HEAD_START,
                     FileCall::Write => -RENAME_HEAD_START,
                     _ => 0,

@@ -39,6 +39,12 @@ const RESTARTING_AFTER_ERROR: f64 = 0.5;
 pub(super) const MARGIN: Duration = Duration::from_millis(300);
 pub(super) const AFTERWARDS: Duration = Duration::from_secs(1);
 
+/// An error of a write does harm only at some moments of a command. The start and the checks of a trial cost more than its
+/// drivers, so it has this many further errors, each at one of the first writes in a period of its own.
+const FURTHER_ERRORS: u32 = 3;
+const PERIOD_OF_ERROR: Duration = Duration::from_millis(450);
+const FIRST_WRITES: u64 = 8;
+
 const RULED_OUT: &str = "the given settings ruled out crash points and scenarios";
 const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
 
@@ -169,6 +175,18 @@ fn on_one_machine(
         let last_ms = (passing.time / 1_000_000 + 1).max(test.election_timeout_ms_min + 1);
         let length = Duration::from_millis(last_ms);
         return Round { faults: beginning_before(&faults, length), length };
+    }
+    if *way == Way::Error && passing.point.call == FileCall::Write {
+        for number in 0..FURTHER_ERRORS {
+            let mut error = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
+            let from = latest + PERIOD_OF_ERROR * number;
+            let further = AwaitedCall { from, passing: rng.random_range(1..=FIRST_WRITES), ..call };
+            error.await_call(&further, turn + 1 + u64::from(number));
+            error.end_ns = (PERIOD_OF_ERROR - MARGIN / 10).as_nanos() as u64;
+            error.id = faults.len() as u64;
+            faults.push(error);
+        }
+        return Round { faults, length: latest + PERIOD_OF_ERROR * (FURTHER_ERRORS + 1) };
     }
     if let Some(power) = kind_for(kinds, AtCall::WholeLoss).filter(|_| has_failed_sync) {
         let mut power = PlannedFault::at_once(power, &passing.node, rng.random(), test);
