@@ -8,6 +8,8 @@ pub const SORTS: [&str; 3] = ["functions", "atomics", "blocks"];
 pub const EVERY: &str = "every";
 pub const LONGEST: &str = "longest";
 pub const PLACE: &str = "place";
+pub const PART: &str = "part";
+pub const PART_MAX: u64 = 1 << 20;
 pub const SKIP: &str = "skip";
 pub const MOST: &str = "most";
 /// The value of [`MOST`] that means no limit.
@@ -31,4 +33,9 @@ pub fn count(fault: &Fault) -> u64 {
 /// Returns whether a fault has made pauses, and only at one place.
 pub fn has_place(fault: &Fault) -> bool {
     count(fault) > 0 && fault.parameters.contains_key(PLACE)
+}
+
+/// Returns whether a fault has made as many pauses as its parameter [`MOST`] allows.
+pub fn has_limit(fault: &Fault) -> bool {
+    count(fault) > 0 && fault.parameters.get(MOST).is_some_and(|most| *most == count(fault))
 }

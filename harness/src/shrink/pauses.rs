@@ -3,25 +3,30 @@
 //! Leaving out a pause changes all that follows, so delta debugging does not work. But a run stays the same up to its last
 //! pause, and pauses at the right place show a race with almost any seed. So there are three steps:
 //! 1. Bisect for the pause after which the violation needs no further one.
-//! 2. Let threads pause only at its place, or at that of a pause right before it, and bisect again.
+//! 2. Let threads pause only at its place, or at that of a pause right before it, and bisect again. If the cause lies further
+//!    back, halve the places until one is left. The right half has its pauses twice as often, so each step needs fewer runs.
 //! 3. Leave out all but a few of these pauses, with other seeds if necessary.
 
 use super::Scenario;
 use crate::{
     nemesis::{
         PlannedFault, Value,
-        pauses::{MOST, PLACE, SKIP, UNLIMITED},
+        pauses::{LONGEST, MOST, PART, PART_MAX, PLACE, SKIP, UNLIMITED},
     },
     seed,
 };
+use std::time::Duration;
 
 /// The aim for the number of pauses.
 const FEW: u64 = 3;
-/// The number of seeds that are tried for the start, for each place, and for a few pauses.
+/// The number of seeds that are tried for the start, for each place, for each half of the places, and for a few pauses.
 const START_SEEDS: u64 = 4;
-const PLACE_SEEDS: u64 = 4;
-const FEW_SEEDS: u64 = 12;
-const PLACES_MAX: usize = 4;
+const PLACE_SEEDS: u64 = 2;
+const PART_SEEDS: u64 = 8;
+const FEW_SEEDS: u64 = 40;
+const PLACES_MAX: usize = 3;
+/// More threads come by during a long pause. This is the greatest length that a fault draws.
+const LONGEST_OF_FEW: Duration = Duration::from_millis(32);
 /// A run goes on for this time after its violation, in ns.
 const TAIL_NS: u64 = 100_000_000;
 
@@ -57,31 +62,65 @@ pub(super) fn reduce<R: Replayer>(start: &Scenario, replayer: &mut R) -> Result<
         return Ok(Some(decided));
     }
 
-    let mut places = Vec::new();
-    for place in &decided.places {
-        if places.len() < PLACES_MAX && !places.contains(&place) {
-            places.push(place);
-        }
+    let Some(unlimited) = at_one_place(start, &decided, replayer)? else { return Ok(Some(decided)) };
+    let placed = bisect(unlimited.clone(), replayer)?;
+    if placed.total() <= FEW {
+        return Ok(Some(placed));
     }
+
+    // Without the earlier pauses, the same numbers come at other times, so most tries begin anywhere.
+    let few = (0..FEW_SEEDS).map(|seed| match seed {
+        0 => placed.with_last_pauses(),
+        _ => unlimited.with_any_pauses(seed),
+    });
+    let few = few.map(|scenario| (format!("with {FEW} pauses"), scenario));
+    match first_shown(few, replayer)? {
+        Some(few) => bisect(few, replayer).map(Some),
+        None => Ok(Some(placed)),
+    }
+}
+
+/// Returns a run whose pauses are all at one place.
+fn at_one_place<R: Replayer>(start: &Scenario, decided: &Shown, replayer: &mut R) -> Result<Option<Shown>, R::Error> {
+    if let placed @ Some(_) = at_last_places(start, decided, replayer)? {
+        return Ok(placed);
+    }
+    let mut part = 1;
+    let mut smallest = None;
+    while 2 * part < PART_MAX {
+        let halves = (0..PART_SEEDS).flat_map(|seed| [(seed, 2 * part), (seed, 2 * part + 1)]).map(|(seed, half)| {
+            let scenario = changed(&reseeded(start, seed), |_, fault| {
+                fault.parameters.set(PART, Value::Count(half));
+                fault.parameters.set(MOST, Value::Count(UNLIMITED));
+            });
+            (format!("only at 1 in {} places", 1 << half.ilog2()), scenario)
+        });
+        let Some(shown) = first_shown(halves, replayer)? else { break };
+        let mut faults = shown.scenario.faults.iter().filter(|fault| fault.kind.traits.is_inside_code);
+        part = faults.next().map_or(PART_MAX, |fault| fault.parameters.count(PART));
+        if shown.last_places().len() == 1
+            && let placed @ Some(_) = at_last_places(start, &shown, replayer)?
+        {
+            return Ok(placed);
+        }
+        smallest = Some(shown);
+    }
+    // A race may need pauses in both halves, or be rare. The last pause that it needs is now among fewer others.
+    let Some(smallest) = smallest else { return Ok(None) };
+    at_last_places(start, &bisect(smallest, replayer)?, replayer)
+}
+
+fn at_last_places<R: Replayer>(start: &Scenario, shown: &Shown, replayer: &mut R) -> Result<Option<Shown>, R::Error> {
+    let places = shown.last_places();
     let tries = (0..PLACE_SEEDS).flat_map(|seed| places.iter().map(move |place| (seed, place)));
-    let at_one_place = tries.map(|(seed, place)| {
+    let scenarios = tries.map(|(seed, place)| {
         let scenario = changed(&reseeded(start, seed), |_, fault| {
             fault.parameters.set_name(PLACE, place);
             fault.parameters.set(MOST, Value::Count(UNLIMITED));
         });
         (format!("only at {place}"), scenario)
     });
-    let Some(placed) = first_shown(at_one_place, replayer)? else { return Ok(Some(decided)) };
-    let placed = bisect(placed, replayer)?;
-    if placed.total() <= FEW {
-        return Ok(Some(placed));
-    }
-
-    let few = (0..FEW_SEEDS).map(|seed| (format!("with the last {FEW} pauses"), placed.with_last_pauses(seed)));
-    match first_shown(few, replayer)? {
-        Some(few) => bisect(few, replayer).map(Some),
-        None => Ok(Some(placed)),
-    }
+    first_shown(scenarios, replayer)
 }
 
 fn first_shown<R: Replayer>(
@@ -122,6 +161,17 @@ impl Shown {
         self.counts.iter().sum()
     }
 
+    /// Returns the different places of the last pauses.
+    fn last_places(&self) -> Vec<&String> {
+        let mut places = Vec::new();
+        for place in &self.places {
+            if places.len() < PLACES_MAX && !places.contains(&place) {
+                places.push(place);
+            }
+        }
+        places
+    }
+
     fn with_first_pauses(&self, mut count: u64) -> Scenario {
         let scenario = changed(&self.scenario, |position, fault| {
             let most = count.min(self.counts[position]);
@@ -136,14 +186,27 @@ impl Shown {
         }
     }
 
-    fn with_last_pauses(&self, seed: u64) -> Scenario {
-        let last = self.counts.iter().rposition(|count| *count > 0);
-        changed(&reseeded(&self.scenario, seed), |position, fault| {
-            let skipped = fault.parameters.count(SKIP) + self.counts[position].saturating_sub(FEW);
-            // Without the earlier pauses, the same numbers come at other times, so half of the tries begin anywhere.
-            let skipped = if seed.is_multiple_of(2) { skipped } else { fault.random % (skipped + 1) };
+    fn with_last_pauses(&self) -> Scenario {
+        self.with_few_after(&self.scenario, self.total().saturating_sub(FEW))
+    }
+
+    fn with_any_pauses(&self, seed: u64) -> Scenario {
+        let skipped = seed::derive(seed, "skipped pauses") % (self.total().saturating_sub(FEW) + 1);
+        let longer = changed(&reseeded(&self.scenario, seed), |_, fault| {
+            fault.parameters.set(LONGEST, Value::Time(fault.parameters.time(LONGEST).max(LONGEST_OF_FEW)));
+        });
+        self.with_few_after(&longer, skipped)
+    }
+
+    /// Leaves out so many pauses of this run, and all but a few of the others.
+    fn with_few_after(&self, scenario: &Scenario, skipped: u64) -> Scenario {
+        let mut left = Some(skipped);
+        changed(scenario, |position, fault| {
+            let own = left.take_if(|left| *left < self.counts[position]);
+            left = left.map(|left| left - self.counts[position]);
+            let skipped = fault.parameters.count(SKIP) + own.unwrap_or(0);
             fault.parameters.set(SKIP, Value::Count(skipped.min(UNLIMITED)));
-            fault.parameters.set(MOST, Value::Count(if Some(position) == last { FEW } else { 0 }));
+            fault.parameters.set(MOST, Value::Count(if own.is_some() { FEW } else { 0 }));
         })
     }
 }

@@ -42,7 +42,7 @@ pub struct Crash {
     pub replays: Option<Replays>,
     /// Sentences that say how to get what is missing.
     pub hints: Vec<String>,
-    /// Sentences about a failed call, or else about the node's last step if the violation has no other context.
+    /// Sentences about a failed call, or else about the node's last step, if it has crashed or there is no other context.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) context: Option<String>,
     /// The violation, if it follows a loss of data that replays can investigate.
@@ -125,7 +125,8 @@ impl Crash {
         if proof.summary != violation.summary {
             hints.push(format!("With only the cause lost, a replay has this violation: {}.", proof.summary));
         }
-        let last_step = || node.last_step(&incidents[focus], &steps).filter(|_| explained.cause.is_none());
+        let has_ended = explained.node.as_ref().is_some_and(|node| node.has_ended);
+        let last_step = || node.last_step(&incidents[focus], &steps).filter(|_| explained.cause.is_none() || has_ended);
         Some(Crash {
             context: node.last_failure(explained.time, &steps).or_else(last_step),
             node: node.node.to_owned(),

@@ -3,7 +3,7 @@
 use super::{crash::Caller, text::row};
 use crate::{
     run::Run,
-    text::{at_exactly, duration_of, plural},
+    text::{at_exactly, count, duration_of, plural},
 };
 use harness::{
     checker::{Results, Violation},
@@ -71,8 +71,8 @@ impl Race {
             race.summary += " `explain --budget` and `shrink` look for the pauses that matter.";
             return Some(race);
         }
-        // Among many places, the last one may only have shifted the timing.
-        if left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place) {
+        let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
+        if is_located || results.faults.iter().any(pauses::has_limit) {
             let all = results.checkers.values().flat_map(|checker| &checker.violations);
             let seen = all.filter(|it| it.property == violation.property).filter_map(|it| it.time).min();
             race.read_pauses(&shown, results.epoch, seen.unwrap_or(u64::MAX));
@@ -80,6 +80,14 @@ impl Race {
         if left > 0 && race.pauses.is_empty() {
             race.summary +=
                 " The replays have not found the pauses that matter; `shrink --budget` can look for longer.";
+            return Some(race);
+        }
+        if !is_located {
+            race.summary += &format!(
+                " The replay in the run's folder race/run has the violation with only the first {}. The last of them \
+                 follow, but they may only have changed the timing.",
+                count(left)
+            );
             return Some(race);
         }
         let last = race.pauses.last();

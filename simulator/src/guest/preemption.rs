@@ -25,6 +25,8 @@ pub struct PreemptionPlan {
     pub places: Places,
     /// The only place, as in `libstore.so+0x1f2e`.
     pub place: Option<String>,
+    /// The part of the places. 1 has all, and 2n and 2n + 1 are the halves of n, with each seed.
+    pub part: u64,
     /// The number of system calls for each pause, on average.
     pub calls_per_pause: u64,
     pub longest: Duration,

@@ -113,7 +113,13 @@ fn choose_places(file: &OwnFile, plan: &PreemptionPlan) -> Vec<u64> {
         Places::Blocks => BYTES_FOR_BLOCKS,
     };
     let chosen = file.functions.iter().filter(|function| mix(mix(0, plan.seed), function.start) % all.max(1) < wanted);
-    chosen.flat_map(|function| places(function, plan.places)).collect()
+    chosen.flat_map(|function| places(function, plan.places)).filter(|offset| is_in_part(*offset, plan.part)).collect()
+}
+
+/// A place is in the parts whose numbers are the first bits of its hash, after a bit 1.
+fn is_in_part(offset: u64, part: u64) -> bool {
+    let bits = || Xoshiro256PlusPlus::seed_from_u64(offset).random::<u64>() | 1 << 63;
+    part <= 1 || bits() >> part.leading_zeros() == part
 }
 
 impl Kernel {
@@ -279,5 +285,22 @@ impl Kernel {
             self.preemption()?.0.places.get_mut(&place.file)?.insert(place.offset, PlaceState::Avoided);
         }
         Some(places.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_halves_of_a_part_share_its_places() {
+        let of = |part| Vec::from_iter((0..4000).filter(|offset| is_in_part(*offset, part)));
+        assert_eq!(of(1).len(), 4000);
+        for part in 1..16 {
+            let mut both = [of(2 * part), of(2 * part + 1)].concat();
+            both.sort_unstable();
+            assert_eq!(both, of(part));
+            assert!(of(2 * part).len().abs_diff(both.len() / 2) < both.len() / 8, "{part}");
+        }
     }
 }

@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::{
-    nemesis::pauses::{EVERY, LONGEST, MOST, OVERLAPS, PAUSES, PLACE, PLACES, SKIP, SORTS, UNLIMITED},
+    nemesis::pauses::{EVERY, LONGEST, MOST, OVERLAPS, PART, PART_MAX, PAUSES, PLACE, PLACES, SKIP, SORTS, UNLIMITED},
     words::{count, duration_of, plural},
 };
 use simulator::guest::{Places, Preemption, PreemptionPlan, PreemptionTotals};
@@ -41,6 +41,12 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
             allowed: Domain::Count(0, UNLIMITED),
             drawn: Domain::Count(UNLIMITED, UNLIMITED),
         },
+        Parameter {
+            name: PART,
+            summary: "the part of the places: 1 has all, and 2n and 2n + 1 are the halves of n",
+            allowed: Domain::Count(1, PART_MAX),
+            drawn: Domain::Count(1, 1),
+        },
     ],
     aims: Aims::Nodes(&[All, Leader, One]),
     processes: Processes::Held,
@@ -59,6 +65,7 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
         nodes: nodes.iter().filter_map(|node| Some((node.clone(), context.cluster.pid(node)?))).collect(),
         places: SORTS_OF_PLACES[sort.unwrap_or_default()],
         place: parameters.name(PLACE).map(str::to_owned),
+        part: parameters.count(PART),
         calls_per_pause: parameters.count(EVERY),
         longest: parameters.time(LONGEST),
         skipped: parameters.count(SKIP),
