@@ -347,10 +347,9 @@ impl Search<'_> {
     fn show_progress(&mut self) {
         self.last_line = Instant::now();
         let (state, left) = (&self.state, duration_of(Duration::from_secs((self.left() + self.reserved).as_secs())));
-        let faults = count(state.coverage.faults.values().map(|tally| tally.worked).sum());
         let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
         let situations = state.coverage.discoveries().len();
-        self.say(&format!("{trials} trials · {faults} faults · {situations} situations · {findings} · {left} left"));
+        self.say(&format!("{trials} trials · {situations} situations · {findings} · {left} left"));
     }
 }
 
