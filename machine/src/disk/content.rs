@@ -25,7 +25,7 @@ use std::{
 /// The unit in which a disk writes, in bytes. A sector is stored completely or not at all.
 const SECTOR_BYTES: u64 = 512;
 /// The unit in which ext4 gives space to a file, in bytes.
-const BLOCK_BYTES: u64 = 4096;
+pub(super) const BLOCK_BYTES: u64 = 4096;
 const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
 /// How many sectors are read at once.
 const PIECE_SECTORS: u64 = 2048;

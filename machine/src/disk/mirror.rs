@@ -225,7 +225,7 @@ impl Server {
             _ => {}
         }
         let demand = self.demand(change);
-        let half = if let Change::Write { bytes, .. } = change { bytes.len().div_ceil(2) as u64 } else { 0 };
+        let written = if let Demand::Write { offset, count, .. } = demand { offset..offset + count } else { 0..0 };
         let Some((mut reached, file)) = self.count(thread, change) else {
             let admitted = demand.admit(&self.shared.volume);
             let attempt = (admitted != Ok(None)).then(|| self.attempt(change)).flatten();
@@ -234,8 +234,8 @@ impl Server {
         let attempt = self.attempt(change);
         let shared = Arc::clone(&self.shared);
         self.shared.volume.in_background(move || {
-            let is_cut = shared.volume.hold_change(&mut reached, file, is_killed);
-            let admitted = is_cut.and_then(|is_cut| Ok(demand.admit(&shared.volume)?.or(is_cut.then_some(half))));
+            let part = shared.volume.hold_change(&mut reached, (file, written), is_killed);
+            let admitted = part.and_then(|part| Ok(demand.admit(&shared.volume)?.or(part)));
             if admitted.is_ok() {
                 lock(&shared.reached).insert(ticket, reached);
             }

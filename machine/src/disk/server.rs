@@ -95,7 +95,7 @@ impl Server {
         let Some((mut reached, file)) = reached else { return answer(reply, work(&self.0)) };
         let volume = Arc::clone(&self.0);
         self.0.in_background(move || {
-            let result = volume.hold_change(&mut reached, file, is_killed).and_then(|_| work(&volume));
+            let result = volume.hold_change(&mut reached, (file, 0..0), is_killed).and_then(|_| work(&volume));
             answer(reply, result.inspect(|_| _ = reached.hold(true, is_killed)));
         });
     }
@@ -318,8 +318,8 @@ impl Filesystem for Server {
         let Some((mut reached, file)) = reached else { return written(reply, write(&self.0, ino.0, offset, data)) };
         let (volume, data) = (Arc::clone(&self.0), data.to_vec());
         self.0.in_background(move || {
-            let is_cut = volume.hold_change(&mut reached, file, is_killed);
-            let taken = is_cut.map(|is_cut| if is_cut { &data[..data.len().div_ceil(2)] } else { &data });
+            let part = volume.hold_change(&mut reached, (file, offset..offset + data.len() as u64), is_killed);
+            let taken = part.map(|part| &data[..part.map_or(data.len(), |count| count as usize)]);
             written(reply, taken.and_then(|data| write(&volume, file, offset, data)));
         });
     }

@@ -39,7 +39,7 @@ impl Hold {
         let _killed = self.release.send(Release::Fail(error));
     }
 
-    /// Lets a write take only the first half of its bytes.
+    /// Lets a write take only its first blocks. One that stays within a block gets ENOSPC.
     #[doc(hidden)]
     pub fn cut(self) {
         let _killed = self.release.send(Release::Cut);
