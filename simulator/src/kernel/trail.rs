@@ -7,6 +7,8 @@ use crate::{Activity, ActivityKind, CodePlace, Pause, calls, linux::Tid};
 const RECENT_PAUSES: usize = 4;
 const CALLS_MAX: usize = 40;
 const ACTIVITIES_MAX: usize = 400;
+/// `jmp [rip + offset]`.
+const JUMP_OF_STUB: [u8; 2] = [0xff, 0x25];
 
 #[derive(Default)]
 pub struct Trails {
@@ -35,7 +37,8 @@ impl Kernel {
     pub(super) fn record_pause(&mut self, label: u64, node: String, place: CodePlace, is_trailed: bool) {
         let file = self.breakpoints.file(place.file);
         let name = format!("{}+{:#x}", file.name, place.offset);
-        let is_entry = file.is_entry(place.offset);
+        // The stub that leads to a function of a library has no usable call frame information, and only jumps.
+        let is_entry = file.is_entry(place.offset) || file.bytes[place.offset as usize..].starts_with(&JUMP_OF_STUB);
         let pause = Pause {
             label,
             node,
