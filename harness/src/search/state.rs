@@ -31,7 +31,7 @@ const VERSION: u32 = 1;
 const SPENT_MAX_S: f64 = 1e9;
 /// A workload or a variant does not work if it has had so many trials without a verdict, and none with one.
 const VAIN_TRIALS: u64 = 3;
-const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a scenario or `preempt`";
+const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a scenario or a race";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct State {

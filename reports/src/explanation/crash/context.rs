@@ -13,7 +13,7 @@ impl NodeRecords<'_> {
         let place = step.map(place).unwrap_or_default();
         let mut text = format!("At {}, a call of {} failed{place}: the {}.", at(time), self.node, describe(failed));
         if failures.len() > 1 {
-            text += &format!(" {} had failed before.", plural(failures.len() as u64 - 1, "call", "calls"));
+            text += &format!(" {} had failed before.", plural(failures.len() as u64 - 1, "other call", "other calls"));
         }
         let promise = steps.iter().find(|step| step.kind == StepKind::Acknowledgement && step.time > time);
         text.extend(promise.map(|promise| format!(" Afterwards, {}.", promise.text)));
