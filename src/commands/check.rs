@@ -147,7 +147,7 @@ mod tests {
         assert_eq!(whole.lines().count(), 5, "{whole}");
         assert_eq!(whole.lines().nth(1), Some("  - a remark"));
         assert!(broken.lines().all(|line| line.chars().count() <= 80), "{broken}");
-        assert!(broken.starts_with("INVALID a.edn  process 1 read"), "{broken}");
+        assert!(broken.starts_with("INVALID a.edn  found a violation (Linearizability)\n"), "{broken}");
         let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         assert_eq!(words(&whole), words(&broken));
     }

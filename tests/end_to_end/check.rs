@@ -70,9 +70,9 @@ fn the_verdict_does_not_depend_on_how_a_file_was_saved() {
         ("in UTF-16", [0xFEFF].into_iter().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect()),
         ("compressed", gzip.finish().expect("compressed")),
     ];
-    let expected = "INVALID history.edn  1 of 1 keys not linearizable: process 2 read 1 from the register at 0.008 s although process \
-                    1's write of 2 had been acknowledged at 0.006 s; process 0's write of 1 had been acknowledged before that, at \
-                    0.003 s\n";
+    let expected = "INVALID history.edn  1 of 1 keys not linearizable\n\n  process 2 read 1 from the register at 0.008 s although \
+                    process 1's write of 2 had been acknowledged at 0.006 s; process 0's write of 1 had been acknowledged before \
+                    that, at 0.003 s\n";
     for (form, bytes) in forms {
         let folder = crate::folder();
         fs::write(folder.path().join("history.edn"), bytes).expect("written");

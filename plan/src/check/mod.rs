@@ -58,10 +58,9 @@ pub struct Checked {
     pub reason: Reason,
 }
 
-/// Takes the whole summary as the line.
 impl From<Judged> for Checked {
     fn from(judged: Judged) -> Checked {
-        let reason = judged.result.as_ref().map(|result| Reason::new(&result.summary)).unwrap_or_default();
+        let reason = judged.result.as_ref().map(short_reason).unwrap_or_default();
         Checked { judged, reason }
     }
 }
@@ -74,8 +73,17 @@ struct Summed {
 
 impl From<CheckResult> for Summed {
     fn from(result: CheckResult) -> Summed {
-        Summed { reason: Reason::new(&result.summary), result }
+        Summed { reason: short_reason(&result), result }
     }
+}
+
+/// Returns the summary of a result without that of its first violation, which is printed below the verdict.
+fn short_reason(result: &CheckResult) -> Reason {
+    let Some(first) = result.violations.first().filter(|first| !first.summary.is_empty()) else {
+        return Reason::new(&result.summary);
+    };
+    let line = result.summary.replacen(&format!(": {}", first.summary), "", 1);
+    Reason::new(line.replacen(&first.summary, &format!("found a violation ({})", first.property), 1))
 }
 
 /// Checks each file with a model and a promise, which are named as on the command line. If a file cannot be read, the
