@@ -300,7 +300,7 @@ impl ElectionOptions {
         enough_nodes(self.nodes, 3, "fewer than three nodes cannot replace their leader")?;
         if let Some(&SpanRange(min, max)) = self.spread.iter().find(|SpanRange(_, max)| *max > self.limit.0) {
             let (spread, limit) = (format!("{}..{}", Span(min), Span(max)), self.limit);
-            return Err(format!("--spread {spread}: nobody waits for an election longer than --limit {limit}"));
+            return Err(format!("--spread {spread}: an election may take at most --limit {limit}"));
         }
         at_least("--limit", self.limit.0, Duration::from_millis(100))
     }

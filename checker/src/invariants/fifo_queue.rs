@@ -221,7 +221,7 @@ fn unexpected(
     let text = value_text(element);
     let (process, queue) = (taken.process, named(key, "queue"));
     let summary = match other {
-        None => format!("process {process} took {text} from {queue}, which nobody had put in"),
+        None => format!("process {process} took {text} from {queue}, which no process had put in"),
         Some(other) => format!(
             "process {process} took {} from {queue}, and {} was put in: likely the client does not convert what it reads",
             with_form(element),
@@ -276,10 +276,14 @@ fn lost(key: &str, single: &Single<'_>, found: &Operation, unknown: usize) -> Vi
     let text = value_text(single.element);
     let [put, at] = [over_at(single.put), called_at(found)];
     let queue = named(key, "queue");
-    let summary = format!("element {text} of {queue} was in at {put}, the queue was empty at {at}, and nobody took it");
+    let summary =
+        format!("element {text} of {queue} was in at {put}, the queue was empty at {at}, and no process took it");
     let mut explanation = vec![
         format!("Process {} had put {text} in by {put}.", single.put.process),
-        format!("Process {} asked at {at}, and found the queue empty; nobody was ever given {text}.", found.process),
+        format!(
+            "Process {} asked at {at}, and found the queue empty; no process was ever given {text}.",
+            found.process
+        ),
     ];
     if unknown > 0 {
         explanation.push(format!(

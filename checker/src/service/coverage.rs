@@ -97,7 +97,12 @@ fn protocol(record: &Record, situations: &mut Vec<Situation>) {
 /// Counts the situations that the operations of the clients show, overall and under each kind of fault.
 fn clients(record: &Record, situations: &mut Vec<Situation>) {
     let unknown = record.operations.iter().filter(|operation| operation.outcome == Outcome::Info).count();
-    add(situations, "outcome unknown", "an operation ended without anybody knowing whether it took effect", unknown);
+    add(
+        situations,
+        "outcome unknown",
+        "an operation ended, and its client does not know whether it took effect",
+        unknown,
+    );
     let mut families: BTreeMap<&str, Vec<(u64, u64)>> = BTreeMap::new();
     for fault in &record.faults {
         families.entry(&fault.nemesis).or_default().extend(fault.period());

@@ -72,7 +72,7 @@ fn who(history: &History, at: usize, id: u32) -> String {
     let outcome = match transaction.outcome {
         Outcome::Ok => "",
         Outcome::Fail => ", which failed",
-        Outcome::Info => ", whose outcome nobody was told",
+        Outcome::Info => ", whose outcome is unknown",
     };
     let (process, event, text) = (transaction.process, transaction.call, text(history, history.ops(id)));
     format!("{} is process {process}'s of event {event}{outcome}: {text}.", name(at))

@@ -26,13 +26,13 @@ pub fn read_of_nothing(history: &History, anomaly: Anomaly, id: u32, version: u3
     match anomaly {
         Anomaly::AbortedRead => {
             let summary = format!("T1 read {value} in {key}, which T2 wrote although it failed");
-            let because = format!("T2 certainly did not happen, and nobody else wrote {value} to {key}.");
+            let because = format!("T2 certainly did not happen, and no other transaction wrote {value} to {key}.");
             let edges = vec![read_from(history, id, version)];
             Finding { edges, ..finding(anomaly, known.key, vec![id, known.writer], summary, because) }
         }
         _ => {
             let summary = match history.in_other_form(version) {
-                None => format!("T1 read {value} in {key}, which nobody wrote"),
+                None => format!("T1 read {value} in {key}, which no transaction wrote"),
                 Some((read, written)) => format!(
                     "T1 read {read} in {key}, and {written} was written: likely the client does not convert what it reads"
                 ),
@@ -71,7 +71,7 @@ pub fn future_read(history: &History, id: u32, version: u32) -> Finding {
     let key = history.version_of(version).key;
     let (name, value) = (history.key_text(key), history.version_text(version));
     let summary = format!("T1 read {value} in {name} before it wrote it itself");
-    finding(Anomaly::FutureRead, key, vec![id], summary, format!("Nobody else wrote {value} to {name}."))
+    finding(Anomaly::FutureRead, key, vec![id], summary, format!("No other transaction wrote {value} to {name}."))
 }
 
 /// Describes a transaction whose reads contradict its own earlier operations.

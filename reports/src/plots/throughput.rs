@@ -53,8 +53,8 @@ fn legend() -> Vec<(Key, String)> {
         (Key::Field(palette::outcome(Outcome::Fail)), "fail: did not happen".into()),
         (Key::Field(palette::outcome(Outcome::Info)), "info: outcome unknown".into()),
         (Key::Words, "Strip below:".into()),
-        (Key::Field(palette::AVAILABLE), "somebody was served".into()),
-        (Key::Hatched(palette::UNAVAILABLE), "nobody was served".into()),
+        (Key::Field(palette::AVAILABLE), "a client was served".into()),
+        (Key::Hatched(palette::UNAVAILABLE), "no client was served".into()),
     ]
 }
 

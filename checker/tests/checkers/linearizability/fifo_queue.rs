@@ -90,13 +90,13 @@ fn what_became_of_an_element_is_told_in_words() {
     );
     assert_eq!(
         told(&[take(Some(7), 4)]),
-        said("Unexpected Element", "process 4 took 7 from `k`, which nobody had put in")
+        said("Unexpected Element", "process 4 took 7 from `k`, which no process had put in")
     );
     assert_eq!(
         told(&[take(Some(2), 4), take(None, 6)]),
         said(
             "Lost Element",
-            "element 1 of `k` was in at 0.001000 s, the queue was empty at 0.006000 s, and nobody took it"
+            "element 1 of `k` was in at 0.001000 s, the queue was empty at 0.006000 s, and no process took it"
         )
     );
     let mut other = take(None, 8);

@@ -171,7 +171,7 @@ async fn transfer(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &
     let before = context.cluster.leader().await.map(|(leader, _)| leader);
     let nodes = context.choose(|node| before.as_deref() != Some(node), planned, fault, &mut notes).await;
     let Some(target) = nodes.first() else {
-        fault.evidence.note = "there is nobody else to lead".to_owned();
+        fault.evidence.note = "no other node can lead".to_owned();
         return;
     };
     fault.started = Some(context.now());
@@ -186,7 +186,7 @@ async fn transfer(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &
     let is_taken = outcome.is_ok() && !has_led_before && operator.requests > 0;
     fault.evidence.effect = if is_taken { Effect::Installed } else { Effect::Indeterminate };
     fault.evidence.numbers.insert("requests".to_owned(), operator.requests);
-    let before = before.as_deref().unwrap_or("nobody");
+    let before = before.as_deref().unwrap_or("no node");
     fault.evidence.note = format!("{before} led; {}", told("leader", &[target.clone()].into(), &outcome, false));
     fault.healed = Some(context.now());
 }

@@ -249,7 +249,7 @@ impl<'a> NemesisContext<'a> {
             }
             _ => (NAMED, planned.nodes.clone()),
         };
-        let names = if nodes.is_empty() { "nobody".to_owned() } else { nodes.join(" ") };
+        let names = if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" ") };
         fault.target = target.to_owned();
         fault.summary += &format!(" {names}");
         fault.nodes.clone_from(&nodes);
