@@ -22,6 +22,18 @@ const fn bit(signal: i32) -> SignalSet {
 /// The simulator is the first process of its namespace.
 const SIMULATOR: Tid = 1;
 const IGNORED_BY_DEFAULT: SignalSet = bit(SIGCHLD) | bit(SIGCONT) | bit(SIGURG) | bit(SIGWINCH);
+/// The signals that report an event of the process itself, and the two that glibc sends between its threads.
+const OWN_EVENTS: SignalSet = bit(SIGSEGV)
+    | bit(SIGBUS)
+    | bit(SIGFPE)
+    | bit(SIGILL)
+    | bit(SIGTRAP)
+    | bit(SIGSYS)
+    | bit(SIGABRT)
+    | bit(SIGPIPE)
+    | bit(SIGCHLD)
+    | bit(32)
+    | bit(33);
 
 /// The signals for which a process has a handler, and those that it ignores.
 pub struct Dispositions {
@@ -36,6 +48,11 @@ impl Dispositions {
         let set =
             |name| status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix(name)?, 16).ok()).unwrap_or(0);
         Dispositions { caught: set("SigCgt:\t"), ignored: set("SigIgn:\t") }
+    }
+
+    /// Returns whether the process has a handler for a signal that other programs send.
+    pub fn catches_others(&self) -> bool {
+        self.caught & !OWN_EVENTS != 0
     }
 }
 
