@@ -58,6 +58,8 @@ impl Probes {
 pub struct Observations {
     /// Whether a process with own code has shared its memory with another thread or process.
     pub can_race: bool,
+    /// The programs of processes without own code that have shared their memory before that.
+    pub foreign_programs: BTreeSet<PathBuf>,
     /// The last pauses of each preemption, in the order of their starts.
     pub pauses: Vec<Pause>,
     /// The offsets of the functions that have run, for each file whose coverage was measured.
@@ -66,6 +68,11 @@ pub struct Observations {
     pub coverage_cost: Duration,
     /// The files that got no breakpoints, each with the reason.
     pub unreadable: BTreeMap<PathBuf, String>,
+}
+
+impl Observations {
+    /// The reason why a program does not count as own code.
+    pub const FOREIGN: &str = "its name is that of an interpreter, a runtime or a shell";
 }
 
 #[doc(hidden)]

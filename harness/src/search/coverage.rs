@@ -109,7 +109,7 @@ impl Coverage {
     pub(super) fn nemeses(&self) -> BTreeMap<&str, Tally> {
         let mut nemeses = BTreeMap::<&str, Tally>::new();
         for (kind, tally) in &self.faults {
-            let sum = nemeses.entry(kind.split(' ').next().unwrap_or(kind)).or_default();
+            let sum = nemeses.entry(nemesis_of(kind)).or_default();
             sum.tried += tally.tried;
             sum.worked += tally.worked;
         }
@@ -129,4 +129,9 @@ impl Coverage {
         let unseen = self.situations.iter().filter(|(_, first)| first.is_none());
         [faults, workloads, unseen.map(|(name, _)| name.as_str()).collect()]
     }
+}
+
+/// Returns the first word of the full name of a kind of fault.
+pub(super) fn nemesis_of(kind: &str) -> &str {
+    kind.split(' ').next().unwrap_or(kind)
 }

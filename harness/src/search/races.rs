@@ -16,7 +16,7 @@ use rand::{
     seq::{IndexedRandom, SliceRandom},
 };
 use simulator::Observations;
-use std::{path::Path, time::Duration};
+use std::{collections::BTreeSet, path::Path, time::Duration};
 
 /// These trials get a small share during the head start of the crash points. A verdict needs a try of most nemeses, so untried
 /// ones prolong that up to this time.
@@ -121,10 +121,16 @@ impl Search<'_> {
         let Some(run) = run.map(RunDir::new) else { return Ok(()) };
         let observations: Observations = read_json(&run.observations()).unwrap_or_default();
         self.races.can_race |= observations.can_race;
-        if let Some(kind) = self.variants.spaces.iter().find_map(Space::kind_for_races).filter(|_| self.races.can_race)
-        {
+        match self.variants.spaces.iter().find_map(Space::kind_for_races) {
             // The verdict names each listed nemesis that was not tested.
-            self.state.coverage.faults.entry(kind.full_name()).or_default();
+            Some(kind) if self.races.can_race => _ = self.state.coverage.faults.entry(kind.full_name()).or_default(),
+            Some(_) => {
+                for name in BTreeSet::from_iter(observations.foreign_programs.iter().filter_map(|it| it.file_name())) {
+                    let gap = format!("{} was not searched for races: {}", name.display(), Observations::FOREIGN);
+                    *self.state.unchecked.entry(gap).or_default() += 1;
+                }
+            }
+            None => {}
         }
         for (path, reason) in &observations.unreadable {
             let name = path.file_name().unwrap_or_default().display();

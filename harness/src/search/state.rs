@@ -4,6 +4,7 @@ use super::{
     Case, Coverage, Finding, Measurements, Observed, Tally,
     account::{Account, End, Group, Undecided},
     controls::Control,
+    coverage::nemesis_of,
     effort::CUT_SHORT,
     variants::whole_seconds,
 };
@@ -336,7 +337,7 @@ impl State {
 
     /// Returns remarks on what the search has not tested.
     fn untested(&self) -> Vec<String> {
-        let [_, workloads, _] = self.coverage.unreached();
+        let [kinds, workloads, _] = self.coverage.unreached();
         let untested = [
             ("variant", "variants", self.untested_variants()),
             ("nemesis", "nemeses", self.coverage.untested_nemeses()),
@@ -347,13 +348,21 @@ impl State {
             [name] => Some(format!("the {one} {name} was not tested")),
             _ => Some(format!("the {many} {} were not tested", names.join(", "))),
         }));
+        let untested_nemeses = self.coverage.untested_nemeses();
+        if kinds.iter().any(|kind| !untested_nemeses.contains(&nemesis_of(kind))) {
+            remarks.push(format!(
+                "kinds of faults that were not tested: {} of {}",
+                kinds.len(),
+                self.coverage.faults.len()
+            ));
+        }
         let points = || self.coverage.points.rows();
         let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
         let scenarios = &self.coverage.scenarios;
         let untried = Some(scenarios.values().filter(|trials| **trials == 0).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("scenarios without a try: {untried} of {}", scenarios.len())));
-        remarks.extend((self.deterministic_trials == 0).then(|| ONLY_REAL.to_owned()));
+        remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
         remarks
     }
 

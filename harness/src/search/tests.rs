@@ -234,7 +234,8 @@ fn clean_trials_hide_no_workload_that_never_works_and_no_untried_nemesis() {
         state.coverage.workloads.insert("queue".to_owned(), Tally { tried, worked: 0 });
         let (exit, reason) = state.verdict();
         assert_eq!(exit, expected);
-        assert!(reason.ends_with("the nemesis pause was not tested; the workload queue was not tested"), "{reason}");
+        let untested = "the nemesis pause was not tested; the workload queue was not tested";
+        assert!(reason.ends_with(&format!("{untested}; kinds of faults that were not tested: 2 of 3")), "{reason}");
     }
 }
 

@@ -27,7 +27,7 @@ use std::{
     io::{self, Read},
     mem,
     os::unix::fs::FileExt,
-    path::Path,
+    path::{Path, PathBuf},
     time::Instant,
 };
 
@@ -154,11 +154,14 @@ impl Kernel {
         self.breakpoints.so_far.unreadable.insert(self.unwinder.so_far.files[file].path.clone(), reason);
     }
 
-    /// Notes the program of the current process, unless any of its code belongs to the system.
+    /// Returns the program of the current process, unless any of its code belongs to the system.
+    pub(super) fn foreign_program(&self) -> Option<PathBuf> {
+        let is_foreign = self.breakpoints.probes.reader.is_some() && self.own_mappings().is_empty();
+        fs::read_link(format!("/proc/{}/exe", self.current)).ok().filter(|_| is_foreign)
+    }
+
     pub(super) fn note_foreign_program(&mut self) {
-        let program = fs::read_link(format!("/proc/{}/exe", self.current)).ok();
-        let reason = "its name is that of an interpreter, a runtime or a shell";
-        let entry = program.filter(|_| self.own_mappings().is_empty()).map(|path| (path, reason.to_owned()));
+        let entry = self.foreign_program().map(|path| (path, Observations::FOREIGN.to_owned()));
         self.breakpoints.so_far.unreadable.extend(entry);
     }
 

@@ -47,7 +47,9 @@ impl Kernel {
         // A process with many threads is examined only at its second one.
         let is_news = self.process().threads.len() <= 2 && self.thread().pid != self.first;
         if is_news && !self.breakpoints.so_far.can_race && self.shares_memory() {
+            let program = self.foreign_program();
             self.breakpoints.so_far.can_race = !self.own_mappings().is_empty();
+            self.breakpoints.so_far.foreign_programs.extend(program);
         }
     }
 }

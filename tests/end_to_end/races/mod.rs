@@ -102,10 +102,10 @@ fn a_program_with_the_name_of_an_interpreter_gets_pauses_or_a_remark() {
         account(&format!("{BUILD} && install -D account {path} && ln -sf {path} account"), "broken threads")
     };
     assert_has(&named("node").test(OPTIONS, 1), &[LOST]);
-    assert_has(
-        &named("bin/node").test(OPTIONS, 4),
-        &["bin/node got no breakpoints: its name is that of an interpreter"],
-    );
+    let system = named("bin/node");
+    assert_has(&system.test(OPTIONS, 4), &["bin/node got no breakpoints: its name is that of an interpreter"]);
+    let search = "search --system system.toml --deterministic --jobs 1";
+    system.search_until(search, 0, &["node was not searched for races: its name is that of an interpreter"]);
 }
 
 #[test]
@@ -125,6 +125,16 @@ fn a_driver_that_always_waits_for_ever_is_not_accused() {
     let idle = "#include <semaphore.h>\nint main() { sem_t never; sem_init(&never, 0, 0); return sem_wait(&never); }";
     let system = account(&format!("echo '{idle}' | cc -x c - -pthread -o account"), "");
     assert_has(&system.test(OPTIONS, 4), &["no command succeeded"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_driver_that_waits_for_its_signal_handler_is_not_accused() {
+    let waiting = "#include <semaphore.h>\n#include <signal.h>\nsem_t sent; void wake(int number) { sem_post(&sent); }\n\
+                   int main() { sem_init(&sent, 0, 0); signal(SIGUSR1, wake); while (sem_wait(&sent)); }";
+    let system = account(&format!("echo '{waiting}' | cc -x c - -pthread -o account"), "");
+    let system = system.replace("c/serial_driver_a", "exec", "test -e begun || exec touch begun; exec");
+    assert_has(&system.test(OPTIONS, 4), &["was stopped: it did not end"]);
 }
 
 #[test]
