@@ -34,6 +34,9 @@ pub struct Origin {
     /// The words with which a program has given the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub said: String,
+    /// The signal or the exit code with which it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) status: Option<String>,
 }
 
 impl Accusation {
@@ -59,8 +62,18 @@ impl Accusation {
 
     /// Returns whether both may come from one bug.
     pub fn is_same_bug(&self, other: &Accusation) -> bool {
+        let statuses = [self, other].map(|it| &it.origin.status);
         let [one, other] = [self, other].map(|it| &it.origin.identity);
-        one.covers(other) || other.covers(one)
+        // Two checks of one script may print nothing of their own, and differ only in their exit codes.
+        let has_two_ends = match (one, other, statuses) {
+            (
+                Identity::Command { command, .. },
+                Identity::Command { command: failed, .. },
+                [Some(one), Some(other)],
+            ) => command == failed && one != other,
+            _ => false,
+        };
+        !has_two_ends && (one.covers(other) || other.covers(one))
     }
 
     /// Returns the name of a failed command with its message, if it has printed one.
@@ -76,7 +89,7 @@ impl Accusation {
 
 impl Origin {
     pub(crate) fn new(identity: Identity, node: Option<&str>) -> Origin {
-        Origin { identity, node: node.map(str::to_owned), process: None, said: String::new() }
+        Origin { identity, node: node.map(str::to_owned), process: None, said: String::new(), status: None }
     }
 
     /// Returns the origin of a violation that operations or messages prove.
@@ -95,7 +108,7 @@ impl Origin {
 
     /// Returns this origin for a process that has ended with this status and this last output.
     pub(crate) fn ended(self, process: Option<u32>, status: &str, output: &[String]) -> Origin {
-        Origin { process, said: crash::cause_given(output, status), ..self }
+        Origin { process, said: crash::cause_given(output, status), status: Some(status.to_owned()), ..self }
     }
 }
 

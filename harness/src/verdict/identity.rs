@@ -15,6 +15,9 @@ use std::{collections::BTreeSet, fmt};
 
 /// The word between a bare message and its first frame.
 const PLACE: &str = " in ";
+/// The beginnings of the details that follow a message in brackets, and tell two failures with that message apart.
+const STATEMENT: &str = "assert ";
+const SIGNAL: &str = "SIG";
 /// Parts of the messages that runtimes make for a mistake in any function.
 const OF_RUNTIMES: [&str; 21] = [
     "runtime error",
@@ -119,10 +122,14 @@ impl Identity {
                 before_report(output).unwrap_or(message)
             }
             Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
-                format!("{message}{PLACE}{}", frames[0])
+                with_detail(format!("{message}{PLACE}{}", frames[0]), bare_assertion(&message, output))
             }
             Identity::Crash { message, .. } if !message.is_empty() => message,
-            _ => crash::spoken(output).next_back().map_or(status.to_owned(), |line| masked(line)),
+            _ => match crash::spoken(output).next_back() {
+                // The last line before a signal seldom tells of the failure.
+                Some(line) => with_detail(masked(line), Some(status).filter(|status| status.starts_with(SIGNAL))),
+                None => status.to_owned(),
+            },
         };
         Identity::Command { command: name.to_owned(), message }
     }
@@ -157,9 +164,10 @@ impl Identity {
             (ForbiddenLine { line: pattern }, ForbiddenLine { line: text })
             | (OwnCheck { message: pattern }, OwnCheck { message: text }) => says(pattern, text),
             (Identity::Command { command, message }, Identity::Command { command: failed, message: said }) => {
-                // Accept files of earlier versions have bare messages without their place.
-                let is_bare =
-                    needs_place(message) && said.strip_prefix(message).is_some_and(|it| it.starts_with(PLACE));
+                // Accept files of earlier versions have bare messages without their place or their detail.
+                let is_bare = needs_place(message)
+                    && said.strip_prefix(message).is_some_and(|it| it.starts_with(PLACE))
+                    || without_detail(said).is_some_and(|start| says(message, start));
                 let is_same_command = matches(command, failed);
                 says(message, said) && (is_same_command || is_telling(message)) || is_bare && is_same_command
             }
@@ -211,6 +219,24 @@ fn is_telling(message: &str) -> bool {
 /// Returns whether a message is the same for many bugs, as a bare `AssertionError` is.
 fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
+}
+
+fn with_detail(message: String, detail: Option<&str>) -> String {
+    match detail {
+        Some(detail) => format!("{message} [{}]", detail.replace('*', "")),
+        None => message,
+    }
+}
+
+fn without_detail(message: &str) -> Option<&str> {
+    let message = message.strip_suffix(']')?;
+    [STATEMENT, SIGNAL].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
+}
+
+/// Returns the source of the statement with which Python has failed, if that is an assertion without a message.
+fn bare_assertion<'a>(message: &str, output: &'a [String]) -> Option<&'a str> {
+    let statement = output.iter().map(|line| line.trim()).rfind(|line| line.starts_with(STATEMENT));
+    statement.filter(|_| message == "AssertionError")
 }
 
 /// Returns the last line before the first report of a crash.

@@ -21,7 +21,7 @@ fn accusation() -> impl Strategy<Value = Accusation> {
     let origin = (identity(), node(), option::of(1..4u32), option::of(select(&PATHS[..])));
     (select(&CHECKERS[..]), option::of(0..9u64), origin).prop_map(|(checker, time, (identity, node, process, path))| {
         let said = path.map(|path| format!("cannot open {path}: no such file")).unwrap_or_default();
-        let origin = Origin { identity, node, process, said };
+        let origin = Origin { identity, node, process, said, status: None };
         Accusation { checker: checker.to_owned(), property: String::new(), summary: String::new(), time, origin }
     })
 }
@@ -139,4 +139,17 @@ proptest! {
         let [one, other] = [evidence, worded(stored, "was not checked; but")].map(|it| judge(&it));
         prop_assert_eq!((one.exit, one.verdict), (other.exit, other.verdict));
     }
+}
+
+#[test]
+fn two_exit_codes_of_a_command_are_two_bugs_even_with_one_last_line() {
+    let failed = |status| {
+        let output = ["checking the log".to_owned()];
+        let origin = Origin::new(Identity::of_command("a", status, &output), None).ended(None, status, &output);
+        Accusation { origin, ..Accusation::not_recovered(String::new()) }
+    };
+    assert!(failed("2").is_same_bug(&failed("2")) && !failed("2").is_same_bug(&failed("3")));
+    let mut earlier = failed("3");
+    earlier.origin.status = None;
+    assert!(earlier.is_same_bug(&failed("3")));
 }

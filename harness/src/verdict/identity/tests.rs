@@ -89,6 +89,22 @@ fn commands_with_one_telling_message_have_met_one_bug() {
 }
 
 #[test]
+fn a_signal_and_the_source_of_an_assertion_tell_failures_with_one_message_apart() {
+    let failed =
+        |status, output: &str| Identity::of_command("a", status, &Vec::from_iter(output.lines().map(String::from)));
+    let stored = |message: &str| Identity::Command { command: "a".into(), message: message.into() };
+    let asserting = |source| failed("1", &TRACEBACK.replace("KeyError: 7", &format!("    {source}\nAssertionError")));
+    let (lost, few) = (asserting("assert stored >= acked"), asserting("assert stored >= 50"));
+    assert!(lost.covers(&lost) && !lost.covers(&few) && !few.covers(&lost));
+    assert!(stored("AssertionError in apply (a.py)").covers(&lost), "an accept file of an earlier version");
+
+    let crashed = failed("SIGSEGV", "checking the log");
+    assert!(!crashed.is_shown_by(&failed("2", "checking the log")));
+    assert!(stored("checking the log").covers(&crashed), "an accept file of an earlier version");
+    assert!(!stored("checking the log").covers(&failed("2", "checking the log [again]")));
+}
+
+#[test]
 fn a_stored_line_with_a_word_that_is_masked_now_still_matches() {
     let stored = Identity::ForbiddenLine { line: "cannot open #/raftdb.kvx".to_owned() };
     assert!(stored.covers(&Identity::of_lines(&["cannot open /var/x/raftdb.kvx".to_owned()])));
