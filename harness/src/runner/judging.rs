@@ -137,9 +137,13 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
 fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BTreeMap<String, Judged> {
     let nodes = [&record.nodes[..], &record.spares].concat();
     let has_gate = facts.sources.test.requires_assertions;
+    let logs = logs::judge(&facts.log_rules, &facts.sources.run, &nodes, evidence).map(|judged| {
+        let reason = "the machine has no server, and the output of commands is not searched";
+        Judged { result: judged.result.not_judged_unless(facts.profile.has_server, reason), ..judged }
+    });
     let all = [
         (PROCESSES, Some(crashes::judge(&facts.exits, &facts.ended_processes, facts.clock))),
-        (LOGS, logs::judge(&facts.log_rules, &facts.sources.run, &nodes, evidence)),
+        (LOGS, logs),
         (OWN_CHECK, facts.progress.own_check.clone().map(Judged::of_own_check)),
         (checker::assertions::NAME, assertions::judge(&facts.assertions, record)),
         (checker::assertions::GATE, has_gate.then(|| assertions::gate(&facts.assertions).into())),

@@ -15,9 +15,9 @@ use file::Defect;
 pub use file::{interpreter, words_before_script};
 use nix::errno::Errno;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     env,
-    ffi::OsString,
+    ffi::{OsStr, OsString},
     io,
     net::IpAddr,
     path::{Path, PathBuf},
@@ -216,6 +216,8 @@ pub struct FailedStarts {
     mistake: OnceLock<CannotStart>,
     /// The errors of the machine, by node.
     errors: Mutex<BTreeMap<Option<String>, FirstError>>,
+    /// The names, without their directories, of the files that a power failure may have taken away.
+    unsynced: Mutex<BTreeSet<OsString>>,
 }
 
 impl FailedStarts {
@@ -241,7 +243,19 @@ impl FailedStarts {
     /// Notes the end of a program. Returns the mistake behind it, if there is one.
     #[doc(hidden)]
     pub fn note_end(&self, launch: &Launch, status: ExitStatus, output: &str) -> Option<CannotStart> {
-        self.note(launch.ended(status, output))
+        self.note(launch.ended(status, output).filter(|_| !self.misses_unsynced(output)))
+    }
+
+    #[doc(hidden)]
+    pub fn note_unsynced<'a>(&self, paths: impl Iterator<Item = &'a PathBuf>) {
+        lock(&self.unsynced).extend(paths.filter_map(|path| path.file_name()).map(OsString::from));
+    }
+
+    /// Shells and loaders give only the bare name of a file that they did not find, as in `check: 4: tool: not found`.
+    fn misses_unsynced(&self, output: &str) -> bool {
+        let line = output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+        let mut names = line.split(": ").skip(1).filter(|part| part.parse::<u64>().is_err());
+        names.any(|name| lock(&self.unsynced).contains(OsStr::new(name)))
     }
 
     fn note(&self, mistake: Option<CannotStart>) -> Option<CannotStart> {

@@ -86,6 +86,8 @@ struct State {
     /// The names of the commands that have succeeded.
     succeeded: BTreeSet<String>,
     has_driven: bool,
+    /// Whether a disk has a crash state of a walk.
+    is_walking: bool,
     /// Whether a command did not end by itself.
     has_unfinished: bool,
     /// The commands that have failed after a call that only the served disk refuses.

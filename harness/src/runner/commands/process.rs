@@ -270,7 +270,9 @@ impl Started<'_> {
 
     /// Returns why the command could not start, if it could not.
     fn mistake(&self, status: ExitStatus, output: &str) -> Option<String> {
-        let mistake = self.runner.cluster.failed_starts()?.note_end(&self.launch, status, output)?;
+        // A crash state may lack a program. The run that repeats the crash decides whether that is a mistake.
+        let starts = self.runner.cluster.failed_starts().filter(|_| !lock(&self.runner.state).is_walking)?;
+        let mistake = starts.note_end(&self.launch, status, output)?;
         Some(mistake.to_string())
     }
 

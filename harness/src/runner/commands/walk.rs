@@ -25,6 +25,7 @@ impl<'a> CommandRunner<'a> {
         if self.has_failed(clients).await {
             return Ok(());
         }
+        lock(&self.state).is_walking = true;
         let mut checked = BTreeSet::new();
         let mut stored = BTreeSet::new();
         for (saved, crash) in states_in_order(&all, &occurrences, walk, cluster.test().seed) {
