@@ -28,6 +28,17 @@ fn assert_has(said: &str, parts: &[&str]) {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn a_program_that_a_power_failure_has_lost_is_a_violation_and_another_missing_one_is_a_mistake() {
+    let driver = r#"test -e "$WHITEWATER_NOTES/done" || cp /bin/true tool; touch "$WHITEWATER_NOTES/done"; sleep 0.1"#;
+    let system = failed(driver, r#"test ! -e "$WHITEWATER_NOTES/done" || PATH=$PWD tool"#, POWER);
+    let search = "search --system system.toml --deterministic --jobs 1 --nemesis power --fail-fast";
+    system.search_until(search, 1, &["failed command (eventually_a", "not found"]);
+    let said = system.replace("c/eventually_a", " tool", " other").test(&format!("--deterministic {OPTIONS}"), 254);
+    assert_has(&said, &["cannot start", "other: not found"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn replays_find_the_lost_file_that_a_check_needs() {
     let system = failed(DRIVER, "test -s ledger || { echo the ledger is empty; exit 1; }", POWER);
     let recorded = system.run("explain latest --budget 0", 0);
@@ -87,6 +98,22 @@ fn a_write_that_a_full_disk_refused_is_shown() {
     let said = system.run("explain latest", 0);
     assert_has(&said, &["disk fault The disk of n1", "to log: No space left on device"]);
     assert_has(&said, &["The records do not show one. context At 1.", "a call of n1 failed"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_short_write_is_shown_in_a_real_run_and_before_a_fault_that_hit_nothing() {
+    let fault = |file, start| {
+        let call =
+            r#"nemesis = "disk", kind = "fail-call", nodes = ["n1"], call = "write", error = "short", passing = 1"#;
+        format!(r#"{call}, file = "{file}", start = "{start}", duration = "2s""#)
+    };
+    let driver = r#"dd if=/dev/zero of=log bs=64K count=1 || touch "$WHITEWATER_NOTES/cut"; sleep 0.1"#;
+    let system = machine("", &[("serial_driver_a", driver), ("eventually_a", r#"! test -e "$WHITEWATER_NOTES/cut""#)]);
+    let system = system.faults(&[&fault("log", "0s"), &fault("other", "2500ms")]);
+    system.test("--schedule faults.toml --time-limit 5s", 1);
+    let said = system.run("explain latest", 0);
+    assert_has(&said, &["the file operations of n1", "write of 65,536 bytes at 0 to log: cut short"]);
 }
 
 #[test]

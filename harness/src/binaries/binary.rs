@@ -10,9 +10,8 @@ use std::{
 
 pub(super) type Elf<'a> = ElfFile64<'a, Endianness>;
 
-/// Package managers install binaries in these directories.
-const PACKAGED: [&str; 8] =
-    ["/usr/bin", "/usr/sbin", "/usr/lib", "/usr/lib64", "/usr/libexec", "/bin", "/sbin", "/lib"];
+/// Package managers install binaries in these directories, either in the root or in `usr`.
+const PACKAGED: [&str; 5] = ["bin", "sbin", "lib", "lib64", "libexec"];
 /// The beginnings of the entry in the section `.comment`, and of the two kinds of mangled names.
 const RUST_COMMENT: &str = "rustc version";
 const RUST_SYMBOLS: [&str; 2] = ["_R", "_ZN"];
@@ -100,7 +99,12 @@ fn has_rust(elf: &Elf<'_>) -> bool {
 
 /// Returns the way to get debug information for code that has none.
 fn remedy(seen: &Path, is_rust: bool) -> NoLine {
-    if PACKAGED.iter().any(|directory| seen.starts_with(directory)) {
+    // A package may have been unpacked anywhere.
+    let is_base = |directory: &Path| directory == Path::new("/") || directory.ends_with("usr");
+    let is_packaged = |directory: &Path| {
+        PACKAGED.iter().any(|name| directory.ends_with(name)) && directory.parent().is_some_and(is_base)
+    };
+    if seen.ancestors().skip(1).any(is_packaged) {
         NoLine::NeedsDebugPackage
     } else if is_rust {
         NoLine::NeedsCargoProfile
@@ -138,5 +142,20 @@ impl<'a> Symbols<'a> {
     fn name_at(&self, address: u64) -> Option<&'a str> {
         let (_, nearest) = self.0.range(..=address).next_back()?;
         nearest.addresses.contains(&address).then_some(nearest.name)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_from_a_package_needs_another_package_also_if_it_is_only_unpacked() {
+        for path in ["/bin/sh", "/usr/lib/postgresql/15/bin/postgres", "/home/a/package/usr/bin/server"] {
+            assert_eq!(remedy(Path::new(path), false), NoLine::NeedsDebugPackage, "{path}");
+        }
+        for path in ["/usr/local/bin/server", "/home/a/bin/server", "/home/usr/bin"] {
+            assert_eq!(remedy(Path::new(path), false), NoLine::NeedsCompilerFlag, "{path}");
+        }
     }
 }

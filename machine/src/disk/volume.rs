@@ -383,6 +383,7 @@ impl Volume {
         let content = self.state().content(file).ok()?;
         let fitting = lock(&content).part_that_fits(offset, count)?;
         self.note_failure(file);
+        self.record_short_write(file, offset, count);
         Some(fitting)
     }
 

@@ -163,9 +163,10 @@ fn accused<'a>(
 }
 
 /// Returns the position of the incident with the proved loss. Otherwise it is the first one after the last promise that
-/// has any after it, or else the last one.
+/// has any after it, or else the last one that had an effect.
 fn focus(incidents: &[Incident], suspect: Option<&Suspect>, promises: &[Step]) -> usize {
     let proved = suspect.and_then(|suspect| incidents.iter().position(|it| it.loss_time == Some(suspect.time)));
     let after = |promise: &Step| incidents.iter().position(|it| it.is_restart && it.time >= promise.time);
-    proved.or_else(|| promises.iter().filter_map(after).max()).unwrap_or(incidents.len() - 1)
+    let last = || incidents.iter().rposition(|it| it.is_restart || it.failed_calls > 0);
+    proved.or_else(|| promises.iter().filter_map(after).max()).or_else(last).unwrap_or(incidents.len() - 1)
 }

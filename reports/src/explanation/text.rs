@@ -82,7 +82,7 @@ impl Explanation {
             Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
         let of_disk = self.crash.as_ref().and_then(|crash| crash.context.as_ref()).filter(|_| shown.is_empty());
         if shown.is_empty() && replays.is_none() {
-            rows.push(CauseRow { name: "cause", text: no_cause(violation), is_cause: false });
+            rows.push(CauseRow { name: "likely cause", text: no_cause(violation), is_cause: false });
         }
         let context = of_disk.into_iter().chain(circumstance.iter().map(|cause| &cause.text));
         rows.extend(context.map(|text| CauseRow { name: "context", text, is_cause: false }));

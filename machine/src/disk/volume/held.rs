@@ -36,13 +36,14 @@ impl Volume {
             self.record_refusal(file, error);
             Err(error)
         };
-        match (reached.hold(false, is_killed), first_part(written)) {
+        match (reached.hold(false, is_killed), first_part(written.clone())) {
             (Release::Go, _) => Ok(None),
             (Release::Killed, _) => Err(Errno::EIO),
             (Release::Fail(error), _) => refuse(error),
             (Release::Cut, None) => refuse(Errno::ENOSPC),
             (Release::Cut, part) => {
                 self.note_failure(file);
+                self.record_short_write(file, written.start, written.end - written.start);
                 Ok(part)
             }
         }

@@ -71,12 +71,20 @@ impl Volume {
         }
     }
 
-    /// A mirror records its failures itself, because it knows their calls.
     pub(super) fn record_refusal(&self, file: u64, error: Errno) {
+        self.record_failure(RecordedCall::Other, file, CallResult::Failed(error as i32));
+    }
+
+    pub(super) fn record_short_write(&self, file: u64, offset: u64, length: u64) {
+        self.record_failure(RecordedCall::Write { offset, length }, file, CallResult::CutShort);
+    }
+
+    /// A mirror records its failures itself, because it knows their calls.
+    fn record_failure(&self, call: RecordedCall, file: u64, result: CallResult) {
         if !self.is_mirrored {
             let mut recorder = self.recorder();
-            let attempt = recorder.attempt(RecordedCall::Other, file, None);
-            recorder.note_failure(attempt, CallResult::Failed(error as i32));
+            let attempt = recorder.attempt(call, file, None);
+            recorder.note_failure(attempt, result);
         }
     }
 }

@@ -34,7 +34,10 @@ impl NodeRecords<'_> {
                 "The lost data is not the cause: the violation also happens in a replay in which the disks keep it."
                     .to_owned()
             }
-            Conclusion::Unclear => "No cause is proved: a replay that keeps the lost data fails, too.".to_owned(),
+            Conclusion::Unclear => {
+                "No cause is proved: a replay that keeps the lost data fails, too, perhaps for another reason."
+                    .to_owned()
+            }
             Conclusion::OutOfTime => "No replay has ended in time.".to_owned(),
             Conclusion::Suspect(suspect) if suspect.is_proved() => {
                 cause = self.changes(suspect);
