@@ -49,7 +49,7 @@ impl fmt::Display for Scenario {
         let faults = self.faults.len();
         let plural = if faults == 1 { "" } else { "s" };
         let rate = self.rate.map_or("any rate".to_owned(), |rate| format!("{rate}/s"));
-        let limit = Span(Duration::from_nanos(self.time_limit_ns));
+        let limit = Span(Duration::from_millis(self.time_limit_ns.div_ceil(1_000_000)));
         let nodes = crate::words::plural(self.nodes as u64, "node", "nodes");
         write!(f, "{faults} fault{plural} · {nodes} · {} clients · {rate} · {limit}", self.clients)
     }

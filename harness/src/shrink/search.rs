@@ -225,7 +225,8 @@ impl<R: TrialRunner> Search<'_, R> {
     }
 
     fn make_smaller(&mut self) -> Result<(), R::Error> {
-        self.cut_after_the_violation()?;
+        // The trials of a cut may show the violation even sooner.
+        while self.cut_after_the_violation()? {}
         self.remove_faults(false)?;
         if self.current().faults.len() >= SECOND_PASS_MIN {
             self.remove_faults(true)?;
