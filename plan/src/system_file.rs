@@ -24,7 +24,9 @@ use std::{
 /// choice.
 pub fn chosen(value: &str) -> Result<(Arc<dyn System>, Option<SystemFile>), String> {
     if !value.ends_with(".toml") && !value.contains('/') {
-        return Ok((built_in(registry::SYSTEMS.find("system", value)?)?, None));
+        let with_advice =
+            |error| format!("{error}\nany other system needs a file, and the command `init` writes examples");
+        return Ok((built_in(registry::SYSTEMS.find("system", value).map_err(with_advice)?)?, None));
     }
     let refuse = |error: String| format!("--system {value}: {error}");
     let path = absolute(Path::new(value));

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{Failure, exit::Exit};
 use harness::{doctor, machine::raise_open_files, store::RunDir, system::missing};
-use plan::{TestOptions, promise, registry, system_file};
+use plan::{TestOptions, config::Span, promise, registry, system_file};
 use std::{cell::Cell, fs, path::PathBuf};
 
 /// Options of `doctor`.
@@ -24,6 +24,9 @@ pub struct DoctorOptions {
     /// The number of nodes, as for `test`
     #[arg(long, value_name = "N", requires = "system")]
     pub nodes: Option<usize>,
+    /// How long clients may take to start, and nodes to recover, as for `test`
+    #[arg(long, value_name = "DURATION", requires = "system")]
+    pub recovery: Option<Span>,
     /// Try only whether the system is deterministic, which needs neither /dev/net/tun nor /dev/fuse
     #[arg(long, requires = "system")]
     pub deterministic: bool,
@@ -50,7 +53,7 @@ fn machine() -> Result<Exit, Failure> {
 }
 
 fn system(
-    DoctorOptions { system, variant, commands, nodes, deterministic, out }: &DoctorOptions,
+    DoctorOptions { system, variant, commands, nodes, recovery, deterministic, out }: &DoctorOptions,
 ) -> Result<Exit, Failure> {
     let (system, variant, out, nemesis) =
         (system.clone(), variant.clone(), out.clone(), vec![registry::NONE.to_owned()]);
@@ -59,6 +62,7 @@ fn system(
         variant,
         commands: commands.clone(),
         nodes: *nodes,
+        recovery: *recovery,
         deterministic: *deterministic,
         out,
         nemesis: Some(nemesis),

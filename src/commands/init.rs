@@ -250,9 +250,10 @@ impl InitOptions {
 /// Returns a line for a folder whose name was probably meant as that of a system.
 fn misunderstanding(word: &str) -> Option<String> {
     let start = start_command();
-    let hint = match SYSTEMS.find("system", word) {
-        Ok(name) => format!("that system is built in, and needs no files:\n{start} test --system {name}"),
-        Err(_) => {
+    let by_first_word = || SYSTEMS.iter().map(|(name, _)| name).find(|name| name.split('-').next() == Some(word));
+    let hint = match SYSTEMS.find("system", word).ok().or_else(by_first_word) {
+        Some(name) => format!("that system is built in, and needs no files:\n{start} test --system {name}"),
+        None => {
             let name = similar(word, REAL_SYSTEMS.iter().map(|example| example.name))?;
             format!("for the example {name}, run\n{start} init {name}")
         }

@@ -214,6 +214,7 @@ fn the_gateway_of_etcd_is_linearizable_unless_reads_are_serializable() {
 fn init_says_what_a_name_of_no_example_has_probably_meant() {
     let folder = crate::folder();
     assert!(init(folder.path(), &["etcd"]).contains(" test --system etcd\n"));
+    assert!(init(folder.path(), &["redis"]).contains(" test --system redis-sentinel\n"));
     assert!(init(folder.path(), &["postgress"]).contains(" init postgres\n"));
     assert!(!init(folder.path(), &["experiment"]).contains("no example is named"));
     assert!(folder.path().join("postgress/mykv.toml").exists());

@@ -109,7 +109,7 @@ pub enum WorldError {
     },
     /// A node of a described system was not ready in time.
     #[error(
-        "{node}: not ready within {limit:?} ({error}); if it only needs longer, raise `fail_over` or --recovery, or set `start_limit`; its last words:\n{stderr}"
+        "{node}: not ready within {limit:?} ({error}); if it only needs longer, raise `fail_over` or set `start_limit`; its last words:\n{stderr}"
     )]
     NotReady {
         node: String,
