@@ -108,7 +108,7 @@ int main(int count, char **words) {
     pthread_mutex_init(&account->mutex, &shared);
     struct sigaction action = {.sa_handler = on_user_signal};
     sigfillset(&action.sa_mask);
-    sigaction(SIGUSR1, &action, NULL);
+    if (is_masked) sigaction(SIGUSR1, &action, NULL);
     signal(SIGTRAP, is_masked ? on_trap : SIG_IGN);
 
     if (!strcmp(words[2], "processes")) {
