@@ -19,11 +19,9 @@ pub fn trap_rdtsc(is_trapped: bool) {
 }
 
 /// Runs `cpuid` while it is trapped.
-#[allow(unused_unsafe, reason = "the function is unsafe in Rust 1.90")]
 pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
     trap_cpuid(false);
-    // SAFETY: every x86-64 processor has the instruction.
-    let answer = unsafe { __cpuid_count(leaf, subleaf) };
+    let answer = __cpuid_count(leaf, subleaf);
     trap_cpuid(true);
     [answer.eax, answer.ebx, answer.ecx, answer.edx]
 }
