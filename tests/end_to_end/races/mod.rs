@@ -157,7 +157,8 @@ fn a_command_is_held_on_a_machine_without_a_server() {
 #[ignore = "needs a sandbox"]
 fn a_search_finds_a_race_by_itself() {
     let system = account(BUILD, "broken threads");
-    system.search_until("search --system system.toml --deterministic --jobs 1 --fail-fast", 1, &["under preempt"]);
+    let search = "search --system system.toml --deterministic --jobs 1 --fail-fast";
+    assert_has(&system.run(search, 1), &["under preempt"]);
 }
 
 #[test]
