@@ -33,8 +33,9 @@ const NOT_FOUND: i32 = 127;
 const MISUSED: i32 = 2;
 
 /// How shells, `env`, loaders and interpreters end if they cannot start a program: the exit code, and words of the last line.
-const REFUSALS: [(i32, &str); 11] = [
-    (NOT_FOUND, " not found"),
+const REFUSALS: [(i32, &str); 12] = [
+    (NOT_FOUND, ": not found"),
+    (NOT_FOUND, ": command not found"),
     (NOT_FOUND, ": No such file or directory"),
     (NOT_FOUND, ": error while loading shared libraries: "),
     (NOT_FOUND, ": symbol lookup error: "),
@@ -319,6 +320,8 @@ mod tests {
     fn a_script_that_has_run_is_a_mistake_only_if_it_lacks_a_program() {
         let is_mistake = |code, line| cause(b"#!/bin/sh\n", 0o755, code, line).is_some();
         assert!(is_mistake(NOT_FOUND, "./program: 3: psql: not found"));
+        assert!(is_mistake(NOT_FOUND, "./program: line 3: psql: command not found"));
+        assert!(!is_mistake(NOT_FOUND, "127 rows were not found"));
         assert!(is_mistake(NOT_FOUND, "db: error while loading shared libraries: libz.so.9: cannot open"));
         assert!(!is_mistake(1, "key 7: not found") && !is_mistake(NOT_FOUND, "127 rows are lost"));
         assert!(!is_mistake(NOT_FOUND, "./program: 3: /run/whitewater/n1/data/tool: not found"));
