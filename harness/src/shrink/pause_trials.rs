@@ -18,11 +18,13 @@ pub(super) struct PauseTrials<'a> {
     trials: &'a mut Trials,
     begun: Instant,
     budget: Duration,
+    /// The duration of the last replay, which the next one will probably have, too.
+    last: Duration,
 }
 
 impl PauseTrials<'_> {
     pub fn new(trials: &mut Trials, budget: Duration) -> PauseTrials<'_> {
-        PauseTrials { trials, begun: Instant::now(), budget }
+        PauseTrials { trials, begun: Instant::now(), budget, last: Duration::ZERO }
     }
 
     pub fn spent(&self) -> Duration {
@@ -34,7 +36,9 @@ impl Replayer for PauseTrials<'_> {
     type Error = Failure;
 
     fn replay(&mut self, change: &str, scenario: &Scenario) -> Result<Option<Shown>, Failure> {
-        let trial = self.trials.try_out(scenario, 1)?.trials.pop().unwrap_or_default();
+        let mut batch = self.trials.try_out(scenario, 1)?;
+        self.last = batch.cost;
+        let trial = batch.trials.pop().unwrap_or_default();
         // Each replay, and the first trial after them, needs the seed of the recorded run.
         self.trials.tried.clear();
         let sign = if trial.shown.is_empty() { '·' } else { '✓' };
@@ -53,6 +57,6 @@ impl Replayer for PauseTrials<'_> {
     }
 
     fn has_time(&self) -> bool {
-        self.spent() < self.budget && !self.trials.series.is_interrupted()
+        self.spent() + self.last < self.budget && !self.trials.series.is_interrupted()
     }
 }

@@ -61,7 +61,10 @@ impl Race {
         let left: u64 = results.faults.iter().map(pauses::count).sum();
         let is_reduced = is_replay || left <= PAUSES_MAX as u64;
         let mut race = Race {
-            summary: format!("Threads were paused {} inside of their code.", plural(all, "time", "times")),
+            summary: format!(
+                "The faults that began before the violation paused threads {} inside of their code.",
+                plural(all, "time", "times")
+            ),
             cause: None,
             pauses: Vec::new(),
             hint: None,
