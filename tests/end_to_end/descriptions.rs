@@ -345,6 +345,14 @@ serve(answer)"
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
+fn doctor_waits_for_a_restarted_node_as_long_as_recovery_says() {
+    let server = format!("{SHARED}\nserve((lambda _: error(11, 'still loading')) if is_restarted() else answer)");
+    let said = SmallSystem::new(&server).run("doctor --system system.toml --nodes 1 --recovery 700ms", 254);
+    assert!(said.contains("wrong restart: the cluster did not serve within 700ms"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
 fn doctor_measures_a_right_description_and_names_what_is_wrong_in_another() {
     let system = SmallSystem::new(&format!("{SHARED}\nserve(answer)")).node("fail_over = '3s'");
     let said = system.run("doctor --system system.toml --nodes 3", 0);

@@ -17,6 +17,8 @@ struct Simulated<'a> {
     rate: &'a dyn Fn(&Scenario) -> f64,
     /// The faults that cause the symptom. It shows after the last of them. If empty, it shows after the last fault.
     culprits: BTreeSet<u64>,
+    /// The share of a trial's time after which the symptom shows, if it does not follow a fault.
+    moment: Option<f64>,
     rng: Xoshiro256PlusPlus,
     /// The cost of a trial in addition to its workload.
     overhead: Duration,
@@ -34,6 +36,7 @@ impl<'a> Simulated<'a> {
         Simulated {
             rate,
             culprits: [].into(),
+            moment: None,
             rng,
             overhead,
             patience: u32::MAX,
@@ -64,6 +67,7 @@ impl TrialRunner for Simulated<'_> {
                 |fault: &&PlannedFault| self.culprits.is_empty() || self.culprits.contains(&(fault.random - 100));
             // The symptom shows a little after the start of the last responsible fault.
             let time = scenario.faults.iter().filter(is_cause).map(|fault| fault.start_ns + SECOND / 5).max();
+            let time = self.moment.map(|share| (scenario.time_limit_ns as f64 * share) as u64).or(time);
             let shown = self.rng.random_bool(rate).then(|| (symptom("Durability"), time));
             Trial { shown: shown.into_iter().collect() }
         });
@@ -268,6 +272,15 @@ fn what_happened_after_the_violation_goes_first() {
     assert_eq!(shrunk.map(|shrunk| faults(&shrunk.scenario)), Some(BTreeSet::from([2])));
     let first = &system.steps[1];
     assert_eq!((first.change.as_str(), first.scenario.faults.len()), ("until the violation", 4));
+}
+
+#[test]
+fn a_scenario_is_cut_again_if_the_cut_shows_the_violation_sooner() {
+    let mut system = Simulated { moment: Some(0.5), is_exact: true, ..Simulated::new(1, &|_| 1.0) };
+    system.shrink(&dozen(), 600);
+    let cuts = system.steps[1..].iter().take_while(|step| step.change == "until the violation");
+    let limits = Vec::from_iter(cuts.map(|step| step.scenario.time_limit_ns / 1_000_000));
+    assert!(limits.starts_with(&[3500, 2250, 1625]), "{limits:?}");
 }
 
 #[test]
