@@ -4,7 +4,7 @@ use super::{Cluster, restarts::Restarts};
 use std::{
     io,
     process::{Child, Command},
-    sync::{Arc, OnceLock},
+    sync::{Arc, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
 use tokio::{
@@ -21,6 +21,8 @@ pub(crate) struct Activity {
     pub is_quiet: watch::Sender<bool>,
     /// The number of faults that have begun, and are not undone yet.
     pub faults: watch::Sender<usize>,
+    /// Whether a fault has begun that pauses threads inside of their code.
+    pub has_preempted: AtomicBool,
     /// The number of drivers that run, and the time that the last one has needed.
     pub drivers: watch::Sender<(usize, Duration)>,
     /// The seed of [`Test::later_seed`](crate::test::Test::later_seed), once its time has come.

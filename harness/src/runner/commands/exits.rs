@@ -1,6 +1,6 @@
 //! The checker of commands: none may fail by itself, and those that check have to run.
 
-use super::NOT_ENDED;
+use super::{NOT_ENDED, process::DEADLOCK};
 use crate::{
     checker::{CheckResult, Record, Remark, Violation, Witness},
     crash,
@@ -61,8 +61,12 @@ fn accuse(operation: &Operation, faults: &[Fault], processes: &BTreeMap<u64, u32
     let error = operation.error.as_deref().unwrap_or_default();
     let status = crash::status_in(error);
     let process = operation.ret.and_then(|completion| processes.get(&completion).copied());
-    let origin = Origin::new(Identity::of_command(name, &status, &output), operation.node.as_deref());
-    let origin = origin.ended(process, &status, &output);
+    let identity = match error {
+        // The last output of such a command says nothing about the deadlock.
+        DEADLOCK => Identity::Command { command: name.to_string(), message: "deadlock".to_owned() },
+        _ => Identity::of_command(name, &status, &output),
+    };
+    let origin = Origin::new(identity, operation.node.as_deref()).ended(process, &status, &output);
 
     let place = operation.node.as_ref().map(|node| format!("{node}: ")).unwrap_or_default();
     let printed = if output.is_empty() { "It printed nothing." } else { "Its last output:" };

@@ -9,7 +9,6 @@ use crate::{
     launch::{Launch, words_before_script},
     lock,
     mask::plain,
-    nemesis::pauses,
     outcome::Completion,
     output::Output,
     own_failure::{FirstError, Part},
@@ -28,13 +27,13 @@ use std::{
     os::unix::process::{CommandExt, ExitStatusExt},
     path::PathBuf,
     process::{Child, ExitStatus, Stdio},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Instant,
 };
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
-const DEADLOCK: &str = "its threads are in a deadlock";
+pub(super) const DEADLOCK: &str = "its threads are in a deadlock";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
 /// an interpreter.
@@ -230,7 +229,7 @@ impl Started<'_> {
 
     /// A driver may wait for ever on purpose. So a deadlock counts only under pauses, and if the command can succeed.
     fn is_deadlocked(&self) -> bool {
-        let has_pauses = self.runner.cluster.test().nemesis.iter().any(|name| name == pauses::kind().family().name);
+        let has_pauses = self.runner.cluster.activity.has_preempted.load(Relaxed);
         has_pauses && lock(&self.runner.state).succeeded.contains(&self.name) && guest::is_deadlocked(self.pid())
     }
 
