@@ -99,6 +99,21 @@ fn an_ignored_error_is_found_although_the_next_write_would_repair_it() {
 
 #[test]
 #[ignore = "needs a sandbox"]
+fn an_ignored_short_write_is_found_although_few_appends_cross_a_block() {
+    // The driver removes what a failed write has left, but takes any bytes for the whole record.
+    let driver = r#"truncate -s /100 log; before=$(wc -c <log); printf %0100d 0 >>log
+test $(wc -c <log) = $before || echo >>$WHITEWATER_NOTES/done"#;
+    let check =
+        "test $(wc -c <log) -ge $(($(wc -l <$WHITEWATER_NOTES/done) * 100)) || { echo a record is lost; exit 1; }";
+    let first = "printf %03000d 0 >log; seq 30 >$WHITEWATER_NOTES/done";
+    let system = machine("", &[("first_a", first), ("serial_driver_a", driver), ("eventually_a", check)]);
+    let only_calls = "--nemesis disk --skip-faults full,slow-sync,fail-sync";
+    let said = system.run(&format!("{SEARCH} {only_calls} --jobs 1 --budget 10m --fail-fast"), 1);
+    assert!(said.contains("a record is lost"), "{said}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
 fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
     // A walk cannot restore these notes, so its states seem to have lost counts.
     let system = counter("data index", "/tmp");

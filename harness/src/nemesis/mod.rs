@@ -34,7 +34,11 @@ pub use kind::{Aim, Aims, FaultKind};
 pub(crate) use need::are_named;
 pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
-pub(crate) use plan::{call::AwaitedCall, cue::Cue, schedule::earliest};
+pub(crate) use plan::{
+    call::{AwaitedCall, is_turn_of_short_write},
+    cue::Cue,
+    schedule::earliest,
+};
 pub use plan::{
     draw::{PlannedFault, plan, plan_for},
     event::{Event, Sighting},

@@ -44,6 +44,9 @@ pub(crate) struct Passing {
     /// The same among those since a time shortly before, around which the node has made none.
     pub since: u64,
     pub number_since: u64,
+    /// Whether the call is a write that a fault can cut short.
+    #[serde(default)]
+    pub can_be_short: bool,
 }
 
 /// The crash that leaves a state of the disk.

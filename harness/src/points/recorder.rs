@@ -9,7 +9,7 @@ use crate::{
     test::Walk,
 };
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     mem,
     path::PathBuf,
     sync::{Arc, Mutex},
@@ -55,6 +55,8 @@ struct Calls {
     recent: VecDeque<(u64, FileCall, PathBuf)>,
     of_paths: BTreeMap<(FileCall, PathBuf), u64>,
     of_points: BTreeMap<Point, u64>,
+    /// The points that have had a write that a fault can cut short.
+    with_long_write: BTreeSet<Point>,
 }
 
 impl Recorder {
@@ -116,9 +118,12 @@ impl State {
         let passed = calls.of_points.entry(folded.clone()).or_default();
         *passed += 1;
         // Early passings are cheap to reach again, and later ones have more data.
-        let is_noted = passed.is_power_of_two() && passed.trailing_zeros().is_multiple_of(2);
+        let is_due = passed.is_power_of_two() && passed.trailing_zeros().is_multiple_of(2);
+        // Few of a log's small appends cross the end of a block, and only those can be cut short.
+        let is_first_long_write = seen.can_be_short && calls.with_long_write.insert(folded.clone());
+        let is_noted = is_due || is_first_long_write;
         if is_noted && self.recording.passings.len() < PASSINGS_MAX {
-            self.recording.passings.push(calls.passing(node, &point));
+            self.recording.passings.push(calls.passing(node, &point, seen));
         } else if is_noted {
             self.recording.lacks_passings = true;
         }
@@ -148,7 +153,7 @@ impl State {
         };
         self.saved_bytes += disk.bytes() + notes.bytes();
         self.saved.push(Saved {
-            passing: self.nodes[node].passing(node, point),
+            passing: self.nodes[node].passing(node, point, seen),
             case,
             tried: known.map_or(0, |known| known.states),
             is_creating: self.is_creating,
@@ -176,7 +181,7 @@ impl Calls {
     }
 
     /// Describes the last call, which is at this point.
-    fn passing(&self, node: &str, point: &Point) -> Passing {
+    fn passing(&self, node: &str, point: &Point, seen: &SeenCall<'_>) -> Passing {
         let is_like = |call: FileCall, path: &PathBuf| call == point.call && is_meant(&point.file, path);
         let number =
             self.of_paths.iter().filter(|((call, path), _)| is_like(*call, path)).map(|(_, count)| count).sum();
@@ -190,7 +195,8 @@ impl Calls {
             number_since += 1;
         }
         let since = first.saturating_sub(QUIET_NS * 2 / 3);
-        Passing { point: point.clone(), node: node.to_owned(), time, number, since, number_since }
+        let can_be_short = seen.can_be_short;
+        Passing { point: point.clone(), node: node.to_owned(), time, number, since, number_since, can_be_short }
     }
 }
 

@@ -6,7 +6,7 @@ use super::{
     branches::Origin,
     points::{Key, Way},
 };
-use crate::{disk::FileCall, points::Passing};
+use crate::{disk::FileCall, nemesis::is_turn_of_short_write, points::Passing};
 use rand::{RngExt, seq::IndexedRandom};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -100,7 +100,12 @@ impl Aims {
             let factor = if origin.0.test.workload == TELLING_WORKLOAD { TELLING_WEIGHT } else { 1.0 };
             factor * (Duration::from_nanos(passing.time).as_secs_f64() + TAIL_S).powi(-3)
         };
-        let (origin, passing) = self.0[key].passings.choose_weighted(rng, weight).ok()?.clone();
+        let all = &self.0[key].passings;
+        let must_be_short = way == Way::Error
+            && is_turn_of_short_write(key.1.call, turn)
+            && all.iter().any(|(_, passing)| passing.can_be_short);
+        let fitting = Vec::from_iter(all.iter().filter(|(_, passing)| passing.can_be_short || !must_be_short));
+        let (origin, passing) = (*fitting.choose_weighted(rng, |it| weight(it)).ok()?).clone();
         Some(Aimed { key: key.clone(), way, turn, is_first: trials == 0, origin, passing })
     }
 
@@ -121,6 +126,29 @@ mod tests {
     use crate::{points::Point, seed, series::Proposal, test::Test};
     use std::{collections::BTreeSet, rc::Rc};
 
+    fn passing(point: Point, number: u64) -> Passing {
+        Passing { point, node: "n1".to_owned(), time: 0, number, since: 0, number_since: 1, can_be_short: false }
+    }
+
+    #[test]
+    fn a_short_write_is_aimed_at_a_write_that_can_be_short_however_late_it_is() {
+        let (mut aims, mut table) = (Aims::default(), Points::default());
+        let rng = &mut seed::rng(1, "aims");
+        let origin = Rc::new((Proposal::new("", (Test::example(), Vec::new())), true));
+        let point = Point { call: FileCall::Write, file: "log".to_owned(), context: 0 };
+        let key = table.add(&None, &point, 0.0).expect("there is room");
+        let late = Passing { time: 100_000_000_000, can_be_short: true, ..passing(point.clone(), 41) };
+        for passing in [passing(point.clone(), 1), passing(point.clone(), 4), passing(point, 16), late] {
+            aims.add(key.clone(), &origin, &passing, rng);
+        }
+        let are_short = [(); 3].map(|()| {
+            let aimed = aims.choose(&None, &table, &[Way::Error], rng).expect("a fault");
+            aims.begin(&aimed);
+            aimed.passing.can_be_short
+        });
+        assert_eq!(are_short, [false, true, false]);
+    }
+
     #[test]
     fn each_point_has_a_try_before_any_has_two_and_then_each_way() {
         let (mut aims, mut table) = (Aims::default(), Points::default());
@@ -130,8 +158,7 @@ mod tests {
             let point = Point { call, file: "log".to_owned(), context };
             let key = table.add(&None, &point, 0.0).expect("there is room");
             let number = 1 << context;
-            let passing = Passing { point, node: "n1".to_owned(), time: 0, number, since: 0, number_since: 1 };
-            aims.add(key, &origin, &passing, rng);
+            aims.add(key, &origin, &passing(point, number), rng);
         }
         let tries = Vec::from_iter((0..36).map(|_| {
             let aimed = aims.choose(&None, &table, &[Way::Kill, Way::Power, Way::Error], rng).expect("a fault");

@@ -2,6 +2,7 @@
 
 use super::volume::Volume;
 use nix::errno::Errno;
+use std::ops::Range;
 
 #[derive(Clone, Copy)]
 pub(super) enum Demand {
@@ -24,6 +25,11 @@ pub(super) enum Demand {
 }
 
 impl Demand {
+    /// Returns the offsets of a write, and an empty range for any other change.
+    pub fn written(&self) -> Range<u64> {
+        if let Demand::Write { offset, count, .. } = *self { offset..offset + count } else { 0..0 }
+    }
+
     /// Returns whether there is space for the change, or for only so many bytes of a write.
     pub fn admit(self, volume: &Volume) -> Result<Option<u64>, Errno> {
         let grows = |file, end| volume.room(file).is_ok_and(|room| end > room);

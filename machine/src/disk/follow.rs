@@ -21,6 +21,8 @@ pub struct SeenCall<'a> {
     pub path: PathBuf,
     /// A hash of the caller's stack, or 0.
     pub stack: u64,
+    /// Whether the call is a write that a fault can cut short.
+    pub can_be_short: bool,
     /// The file of the call, or the directory of its name.
     pub(super) file: u64,
     pub(super) volume: &'a Volume,

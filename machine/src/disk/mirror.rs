@@ -9,7 +9,7 @@ use super::{
     lock,
     names::ROOT,
     recorder::Attempt,
-    volume::{Metadata, Volume, durability::Sync},
+    volume::{Metadata, Volume, durability::Sync, held::first_part},
     watch::{self, Reached},
 };
 use crate::copy::copy_file;
@@ -225,7 +225,7 @@ impl Server {
             _ => {}
         }
         let demand = self.demand(change);
-        let written = if let Demand::Write { offset, count, .. } = demand { offset..offset + count } else { 0..0 };
+        let written = demand.written();
         let Some((mut reached, file)) = self.count(thread, change) else {
             let admitted = demand.admit(&self.shared.volume);
             let attempt = (admitted != Ok(None)).then(|| self.attempt(change)).flatten();
@@ -251,7 +251,9 @@ impl Server {
             && let Some((call, file, name)) = self.call(change)
             && let Some(path) = volume.path_of(file, name)
         {
-            (follower.see)(&SeenCall { call, path, stack, file, volume, mounted: &self.path, numbers: &self.files });
+            let can_be_short = first_part(self.demand(change).written()).is_some();
+            let (mounted, numbers) = (&self.path, &self.files);
+            (follower.see)(&SeenCall { call, path, stack, can_be_short, file, volume, mounted, numbers });
         }
     }
 

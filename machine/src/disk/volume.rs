@@ -2,7 +2,7 @@
 
 mod attribute;
 pub(super) mod durability;
-mod held;
+pub(super) mod held;
 mod lost;
 mod recording;
 pub(super) mod saved;

@@ -51,6 +51,19 @@ pub(crate) struct AwaitedCall<'a> {
     pub passing: u64,
 }
 
+/// Returns the error that a call gets in this turn.
+fn error_of(call: FileCall, turn: u64) -> &'static str {
+    let errors: &[&str] = match call {
+        FileCall::Write => &[NO_SPACE, SHORT, IO],
+        _ => &[IO, NO_SPACE],
+    };
+    errors[turn as usize % errors.len()]
+}
+
+pub(crate) fn is_turn_of_short_write(call: FileCall, turn: u64) -> bool {
+    error_of(call, turn) == SHORT
+}
+
 impl PlannedFault {
     /// Returns a fault of one node without times, which waits for no step of its own.
     pub(crate) fn at_once(kind: &'static FaultKind, node: &str, random: u64, test: &Test) -> PlannedFault {
@@ -67,14 +80,10 @@ impl PlannedFault {
         let AwaitedCall { node, call, file, from, passing } = *awaited;
         self.when = Vec::from_iter((!from.is_zero()).then_some(Wait::Time(from)));
         if self.kind.traits.at_call == Some(AtCall::Error) {
-            let errors: &[&str] = match call {
-                FileCall::Write => &[NO_SPACE, SHORT, IO],
-                _ => &[IO, NO_SPACE],
-            };
             self.parameters.set(CALL.name, Value::Word(call.name()));
             self.parameters.set(FILE.name, Value::Files(file.to_owned()));
             self.parameters.set(PASSING.name, Value::Count(passing));
-            self.parameters.set(ERROR.name, Value::Word(errors[turn as usize % errors.len()]));
+            self.parameters.set(ERROR.name, Value::Word(error_of(call, turn)));
         } else if let Some(action) = call.action() {
             let event = Event::File(FileEvent { action, is_done: false, file: file.to_owned() });
             self.when.push(Wait::Event { node: node.map(str::to_owned), event, times: passing });

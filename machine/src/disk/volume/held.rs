@@ -73,7 +73,7 @@ impl Volume {
 
 /// Returns about half of the bytes of a write, up to the end of a block. Linux finds space for whole blocks, so it never cuts a
 /// write within one.
-fn first_part(written: Range<u64>) -> Option<u64> {
+pub(in crate::disk) fn first_part(written: Range<u64>) -> Option<u64> {
     let middle = written.start.midpoint(written.end);
     let first_end = (written.start + 1).next_multiple_of(BLOCK_BYTES);
     let end = first_end.max(middle - middle % BLOCK_BYTES);
