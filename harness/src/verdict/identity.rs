@@ -18,6 +18,7 @@ const PLACE: &str = " in ";
 /// The beginnings of the details that follow a message in brackets, and tell two failures with that message apart.
 const STATEMENT: &str = "assert ";
 const SIGNAL: &str = "SIG";
+const LINE_BEFORE: &str = "after ";
 /// Parts of the messages that runtimes make for a mistake in any function.
 const OF_RUNTIMES: [&str; 21] = [
     "runtime error",
@@ -124,10 +125,11 @@ impl Identity {
             Identity::Crash { message, frames, .. } if !frames.is_empty() && needs_place(&message) => {
                 with_detail(format!("{message}{PLACE}{}", frames[0]), bare_assertion(&message, output))
             }
-            Identity::Crash { message, .. } if !message.is_empty() => message,
+            Identity::Crash { message, .. } if !message.is_empty() => with_line_before(message, output),
             _ => match crash::spoken(output).next_back() {
                 // The last line before a signal seldom tells of the failure.
-                Some(line) => with_detail(masked(line), Some(status).filter(|status| status.starts_with(SIGNAL))),
+                Some(line) if status.starts_with(SIGNAL) => with_detail(masked(line), Some(status)),
+                Some(line) => with_line_before(masked(line), output),
                 None => status.to_owned(),
             },
         };
@@ -208,17 +210,30 @@ impl Identity {
 
 /// Returns whether a message says more than `failed` or an exit code does.
 fn is_telling(message: &str) -> bool {
+    own_words(message) > 1
+}
+
+/// Returns the number of words that are not usual for any failure.
+fn own_words(message: &str) -> usize {
     let words = message.split(' ').filter(|word| word.contains(char::is_alphabetic));
     let is_usual = |word: &str| {
         let word = word.trim_matches(|letter: char| !letter.is_alphabetic());
         USUAL_WORDS.split(' ').any(|usual| usual.eq_ignore_ascii_case(word))
     };
-    words.filter(|word| !is_usual(word)).count() > 1
+    words.filter(|word| !is_usual(word)).count()
 }
 
 /// Returns whether a message is the same for many bugs, as a bare `AssertionError` is.
 fn needs_place(message: &str) -> bool {
     !is_telling(message) || OF_RUNTIMES.iter().any(|part| message.contains(part))
+}
+
+/// A script may end all its failures with one line, such as `check FAILED`. The line before that then tells them apart.
+fn with_line_before(message: String, output: &[String]) -> String {
+    let mut lines = crash::spoken(output).rev().map(|line| masked(line));
+    let says_nothing = own_words(&message) == 0 && lines.next().is_some_and(|last| last == message);
+    let before = lines.next().filter(|line| says_nothing && is_telling(line));
+    with_detail(message, before.map(|line| format!("{LINE_BEFORE}{line}")).as_deref())
 }
 
 fn with_detail(message: String, detail: Option<&str>) -> String {
@@ -230,7 +245,7 @@ fn with_detail(message: String, detail: Option<&str>) -> String {
 
 fn without_detail(message: &str) -> Option<&str> {
     let message = message.strip_suffix(']')?;
-    [STATEMENT, SIGNAL].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
+    [STATEMENT, SIGNAL, LINE_BEFORE].iter().find_map(|start| Some(message.split_once(&format!(" [{start}"))?.0))
 }
 
 /// Returns the source of the statement with which Python has failed, if that is an assertion without a message.

@@ -105,6 +105,16 @@ fn a_signal_and_the_source_of_an_assertion_tell_failures_with_one_message_apart(
 }
 
 #[test]
+fn the_line_before_tells_failures_apart_whose_last_line_says_nothing() {
+    let failed = |before: &str, last: &str| Identity::of_command("a", "1", &[before.to_owned(), last.to_owned()]);
+    let (lost, left) = (failed("7 rows are lost", "check FAILED"), failed("the lock is left", "check FAILED"));
+    assert!(lost.covers(&failed("9 rows are lost", "check FAILED")) && !lost.covers(&left) && !left.covers(&lost));
+    let stored = Identity::Command { command: "a".into(), message: "check FAILED".into() };
+    assert!(stored.covers(&lost), "an accept file of an earlier version");
+    assert_eq!(failed("opened the log", "rows are lost"), failed("opened the index", "rows are lost"));
+}
+
+#[test]
 fn a_stored_line_with_a_word_that_is_masked_now_still_matches() {
     let stored = Identity::ForbiddenLine { line: "cannot open #/raftdb.kvx".to_owned() };
     assert!(stored.covers(&Identity::of_lines(&["cannot open /var/x/raftdb.kvx".to_owned()])));
