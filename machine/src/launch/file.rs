@@ -51,6 +51,16 @@ pub(super) enum Defect {
 }
 
 impl Defect {
+    /// Returns the file that is to blame, which may be an interpreter or a loader.
+    pub fn file(&self) -> &Path {
+        use Defect::*;
+        match self {
+            Interpreter(_, defect) => defect.file(),
+            Loader(_, file) | Missing(file) | NotInPath(file) | Folder(file) | NotExecutable(file) => file,
+            CarriageReturn(file) | Format(file) | Processor(file) | Damaged(file) => file,
+        }
+    }
+
     /// Returns whether Linux may start such a program, which then crashes.
     pub fn crashes(&self) -> bool {
         matches!(self, Defect::Damaged(_))

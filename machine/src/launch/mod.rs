@@ -38,15 +38,18 @@ const REFUSALS: [(i32, &str); 12] = [
     (NOT_FOUND, ": command not found"),
     (NOT_FOUND, ": No such file or directory"),
     (NOT_FOUND, ": error while loading shared libraries: "),
-    (NOT_FOUND, ": symbol lookup error: "),
+    (NOT_FOUND, WRONG_LIBRARY[0]),
     (NOT_EXECUTED, ": Permission denied"),
     (NOT_EXECUTED, ": Exec format error"),
     (NOT_EXECUTED, ": cannot execute"),
     (NOT_EXECUTED, ": bad interpreter"),
     (MISUSED, ": can't open file '"),
     (MISUSED, "sh: 0: cannot open "),
-    (1, "' not found (required by "),
+    (1, WRONG_LIBRARY[1]),
 ];
+const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
+/// The words of a loader for a library that lacks a symbol or a version. They do not name that library.
+const WRONG_LIBRARY: [&str; 2] = [": symbol lookup error: ", "' not found (required by "];
 /// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
 const MISSING_MODULES: [&str; 5] = [
     "ModuleNotFoundError: No module named ",
@@ -169,17 +172,28 @@ impl Launch {
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
         REFUSALS.iter().find(|(code, words)| status.code() == Some(*code) && line.contains(words))?;
-        let quotes = ['\'', '"', '`', '‘', '’', ':'];
-        let names = Vec::from_iter(line.split(' ').map(|word| word.trim_matches(quotes)).filter(|it| it.contains('/')));
-        if names.iter().any(|name| self.is_data(Path::new(name))) {
-            return None;
+        let names = Vec::from_iter(line.split(' ').map(|word| word.trim_matches(QUOTES)).filter(|it| it.contains('/')));
+        if let Some(name) = names.iter().map(Path::new).find(|name| self.is_data(name)) {
+            let beside = self.examine(|| self.beside_program(name))?;
+            let (beside, folder) = (beside.display(), self.folder.display());
+            return Some(self.mistake(format!("{line} (the file is {beside}, but the working directory is {folder})")));
         }
         // A shell also says `not found` if only the interpreter or the loader is missing.
         let defect = self.examine(|| {
             let existing = names.iter().map(Path::new).filter(|name| self.folder.join(name).is_file());
             existing.filter_map(|name| self.defect(name)).next_back()
         });
-        Some(self.mistake(defect.map_or_else(|| line.to_owned(), |defect| format!("{line} ({defect})"))))
+        match defect {
+            Some(defect) if self.is_data_program(defect.file()) => None,
+            Some(defect) => Some(self.mistake(format!("{line} ({defect})"))),
+            None => Some(self.mistake(line.to_owned())),
+        }
+    }
+
+    /// Returns the file that a relative name was probably meant for, if it is beside the program and not in the working directory.
+    fn beside_program(&self, name: &Path) -> Option<PathBuf> {
+        let beside = self.program.parent()?.join(name.strip_prefix(".").ok()?);
+        (!self.is_data(&beside) && beside.is_file() && !self.folder.join(name).exists()).then_some(beside)
     }
 
     /// A fault may take a program away that is among the data of a node, and the system may be to blame for that.
@@ -255,8 +269,14 @@ impl FailedStarts {
     /// Shells and loaders give only the bare name of a file that they did not find, as in `check: 4: tool: not found`.
     fn misses_unsynced(&self, output: &str) -> bool {
         let line = output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        let mut names = line.split(": ").skip(1).filter(|part| part.parse::<u64>().is_err());
-        names.any(|name| lock(&self.unsynced).contains(OsStr::new(name)))
+        let unsynced = lock(&self.unsynced);
+        if WRONG_LIBRARY.iter().any(|words| line.contains(words)) {
+            return unsynced.iter().any(|name| name.to_string_lossy().contains(".so"));
+        }
+        // `env` and `timeout` put the name in quotes.
+        let parts = line.split(": ").skip(1).flat_map(|part| part.split(QUOTES));
+        let mut names = parts.map(|part| part.trim_start_matches("./"));
+        names.any(|name| name.parse::<u64>().is_err() && unsynced.contains(OsStr::new(name)))
     }
 
     fn note(&self, mistake: Option<CannotStart>) -> Option<CannotStart> {
@@ -333,6 +353,42 @@ mod tests {
         let launch = Launch::of("it".to_owned(), &Command::new("/run/whitewater/n1/data/tool"));
         assert_eq!(starts.note_error(&launch, &Errno::ENOENT.into()), None);
         assert_eq!(starts.own_failures(), []);
+    }
+
+    #[test]
+    fn a_file_that_a_power_failure_may_have_taken_is_left_to_the_verdict() {
+        let launch = Launch::of("it".to_owned(), &Command::new("/bin/sh"));
+        for (file, line) in [
+            ("bin/tool", "check: 4: tool: not found"),
+            ("bin/tool", "env: ‘tool’: No such file or directory"),
+            ("bin/tool", "timeout: failed to run command 'tool': No such file or directory"),
+            ("libf.so.1", "app: symbol lookup error: app: undefined symbol: f"),
+        ] {
+            let is_mistake = |unsynced: &str| {
+                let starts = FailedStarts::default();
+                starts.note_unsynced([PathBuf::from(unsynced)].iter());
+                starts.note_end(&launch, ExitStatus::from_raw(NOT_FOUND << 8), line).is_some()
+            };
+            assert!(!is_mistake(file) && is_mistake("4") && is_mistake("log"), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_lost_interpreter_is_left_to_the_verdict_and_a_helper_in_another_directory_is_a_mistake() {
+        let commands = tempfile::tempdir().expect("a folder");
+        let [check, helper] = ["check", "helper"].map(|name| commands.path().join(name));
+        for (path, text) in [(&check, "#!/bin/sh\n"), (&helper, "#!/run/whitewater/n1/data/sh\n")] {
+            fs::write(path, text).expect("a file");
+            fs::set_permissions(path, Permissions::from_mode(0o755)).expect("a file");
+        }
+        let launch = Launch::of("it".to_owned(), Command::new(check).current_dir("/run/whitewater/n1/data"));
+        let cause = |name: &str| {
+            launch
+                .ended(ExitStatus::from_raw(NOT_FOUND << 8), &format!("check: 2: {name}: not found"))
+                .map(|it| it.cause)
+        };
+        assert_eq!([cause(&helper.to_string_lossy()), cause("./tool")], [None, None]);
+        assert!(cause("./helper").is_some_and(|cause| cause.contains("but the working directory is")));
     }
 
     #[test]
