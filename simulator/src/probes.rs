@@ -96,6 +96,9 @@ pub struct Pause {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Activity {
     pub thread: i32,
+    /// Whether the thread belongs to another process than the one that pauses.
+    #[serde(default)]
+    pub is_of_other_process: bool,
     pub kind: ActivityKind,
     pub stack: u64,
 }

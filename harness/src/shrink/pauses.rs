@@ -64,6 +64,10 @@ pub(super) fn reduce<R: Replayer>(start: &Scenario, replayer: &mut R) -> Result<
 
     let Some(unlimited) = at_one_place(start, &decided, replayer)? else { return Ok(Some(decided)) };
     let placed = bisect(unlimited.clone(), replayer)?;
+    // If the time was too short for a limit, the last pauses of that run are after the violation.
+    if placed.scenario == unlimited.scenario && !replayer.has_time() {
+        return Ok(Some(decided));
+    }
     if placed.total() <= FEW {
         return Ok(Some(placed));
     }

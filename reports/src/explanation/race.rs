@@ -177,10 +177,13 @@ fn meanwhile(activities: &[Activity], known: &BTreeMap<u64, Vec<Frame>>) -> Vec<
     let mut threads = BTreeMap::<i32, Vec<&Activity>>::new();
     activities.iter().for_each(|activity| threads.entry(activity.thread).or_default().push(activity));
     let mut threads = Vec::from_iter(threads);
-    threads.sort_by_key(|(_, activities)| std::cmp::Reverse(activities.len()));
+    // Other copies of a driver seldom share memory with the thread that pauses.
+    threads.sort_by_key(|(_, activities)| (activities[0].is_of_other_process, std::cmp::Reverse(activities.len())));
     let others = threads.len().saturating_sub(THREADS_MAX) as u64;
-    let sentences =
-        threads.iter().take(THREADS_MAX).map(|(thread, own)| format!("thread {thread} {}", deeds(own, known)));
+    let sentences = threads.iter().take(THREADS_MAX).map(|(thread, own)| {
+        let process = if own[0].is_of_other_process { " of another process" } else { "" };
+        format!("thread {thread}{process} {}", deeds(own, known))
+    });
     sentences
         .chain((others > 0).then(|| format!("{} ran, too", plural(others, "other thread", "other threads"))))
         .collect()

@@ -119,7 +119,9 @@ impl Kernel {
     }
 
     fn add_activity(&mut self, position: usize, kind: ActivityKind, stack: u64) {
-        let activity = Activity { thread: self.current, kind, stack };
+        let pid_of = |tid| self.threads.get(&tid).map(|thread| thread.pid);
+        let is_of_other_process = pid_of(self.trails.records[position].pause.thread) != pid_of(self.current);
+        let activity = Activity { thread: self.current, is_of_other_process, kind, stack };
         let meanwhile = &mut self.trails.records[position].pause.meanwhile;
         if meanwhile.len() < ACTIVITIES_MAX && !meanwhile.contains(&activity) {
             meanwhile.push(activity);

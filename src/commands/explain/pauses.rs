@@ -24,7 +24,7 @@ pub fn find_pauses(run: &RunDir, budget: Option<Duration>) -> Result<(), Failure
     let mut shrinking = shrinking_of(recorded, None, None).map_err(Failure::bad_input)?;
     shrinking.budget = budget.unwrap_or(BUDGET);
     enter_world(&shrinking.test)?;
-    eprintln!("replaying the run with fewer pauses, for at most {}", Span(shrinking.budget));
+    eprintln!("replaying the run with fewer pauses; the budget is {}", Span(shrinking.budget));
     let folder = std::path::absolute(run.race()).map_err(Failure::machine)?;
     let _absent = fs::remove_dir_all(&folder);
     let found = shrinking.reduce_pauses(&folder, series(Keep::All, 1)?);

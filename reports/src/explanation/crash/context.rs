@@ -2,11 +2,18 @@
 
 use super::{Incident, NodeRecords, Step, StepKind, step::describe};
 use crate::text::{at, plural};
+use harness::disk::CallResult;
 
 impl NodeRecords<'_> {
-    /// Returns sentences about the last call that failed before this time, if one did.
+    /// Returns sentences about the last call that failed before this time, if one did. The error that follows a short write
+    /// is only its consequence.
     pub(super) fn last_failure(&self, until: Option<u64>, steps: &[Step]) -> Option<String> {
-        let failures = self.failures_in(0, until);
+        let mut failures = self.failures_in(0, until);
+        if let [.., before, _] = failures[..]
+            && self.files.operations[before].result == CallResult::CutShort
+        {
+            failures.pop();
+        }
         let failed = &self.files.operations[*failures.last()?];
         let time = self.time(failed.time);
         let step = steps.iter().find(|step| step.operation.as_ref().is_some_and(|it| it.number == failed.number));

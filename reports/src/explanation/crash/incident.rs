@@ -56,6 +56,10 @@ impl Incident {
             Some(unsynced) if self.lost_changes == 0 && *unsynced != Unsynced::default() => {
                 format!(" Not synced, but not lost: {unsynced}.")
             }
+            // Data whose sync has failed does not count as unsynced.
+            Some(unsynced) if self.lost_changes > 0 && *unsynced == Unsynced::default() => {
+                format!(" Its disk lost {}.", plural(self.lost_changes as u64, "change", "changes"))
+            }
             Some(unsynced) => format!(" Not synced: {unsynced}."),
         };
         self.outline(node) + &unsynced
