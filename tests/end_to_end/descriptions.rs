@@ -72,7 +72,8 @@ serve(answer)";
     // One database is enough, says the file, but this proxy knows only the first.
     let stubborn = with_proxy("serve(lambda request: ask(HOSTS[0], request))");
     let stubborn = stubborn.faults(&[r#"nemesis = "kill", nodes = ["n1"], start = "500ms", duration = "4s""#]);
-    let said = stubborn.test("--nodes 2 --schedule faults.toml --time-limit 6s", 3);
+    // An overloaded machine would leave a real run without a verdict.
+    let said = stubborn.test("--deterministic --nodes 2 --schedule faults.toml --time-limit 6s", 3);
     assert!(said.contains("although n2, n3 were alive"), "{said}");
 }
 

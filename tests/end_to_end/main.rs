@@ -138,8 +138,7 @@ fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value)
             Some(0) => {
                 arguments.starts_with("test ") && out.join("latest").exists() && !is_enough(&results(&latest(out)))
             }
-            Some(2) => (stdout(&output) + &stderr(&output)).contains("overloaded"),
-            code => code == Some(PROVED_NOTHING),
+            _ => was_hindered(&output),
         };
         if !is_vain {
             return output;
@@ -150,6 +149,14 @@ fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value)
         arguments = slower(&arguments, output.status.code() == Some(2));
     }
     run_once(&arguments, out)
+}
+
+/// Returns whether a run has proved nothing, or has no verdict because the machine was overloaded.
+fn was_hindered(output: &Output) -> bool {
+    match output.status.code() {
+        Some(2) => (stdout(output) + &stderr(output)).contains("overloaded"),
+        code => code == Some(PROVED_NOTHING),
+    }
 }
 
 /// Returns the arguments with three times the time limit, and three times the time between faults. An

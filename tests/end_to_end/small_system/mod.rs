@@ -1,6 +1,6 @@
 //! Small described systems, each of which shows one rule of a verdict. A server is a few lines on top of `store.py`.
 
-use super::{PROVED_NOTHING, REPETITIONS_MAX, latest, results, stderr, stdout, whitewater};
+use super::{PROVED_NOTHING, REPETITIONS_MAX, latest, results, stderr, stdout, was_hindered, whitewater};
 use serde_json::Value;
 use std::{
     fs,
@@ -69,7 +69,7 @@ impl SmallSystem {
     #[track_caller]
     pub fn run(&self, arguments: &str, code: i32) -> String {
         let run = || self.command(arguments).output().expect("the program starts");
-        let is_vain = |output: &Output| code != PROVED_NOTHING && output.status.code() == Some(PROVED_NOTHING);
+        let is_vain = |output: &Output| output.status.code() != Some(code) && was_hindered(output);
         let output = (0..REPETITIONS_MAX).map(|_| run()).find(|output| !is_vain(output)).unwrap_or_else(run);
         let said = stderr(&output) + &stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{said}");
