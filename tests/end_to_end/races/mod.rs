@@ -143,7 +143,8 @@ fn a_driver_that_waits_for_its_signal_handler_is_not_accused() {
 #[ignore = "needs a sandbox"]
 fn a_hold_never_catches_the_start_of_a_command() {
     let hold = "nemesis = 'hold', kind = 'thread', skip = 0, nodes = ['n1'], start = '150ms', duration = '300ms'";
-    let system = machine("", &[("parallel_driver_a", "")]).faults(&[hold]);
+    // The hold begins while the first commands sleep, so the next calls are those that start another one.
+    let system = machine("", &[("parallel_driver_a", "exec sleep 0.6")]).faults(&[hold]);
     assert_has(&system.test(OPTIONS, 0), &["held thread"]);
 }
 
