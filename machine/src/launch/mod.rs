@@ -48,7 +48,7 @@ const REFUSALS: [(i32, &str); 12] = [
     (1, WRONG_LIBRARY[1]),
 ];
 const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
-/// The words of a loader for a library that lacks a symbol or a version. They do not name that library.
+/// The words of a loader for a library that lacks a symbol or a version. The first does not name that library.
 const WRONG_LIBRARY: [&str; 2] = [": symbol lookup error: ", "' not found (required by "];
 /// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
 const MISSING_MODULES: [&str; 5] = [
@@ -271,7 +271,7 @@ impl FailedStarts {
         let line = output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
         let unsynced = lock(&self.unsynced);
         if WRONG_LIBRARY.iter().any(|words| line.contains(words)) {
-            return unsynced.iter().any(|name| name.to_string_lossy().contains(".so"));
+            return unsynced.iter().any(|name| name.to_string_lossy().split('.').skip(1).any(|part| part == "so"));
         }
         // `env` and `timeout` put the name in quotes.
         let parts = line.split(": ").skip(1).flat_map(|part| part.split(QUOTES));
@@ -369,7 +369,7 @@ mod tests {
                 starts.note_unsynced([PathBuf::from(unsynced)].iter());
                 starts.note_end(&launch, ExitStatus::from_raw(NOT_FOUND << 8), line).is_some()
             };
-            assert!(!is_mistake(file) && is_mistake("4") && is_mistake("log"), "{line}");
+            assert!(!is_mistake(file) && is_mistake("4") && is_mistake("db.sock"), "{line}");
         }
     }
 
