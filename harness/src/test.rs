@@ -38,6 +38,8 @@ pub const VALUE_BYTES: (u64, u64) = (16, 4 << 20);
 
 /// A test: all parameters that determine a run. It is saved as `test.json`. The default has no nodes and no
 /// times, so start from [`Test::example`].
+// Other programs may name all fields, so even a hidden or private new one would break them. "Add a setting" in
+// ARCHITECTURE.md lists the types that can grow.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Test {
     /// The version of this format: 1.

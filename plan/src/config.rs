@@ -1,9 +1,9 @@
 //! The settings of a test. The command line overrides the configuration file, which overrides the defaults of
 //! the system's file, and then the built-in ones.
 //!
-//! To add a setting, add a field to [`TestOptions`], which defines the option, its help and its form in a file, and an
-//! entry to `default.toml`. If the harness needs the setting, it is also a field of [`harness::test::Test`]:
-//! `planning.rs` fills it in, and `reproduce.rs` writes it into the command that repeats a run.
+//! [`TestOptions`] and [`harness::test::Test`] can get no new field, because other programs may name all their fields.
+//! "Add a setting" in `ARCHITECTURE.md` lists the types that can grow. A new option also needs an entry in
+//! `default.toml`, and `reproduce.rs` has to write it into the command that repeats a run.
 
 pub use crate::options::SpanRange;
 use crate::{TestOptions, promise, registry, toml_text};

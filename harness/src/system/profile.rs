@@ -7,7 +7,7 @@ use std::time::Duration;
 const START_LIMIT_MIN: Duration = Duration::from_secs(20);
 
 /// The facts about a system in a test. [`Profile::of`] resolves them. Each field means only what it says: code that needs
-/// another fact gets another field.
+/// another fact gets a new method of `System`, because a new field would break programs that name them all.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Profile {
     /// The only network in which the nodes run; `None` if the user may choose. Nodes that use fixed ports, or tell each
