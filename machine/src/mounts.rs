@@ -113,7 +113,7 @@ pub fn cover(folder: impl AsRef<Path>, options: &str, is_kept: impl Fn(&Path) ->
 }
 
 /// Returns the entries of a folder in an order that is the same on each file system. A closed folder has none.
-fn sorted_names(folder: &Path) -> io::Result<Vec<OsString>> {
+pub(crate) fn sorted_names(folder: &Path) -> io::Result<Vec<OsString>> {
     let mut names = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Vec::new(),
         entries => entries?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?,

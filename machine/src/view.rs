@@ -26,6 +26,12 @@ use whitewater_linux::before_exec::{self, Step};
 pub const NODES: &str = "/run/whitewater";
 /// The path of the folder for assertions. The folders above that of the run may be closed to other users.
 pub const ASSERTIONS: &str = "/run/whitewater-assertions";
+/// Exists if the node has its own `/run`, and lists the first entries of that folder.
+#[doc(hidden)]
+pub const BOOT_MARK: &str = "/run/.whitewater-boot";
+/// A power failure keeps the files in `/run` that are older than this one, while the path that it contains exists.
+#[doc(hidden)]
+pub const SETUP_MARK: &str = "/run/.whitewater-setup";
 
 static VIEWS: Mutex<BTreeMap<(IpAddr, Viewer), Arc<View>>> = Mutex::new(BTreeMap::new());
 

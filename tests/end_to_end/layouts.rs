@@ -27,7 +27,7 @@ fn with_image(system: SmallSystem) -> SmallSystem {
         fs::create_dir_all(image.join(folder)).expect("a folder");
     }
     symlink("/usr/bin", image.join("bin")).expect("a link");
-    for name in ["sh", "sleep", "sync", "date", "cat", "true"] {
+    for name in ["sh", "sleep", "sync", "date", "cat", "true", "mkdir", "stat"] {
         let program = Path::new("/bin").join(name);
         fs::copy(&program, image.join("usr/bin").join(name)).expect("a program");
         let libraries = stdout(&Command::new("ldd").arg(program).output().expect("ldd is installed"));
@@ -163,6 +163,33 @@ fn a_node_in_a_root_folder_gets_faults_and_leaves_the_folder_as_it_is() {
     assert_eq!(entries(&system.folder().join("image")), before);
     let system = system.replace("c/parallel_driver_a", "; sync\n", "\n");
     assert!(system.test(&options("--deterministic"), 1).contains("eventually_a failed"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and FUSE"]
+fn a_power_failure_keeps_what_the_image_and_the_setup_have_in_run_and_tmp() {
+    let server = r#"set -e
+        test "$(stat -c %a /run/app)" = 750
+        for folder in /run/app /run/link /run/lock/app /run/of-setup /run; do mkdir $folder/lock-${folder##*/}; done
+        : >/tmp/app/file >/var/tmp/app/file
+        echo up; exec sleep 1000"#;
+    let file = "[node]
+        root = 'image'
+        setup = ['mkdir', '/run/of-setup']
+        command = ['sh', '/server']
+        ready = 'log:up'\n";
+    for (world, mounts) in [("", ""), ("--deterministic", ""), ("--deterministic", "mounts.'/run/project/c' = 'c'")] {
+        let system = with_image(machine(&format!("{file}{mounts}"), &[("anytime_a", "echo >file")]))
+            .file("image/server", server)
+            .faults(&["nemesis = 'power', start = '1s', duration = '200ms', nodes = ['n1'], kind = 'whole', sync = 0"]);
+        let image = system.folder().join("image");
+        for folder in ["run/app", "run/lock/app", "tmp/app", "var/tmp/app"] {
+            fs::create_dir_all(image.join(folder)).expect("a folder");
+        }
+        fs::set_permissions(image.join("run/app"), Permissions::from_mode(0o750)).expect("a folder");
+        symlink("app", image.join("run/link")).expect("a link");
+        system.test(&format!("{world} --seed 1 --nodes 1 --rate 10 --schedule faults.toml {ALL_FAULTS}"), 0);
+    }
 }
 
 #[test]

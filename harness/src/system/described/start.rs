@@ -4,7 +4,10 @@
 //! happens where the node runs, and what goes wrong is in the node's output.
 
 use super::{command::CommandLine, description::NodeDescription, template::Values};
-use crate::{shell::quote, view};
+use crate::{
+    shell::quote,
+    view::{self, BOOT_MARK, SETUP_MARK},
+};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -43,6 +46,7 @@ impl Start<'_> {
         }
         if let Some(setup) = setup {
             script += &format!("(exec {})\n", self.line(setup));
+            script += &format!("if [ -e {BOOT_MARK} ] && [ -w /run ]; then printf %s {prepared} > {SETUP_MARK}; fi\n");
         }
         let first = first_command.as_ref().filter(|_| self.is_first && !self.joins).unwrap_or(command);
         script += &format!(": > {prepared}\nexec {}\n", self.line(first));

@@ -8,6 +8,8 @@ mod bridge;
 pub(super) mod cables;
 mod files;
 mod hosts;
+mod image;
+mod memory;
 mod mounts;
 mod namespace;
 pub(super) mod namespaces;
@@ -243,7 +245,7 @@ impl NodeNetwork for SwitchedNetwork {
             .node(node)
             .1
             .clear_ipc()
-            .and_then(|()| mounts::clear_memory(self.client_address(node).ip(), self.has_own_locks));
+            .and_then(|()| memory::clear(self.client_address(node).ip(), self.has_own_locks));
         if let Err(error) = cleared {
             tracing::warn!("{node}: its shared memory cannot be cleared: {error}");
         }

@@ -1,6 +1,10 @@
 //! Builds the [views](crate::view) of a cluster. No file of the machine is changed.
 
-use super::{COMMANDS, Files, Layout, Source, hosts, roots};
+use super::{
+    COMMANDS, Files, Layout, Source, hosts, image,
+    memory::{self, SHARED_MEMORY},
+    roots,
+};
 use crate::{
     disk::NodeDisk,
     mounts::{bind, cover, on_thread, set_propagation, show_text},
@@ -14,12 +18,9 @@ use nix::{
 use std::{
     fs, io,
     net::IpAddr,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
-const SHARED_MEMORY: &str = "/dev/shm";
-const LOCKS: &str = "/run/lock";
 /// The socket in this folder would answer with the host names of the machine.
 const NAME_CACHE: &str = "/run/nscd";
 
@@ -57,10 +58,7 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
             cover(SHARED_MEMORY, "mode=1777", is_needed)?;
         }
         if files.has_own_locks {
-            // Scripts keep their locks there, and rely on a reboot to remove them.
-            cover("/run", "mode=755", |entry| entry != Path::new(LOCKS))?;
-            fs::create_dir(LOCKS)?;
-            cover(LOCKS, "mode=1777", |_| false)?;
+            memory::cover_run(&files.roots, &node.name)?;
         }
         replace("/etc/hostname", |_| format!("{}\n", node.name))?;
         if has_disks {
@@ -92,6 +90,7 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
         set_propagation(MsFlags::MS_SLAVE)?;
         cover("/run", "mode=755", |entry| entry != Path::new(NAME_CACHE))?;
         kernel().mount_shared_folders(files)?;
+        image::make_temporary_mount_points(&files.roots)?;
         layouts.values().try_for_each(|layout| roots::make_temporary_mount_points(&files.roots, layout))?;
         fs::create_dir_all(NODES)?;
         bind(&files.nodes, Path::new(NODES))?;
@@ -106,34 +105,6 @@ pub(super) fn create(nodes: &[Host], has_disks: bool, files: &Files) -> io::Resu
 fn changes_of(layout: &Layout) -> Changes {
     let data = layout.mounts.iter().filter(|(_, source)| matches!(source, Source::Data(_)));
     Changes { root: layout.root.clone(), data: data.map(|(target, _)| target.clone()).collect() }
-}
-
-/// Removes what the node with this address has put into its folders in memory.
-pub(super) fn clear_memory(address: IpAddr, has_own_locks: bool) -> io::Result<()> {
-    let folders: &[&str] = if has_own_locks { &[SHARED_MEMORY, LOCKS, "/run"] } else { &[SHARED_MEMORY] };
-    let of_machine = Vec::from_iter(fs::read_dir("/run")?.flatten().map(|entry| entry.path()));
-    let view = view::find(address, Viewer::Node).ok_or(io::ErrorKind::NotFound)?;
-    view.run(|| {
-        folders.iter().map(Path::new).try_for_each(|folder| clear(folder, fs::metadata(folder)?.dev(), &of_machine))
-    })
-}
-
-/// Empties a folder on a device, except for the kept paths and for mounts, which may show files of the user.
-fn clear(folder: &Path, device: u64, kept: &[PathBuf]) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let path = entry?.path();
-        match fs::symlink_metadata(&path)? {
-            entry if entry.dev() != device || kept.contains(&path) => {}
-            entry if entry.is_dir() => {
-                clear(&path, device, kept)?;
-                if fs::read_dir(&path)?.next().is_none() {
-                    fs::remove_dir(path)?;
-                }
-            }
-            _ => fs::remove_file(path)?,
-        }
-    }
-    Ok(())
 }
 
 /// Mounts a served disk where no other thread sees it.

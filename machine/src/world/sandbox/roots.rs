@@ -3,7 +3,10 @@
 //! The work to [build] a root folder depends on the entries of the machine's folders, so that of a simulation is built
 //! before its start. To [enter] it takes the same calls on each machine.
 
-use super::{COMMANDS, Layout, Roots, Source};
+use super::{
+    COMMANDS, Layout, Roots, Source,
+    image::{self, TEMPORARY_FOLDERS},
+};
 use crate::{
     launch::{CannotStart, words_before_script},
     mounts::{self, bind, mount_memory, mount_point, on_thread, path_of, show},
@@ -72,7 +75,7 @@ fn set_kind_of_roots(kind: MsFlags) -> io::Result<()> {
     Ok(mount(None::<&str>, ROOTS, None::<&str>, kind, None::<&str>)?)
 }
 
-fn root_of(owner: &str) -> PathBuf {
+pub(super) fn root_of(owner: &str) -> PathBuf {
     Path::new(ROOTS).join(owner).join("root")
 }
 
@@ -191,7 +194,7 @@ fn as_executable(source: File, copy: &Path) -> io::Result<File> {
 /// nodes would not share the new files there.
 pub(super) fn make_temporary_mount_points(roots: &Roots, layout: &Layout) -> io::Result<()> {
     for (target, source) in &layout.mounts {
-        if target.starts_with("/tmp") || target.starts_with("/var/tmp") {
+        if TEMPORARY_FOLDERS.iter().any(|folder| target.starts_with(folder)) {
             mount_point(target, !matches!(source, Source::Path(path) if !roots.base.join(path).is_dir()))?;
         }
     }
@@ -210,6 +213,13 @@ pub(super) fn enter(
     let mut sources = Vec::new();
     for path in FOLDERS_OF_VIEW.iter().chain(&FILES_OF_VIEW).map(Path::new) {
         sources.extend(mounts::open(path).map(|source| (source, path)));
+    }
+    let mut of_image = Vec::new();
+    for folder in TEMPORARY_FOLDERS {
+        of_image.extend(image::entries(roots, owner, folder)?);
+    }
+    for entry in of_image.iter().filter(|entry| !entry.source.is_symlink()) {
+        sources.push((mounts::open(&entry.source)?, &entry.target));
     }
     let mut of_other_nodes = Vec::new();
     let second = layout.mounts.iter().filter_map(|(target, source)| Some((roots.second_mounts.get(target)?, source)));
