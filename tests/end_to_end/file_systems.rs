@@ -1,6 +1,6 @@
 //! What the served disks keep, lose and refuse, and what the verdict says about it.
 
-use super::small_system::SmallSystem;
+use super::{commands::machine, small_system::SmallSystem};
 
 const POWER: &str = r#"nemesis = "power", kind = "whole", target = "all", sync = 9, start = "2s", duration = "200ms""#;
 const OPTIONS: &str = "--schedule faults.toml --time-limit 5s --workload set";
@@ -124,4 +124,25 @@ fn a_power_failure_proves_nothing_if_the_data_is_elsewhere() {
     system.test(OPTIONS, 4);
     let note = system.results()["faults"][0]["evidence"]["note"].to_string();
     assert!(note.contains("n1 stored nothing in the data folder"), "{note}");
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn files_keep_their_metadata_when_a_power_failure_brings_them_back() {
+    let list = "stat -c '%N %a %u %g %h %y' kept kept/* gone gone/* replaced";
+    let create = format!(
+        r#"set -e
+        for folder in kept gone; do
+            mkdir $folder; echo >$folder/file; ln $folder/file $folder/hard; ln -s file $folder/soft; mkfifo $folder/pipe
+        done
+        echo >replaced; mkdir gone/empty
+        chown -h 65534:65534 * */* || echo only root can change owners
+        chmod 4751 replaced */file */pipe; chmod 750 kept gone gone/empty; touch -h -d 2001-02-03 * */*
+        sync; {list} >"$WHITEWATER_NOTES/before""#
+    );
+    let remove = r#"mkdir "$WHITEWATER_NOTES/once" || exit 0; rm -r gone; echo >new; mv new replaced"#;
+    let check = format!(r#"{list} | diff "$WHITEWATER_NOTES/before" -"#);
+    machine("", &[("first_a", &create), ("serial_driver_a", remove), ("eventually_a", &check)])
+        .faults(&["nemesis = 'power', start = '1s', duration = '200ms', nodes = ['n1'], kind = 'whole', sync = 0"])
+        .test("--deterministic --seed 1 --schedule faults.toml --time-limit 2s --rate 10", 0);
 }

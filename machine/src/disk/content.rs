@@ -1,19 +1,21 @@
 //! The bytes of a file, and those that they have replaced since the last sync.
 
+mod ext4;
+mod layout;
 mod lost;
 mod remainder;
 
-pub(super) use lost::{ContentChange, ContentLoss, Piece};
+pub(super) use layout::{Journaled, Layout};
+pub(super) use lost::{ContentChange, Piece};
 pub(super) use remainder::{Remainder, Share};
 
 use super::backing::Backing;
 use nix::{
     errno::Errno,
-    fcntl::{FallocateFlags, fallocate},
     unistd::{Whence, lseek},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::File,
     io,
     ops::Range,
@@ -26,12 +28,22 @@ use std::{
 const SECTOR_BYTES: u64 = 512;
 /// The unit in which ext4 gives space to a file, in bytes.
 pub(super) const BLOCK_BYTES: u64 = 4096;
+const BLOCK_SECTORS: u64 = BLOCK_BYTES / SECTOR_BYTES;
 const ZEROS: [u8; SECTOR_BYTES as usize] = [0; SECTOR_BYTES as usize];
 /// How many sectors are read at once.
 const PIECE_SECTORS: u64 = 2048;
+/// With so many groups of changes, a write joins the last one. That limits the versions of a sector in memory.
+const GROUPS_MAX: usize = 32;
 
 /// The bytes of a sector. `None` stands for zeros.
-type Sector = Option<Box<[u8]>>;
+type Sector = Option<Arc<[u8]>>;
+
+/// Replaces a part of a sector. `offset` counts from the start of the file.
+fn patch(sector: &mut Sector, offset: u64, part: &[u8]) {
+    let mut bytes = sector.as_deref().unwrap_or(&ZEROS).to_vec();
+    bytes[(offset % SECTOR_BYTES) as usize..][..part.len()].copy_from_slice(part);
+    *sector = (bytes != ZEROS).then(|| bytes.into());
+}
 
 /// The bytes of a file.
 #[derive(Clone)]
@@ -42,6 +54,8 @@ pub(super) struct Content {
     length: u64,
     /// The length up to which the file can grow without new space.
     reserved: u64,
+    /// The last range that has got its blocks from fallocate(2).
+    allocated: Range<u64>,
     /// The length that is stored.
     synced_length: u64,
     /// The groups of changes that are not stored, by rising numbers. A sync that begins closes the last group, and has the
@@ -54,8 +68,8 @@ pub(super) struct Content {
     failed_program: Option<u32>,
 }
 
-/// The changes between the beginnings of two syncs.
-#[derive(Clone)]
+/// A group of changes, between which no writeback falls.
+#[derive(Clone, Default)]
 struct Changes {
     /// The length of the file before them.
     length: u64,
@@ -65,20 +79,35 @@ struct Changes {
     first_write: Option<Instant>,
     /// Whether a write has made the file longer, or has filled a hole.
     has_grown: bool,
-    /// Whether the file was cut short, or has got a hole. Later writes there go to new blocks.
-    has_cleared: bool,
+    /// The blocks that were holes before a write.
+    new_blocks: BTreeSet<u64>,
+    freed_blocks: Range<u64>,
+    /// The entries of the journal below this number precede the last of these changes.
+    next_entry: u64,
 }
 
 impl Changes {
-    fn since(length: u64) -> Changes {
-        Changes {
-            length,
-            sectors: BTreeMap::new(),
-            bytes_written: 0,
-            first_write: None,
-            has_grown: false,
-            has_cleared: false,
+    /// Removes the changes of some blocks, and returns their sectors.
+    fn take_blocks(&mut self, blocks: Range<u64>) -> BTreeMap<u64, Sector> {
+        let sectors = blocks.start * BLOCK_SECTORS..blocks.end.max(blocks.start) * BLOCK_SECTORS;
+        let mut taken = BTreeMap::new();
+        for sector in Vec::from_iter(self.sectors.range(sectors).map(|(sector, _)| *sector)) {
+            taken.extend(self.sectors.remove_entry(&sector));
+            self.new_blocks.remove(&(sector / BLOCK_SECTORS));
         }
+        self.bytes_written = self.bytes_written.min(self.sectors.len() as u64 * SECTOR_BYTES);
+        taken
+    }
+
+    fn join(&mut self, later: Changes) {
+        for (sector, before) in later.sectors {
+            self.sectors.entry(sector).or_insert(before);
+        }
+        self.bytes_written += later.bytes_written;
+        self.first_write = self.first_write.or(later.first_write);
+        self.has_grown |= later.has_grown;
+        self.new_blocks.extend(later.new_blocks);
+        self.next_entry = later.next_entry;
     }
 }
 
@@ -86,12 +115,13 @@ impl Content {
     /// Creates an empty file.
     pub fn create(backing: &Arc<Backing>, number: u64) -> io::Result<Content> {
         backing.add(number)?;
-        let changes = BTreeMap::from([(0, Changes::since(0))]);
+        let changes = BTreeMap::from([(0, Changes::default())]);
         Ok(Content {
             backing: Arc::clone(backing),
             number,
             length: 0,
             reserved: 0,
+            allocated: 0..0,
             synced_length: 0,
             changes,
             failed: BTreeMap::new(),
@@ -119,8 +149,13 @@ impl Content {
         ((1..=count).contains(&fitting) && offset + count > self.room()).then_some(fitting)
     }
 
-    pub fn reserve(&mut self, length: u64) {
-        self.reserved = self.reserved.max(length);
+    pub fn reserve(&mut self, range: Range<u64>) {
+        self.reserved = self.reserved.max(range.end);
+        if (self.allocated.start..=self.allocated.end).contains(&range.start) {
+            self.allocated.end = self.allocated.end.max(range.end);
+        } else {
+            self.allocated = range;
+        }
     }
 
     /// Returns the space that the file takes, as in `st_blocks`.
@@ -141,6 +176,12 @@ impl Content {
         self.changes.values().any(|changes| changes.has_grown)
     }
 
+    /// Returns whether a write waits for ext4 to allocate its block.
+    pub fn has_delayed_blocks(&self) -> bool {
+        let mut blocks = self.changes.values().flat_map(|changes| &changes.new_blocks);
+        blocks.any(|block| !self.allocated.contains(&(block * BLOCK_BYTES)))
+    }
+
     /// Returns the time of the oldest write that is not stored.
     pub fn dirty_since(&self) -> Option<Instant> {
         self.changes.values().find_map(|changes| changes.first_write)
@@ -153,43 +194,44 @@ impl Content {
         Ok(bytes)
     }
 
-    pub fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    /// `next_entry` is the number that the journal gives to its next entry.
+    pub fn write(&mut self, offset: u64, bytes: &[u8], next_entry: u64) -> io::Result<()> {
+        if self.changes.len() < GROUPS_MAX && !self.newest().sectors.is_empty() {
+            self.begin_sync();
+        }
         let end = offset + bytes.len() as u64;
         self.keep(offset, end)?;
-        if !self.newest().has_grown {
-            let is_hole = |at: u64| self.seek(at.cast_signed(), Whence::SeekData).ok() != Some(at.cast_signed());
-            self.newest().has_grown = is_hole(end.saturating_sub(1)) || is_hole(offset);
-        }
-        self.newest().first_write.get_or_insert_with(Instant::now);
+        let blocks = offset / BLOCK_BYTES..end.div_ceil(BLOCK_BYTES);
+        let new_blocks = Vec::from_iter(blocks.filter(|block| self.is_hole(*block)));
         self.file()?.write_all_at(bytes, offset)?;
+        let has_grown = end > self.length || !new_blocks.is_empty();
         self.length = self.length.max(end);
-        self.newest().bytes_written += bytes.len() as u64;
+        let changes = self.newest();
+        changes.has_grown |= has_grown;
+        changes.new_blocks.extend(new_blocks);
+        changes.first_write.get_or_insert_with(Instant::now);
+        changes.bytes_written += bytes.len() as u64;
+        changes.next_entry = changes.next_entry.max(next_entry);
         Ok(())
     }
 
-    pub fn set_length(&mut self, length: u64) -> io::Result<()> {
-        self.keep_data(length..self.length)?;
-        self.newest().has_cleared |= length < self.length;
-        self.file()?.set_len(length)?;
-        if length <= self.length {
-            self.reserved = self.reserved.min(length);
+    /// The sectors that were just kept usually answer this without a system call.
+    fn is_hole(&mut self, block: u64) -> bool {
+        let changes = self.newest();
+        let mut kept = changes.sectors.range(block * BLOCK_SECTORS..(block + 1) * BLOCK_SECTORS);
+        if changes.new_blocks.contains(&block) || kept.any(|(_, before)| before.is_some()) {
+            return false;
         }
-        self.length = length;
-        Ok(())
-    }
-
-    /// Replaces a range with zeros that take no space. The length stays.
-    pub fn punch(&mut self, range: Range<u64>) -> io::Result<()> {
-        self.keep_data(range.clone())?;
-        self.newest().has_cleared = true;
-        let mode = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
-        Ok(fallocate(self.file()?, mode, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
+        let start = block * BLOCK_BYTES;
+        let is_inside = |data: i64| data.cast_unsigned() < start + BLOCK_BYTES;
+        start >= self.length || !self.seek(start.cast_signed(), Whence::SeekData).is_ok_and(is_inside)
     }
 
     /// Begins a sync of all changes so far. Returns its number for [`Content::end_sync`].
     pub fn begin_sync(&mut self) -> u64 {
         let number = self.changes.keys().next_back().map_or(0, |last| last + 1);
-        self.changes.insert(number, Changes::since(self.length));
+        let next_entry = self.newest().next_entry;
+        self.changes.insert(number, Changes { length: self.length, next_entry, ..Changes::default() });
         number
     }
 
@@ -206,7 +248,6 @@ impl Content {
 
     /// Ends a sync that concerns only the blocks of a range, as that of a write with O_DSYNC does.
     pub fn end_sync_of_range(&mut self, number: u64, range: &Range<u64>, is_stored: bool) {
-        let start = range.start / BLOCK_BYTES * BLOCK_BYTES;
         let end = range.end.saturating_add(BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
         let older = Vec::from_iter(self.changes.range(..number).map(|(group, _)| *group));
         let Some(length) = self.changes.range(number..).next().map(|(_, next)| next.length) else { return };
@@ -215,13 +256,11 @@ impl Content {
         }
         for group in older {
             let mut changes = self.changes.remove(&group).expect("it was listed");
-            let mut covered = changes.sectors.split_off(&(start / SECTOR_BYTES));
-            changes.sectors.append(&mut covered.split_off(&(end / SECTOR_BYTES)));
-            changes.bytes_written = changes.bytes_written.min(changes.sectors.len() as u64 * SECTOR_BYTES);
+            let covered = changes.take_blocks(range.start / BLOCK_BYTES..end / BLOCK_BYTES);
             // An earlier sync that ends later must not make the file shorter again.
             changes.length = changes.length.max(self.synced_length);
             self.settle(covered, is_stored);
-            if !changes.sectors.is_empty() || changes.has_cleared || length != self.synced_length {
+            if !changes.sectors.is_empty() || length != self.synced_length {
                 self.changes.insert(group, changes);
             }
         }

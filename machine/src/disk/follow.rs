@@ -1,10 +1,9 @@
 //! Shows each call that changes a disk to a follower, before it takes effect. Only a simulation does that.
 
-use super::{FileCall, SavedDisk, mirror::adopt_metadata, volume::Volume};
+use super::{FileCall, SavedDisk, metadata, volume::Volume};
 use std::{
     collections::BTreeMap,
-    fs, io,
-    os::unix::fs::MetadataExt,
+    io,
     path::{Path, PathBuf},
 };
 
@@ -47,12 +46,10 @@ impl SeenCall<'_> {
     /// # Errors
     /// If a file cannot be read.
     pub fn save(&self) -> io::Result<SavedDisk> {
-        for (file, path) in self.volume.changed_since_save() {
+        for path in self.volume.paths().into_values() {
             // Another thread may have changed a name, and wait for the volume to follow.
-            let real = fs::symlink_metadata(self.mounted.join(path));
-            if let Some(real) = real.ok().filter(|real| self.numbers.get(&real.ino()) == Some(&file)) {
-                adopt_metadata(self.volume, file, &real)?;
-            }
+            let _gone =
+                metadata::adopt(self.volume, &self.mounted.join(path), |inode| self.numbers.get(&inode).copied());
         }
         self.volume.save()
     }

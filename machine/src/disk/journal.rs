@@ -1,5 +1,6 @@
 //! The changes of names, lengths and extended attributes that are not stored, and which of them can only be stored together.
 
+use super::content::Journaled;
 use std::{
     collections::BTreeSet,
     ffi::OsString,
@@ -20,8 +21,8 @@ pub(super) struct Entry {
     made: Instant,
     /// Names that change together, such as both names of a renamed file.
     pub names: Vec<ChangedName>,
-    /// A file, and the number of a sync of its content that ends when this entry is stored.
-    pub content: Option<(u64, u64)>,
+    /// A file, and a change of its content.
+    pub content: Option<(u64, Journaled)>,
     attribute: Option<ChangedAttribute>,
 }
 
@@ -46,7 +47,7 @@ pub(super) type Selection = BTreeSet<u64>;
 impl Entry {
     fn changes(&self, file: u64) -> bool {
         self.names.iter().any(|name| name.directory == file)
-            || self.content.is_some_and(|(own, _)| own == file)
+            || self.content.as_ref().is_some_and(|(own, _)| *own == file)
             || self.attribute.as_ref().is_some_and(|it| it.file == file)
     }
 
@@ -56,7 +57,7 @@ impl Entry {
 }
 
 impl Journal {
-    pub fn add(&mut self, names: Vec<ChangedName>, content: Option<(u64, u64)>) {
+    pub fn add(&mut self, names: Vec<ChangedName>, content: Option<(u64, Journaled)>) {
         self.push(names, content, None);
     }
 
@@ -64,7 +65,12 @@ impl Journal {
         self.push(Vec::new(), None, Some(attribute));
     }
 
-    fn push(&mut self, names: Vec<ChangedName>, content: Option<(u64, u64)>, attribute: Option<ChangedAttribute>) {
+    fn push(
+        &mut self,
+        names: Vec<ChangedName>,
+        content: Option<(u64, Journaled)>,
+        attribute: Option<ChangedAttribute>,
+    ) {
         self.entries.push(Entry { number: self.next, made: Instant::now(), names, content, attribute });
         self.next += 1;
     }
@@ -81,9 +87,18 @@ impl Journal {
         self.entries.iter().flat_map(|entry| &entry.names)
     }
 
-    /// Returns the syncs that end when these entries are stored, each after its file.
-    pub fn contents(&self, selection: &Selection) -> impl Iterator<Item = (u64, u64)> {
-        self.entries.iter().filter(|entry| selection.contains(&entry.number)).filter_map(|entry| entry.content)
+    /// Returns the changes of contents in these entries, each after its file.
+    pub fn contents(&self, selection: &Selection) -> impl Iterator<Item = &(u64, Journaled)> {
+        self.entries.iter().filter(|entry| selection.contains(&entry.number)).filter_map(|entry| entry.content.as_ref())
+    }
+
+    pub fn next_number(&self) -> u64 {
+        self.next
+    }
+
+    /// Returns the number of the first entry that is not selected, which may be the next one.
+    pub fn first_beside(&self, selection: &Selection) -> u64 {
+        self.entries.iter().map(|entry| entry.number).find(|number| !selection.contains(number)).unwrap_or(self.next)
     }
 
     /// Returns the number of the entry that was added last.
@@ -129,16 +144,21 @@ impl Journal {
         self.with_causes(|place| matters(&self.entries[place]))
     }
 
-    /// Selects the entries at some places, and those that they build on: earlier changes of the same name or attribute, and
-    /// those that have emptied a directory that they remove.
+    /// Selects the entries at some places, and those that they build on: earlier changes of the same name, attribute or
+    /// content, and those that have emptied a directory that they remove.
     pub fn with_causes(&self, is_chosen: impl Fn(usize) -> bool) -> Selection {
         let (mut selection, mut names, mut removed) = (Selection::new(), BTreeSet::new(), BTreeSet::new());
         let mut attributes = BTreeSet::new();
+        let mut contents = BTreeSet::new();
         for (place, entry) in self.entries.iter().enumerate().rev() {
             let attribute = entry.attribute.as_ref().map(|it| (it.file, &it.name));
+            let content = entry.content.as_ref().map(|(file, _)| *file);
             let mut own = entry.names.iter();
-            let is_cause = own.any(|it| names.contains(&(it.directory, &it.name)) || removed.contains(&it.directory));
-            if is_cause || attribute.is_some_and(|it| attributes.contains(&it)) || is_chosen(place) {
+            let is_cause = own.any(|it| names.contains(&(it.directory, &it.name)) || removed.contains(&it.directory))
+                || attribute.is_some_and(|it| attributes.contains(&it))
+                || content.is_some_and(|it| contents.contains(&it));
+            if is_cause || is_chosen(place) {
+                contents.extend(content);
                 attributes.extend(attribute);
                 selection.insert(entry.number);
                 names.extend(entry.names.iter().map(|it| (it.directory, &it.name)));

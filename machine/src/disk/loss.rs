@@ -22,6 +22,23 @@ impl Loss {
         self.first_survivors(1, label) == 1
     }
 
+    /// Returns whether the length of a file is stored independently of its bytes.
+    pub(super) fn leaves_gaps(self, label: &str) -> bool {
+        matches!(self, Loss::Subset(_)) && self.spares(&format!("{label}/gaps"))
+    }
+
+    /// Returns for each of so many sectors before which of a file's changes it was last written back, in case that it loses
+    /// its newest bytes.
+    pub(super) fn earlier_writebacks(self, sectors: usize, changes: usize, label: &str) -> Vec<usize> {
+        let Loss::Subset(random) = self else { return vec![0; sectors] };
+        let mut rng = seed::rng(random, &format!("{label}/writeback"));
+        match rng.random_range(0..4) {
+            0 => vec![rng.random_range(0..changes); sectors],
+            1 => (0..sectors).map(|_| rng.random_range(0..changes)).collect(),
+            _ => vec![0; sectors],
+        }
+    }
+
     /// Returns how many of these changes survive if they are stored in their order.
     pub(super) fn first_survivors(self, count: usize, label: &str) -> usize {
         match self {

@@ -6,7 +6,7 @@
 use super::{
     CallResult, FileCall, FileSystem, RecordedCall, SeenCall,
     demand::Demand,
-    lock,
+    lock, metadata,
     names::ROOT,
     recorder::Attempt,
     volume::{Metadata, Volume, durability::Sync, held::first_part},
@@ -24,12 +24,11 @@ use simulator::{Change, FILE_BYTES_MAX, Moment, Name, Report, Subject, guest::Wa
 use std::{
     collections::BTreeMap,
     ffi::OsStr,
-    fs::{self, File, Permissions},
-    io,
+    fs, io,
     ops::Range,
     os::unix::{
         ffi::OsStrExt,
-        fs::{MetadataExt, PermissionsExt, lchown, symlink},
+        fs::{MetadataExt, symlink},
     },
     path::{Path, PathBuf},
     sync::{Arc, Mutex},
@@ -105,22 +104,10 @@ impl Mirror {
         self.shared.watch.end()?;
         self.server.join().unwrap_or_else(|_| Err(io::Error::other("the server of the disk panicked")))?;
         for (file, path) in self.shared.volume.paths() {
-            adopt_metadata(&self.shared.volume, file, &fs::symlink_metadata(self.path.join(path))?)?;
+            metadata::adopt(&self.shared.volume, &self.path.join(path), |_| Some(file))?;
         }
         Ok(umount2(&self.path, MntFlags::MNT_DETACH)?)
     }
-}
-
-/// Modes, owners and times survive power failures, so their changes need no reports.
-pub(super) fn adopt_metadata(volume: &Volume, file: u64, real: &fs::Metadata) -> io::Result<()> {
-    let modified = real.modified()?;
-    volume.adjust(file, |it| {
-        it.mode = real.mode();
-        it.user = real.uid();
-        it.group = real.gid();
-        it.modified = modified;
-    });
-    Ok(())
 }
 
 /// In a simulation, a killed thread is gone at once.
@@ -134,7 +121,7 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
         return fs::hard_link(first, path);
     }
     match file.file_type() {
-        libc::S_IFLNK => return symlink(volume.target(file.number)?, path),
+        libc::S_IFLNK => symlink(volume.target(file.number)?, path)?,
         libc::S_IFREG => copy_file(&volume.backing.path(file.number), path)?,
         libc::S_IFDIR => {
             fs::create_dir_all(path)?;
@@ -143,12 +130,8 @@ fn restore(volume: &Volume, file: &Metadata, path: &Path, paths: &mut BTreeMap<u
         }
         kind => mknod(path, SFlag::from_bits_truncate(kind), Mode::empty(), 0)?,
     }
-    if file.file_type() == libc::S_IFREG {
-        File::open(path)?.set_modified(file.modified)?;
-    }
     volume.export_attributes(file.number, path)?;
-    lchown(path, Some(file.user), Some(file.group))?;
-    fs::set_permissions(path, Permissions::from_mode(file.mode & 0o7777))
+    metadata::export(file, path)
 }
 
 impl Shared {
@@ -199,6 +182,7 @@ impl Server {
         }
         match (moment, subject) {
             (Moment::Before, Subject::Change(change)) => {
+                self.adopt_removed(&change);
                 self.tell_follower(thread, &change, stack);
                 self.decide(ticket, thread, &change);
             }
@@ -242,6 +226,15 @@ impl Server {
             // A call whose process was killed has neither failed nor happened.
             shared.allow(ticket, attempt.filter(|_| !is_killed(thread)), admitted);
         });
+    }
+
+    /// Reads the metadata of a file that is about to lose its name, because a power failure can bring it back.
+    fn adopt_removed(&self, change: &Change) {
+        let (Change::Remove(name) | Change::Rename { to: name, .. }) = change else { return };
+        let volume = &self.shared.volume;
+        if let Some(path) = volume.path_of(self.file(name.0), Some(name.text())) {
+            let _no_such_file = metadata::adopt(volume, &self.path.join(path), |inode| self.files.get(&inode).copied());
+        }
     }
 
     fn tell_follower(&mut self, thread: u32, change: &Change, stack: u64) {

@@ -18,6 +18,7 @@ mod follow;
 mod journal;
 mod keeping;
 mod loss;
+mod metadata;
 mod mirror;
 mod names;
 mod node_disk;

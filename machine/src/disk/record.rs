@@ -94,7 +94,7 @@ pub struct LostChange {
     pub id: ChangeId,
     /// The last path of the file.
     pub path: String,
-    /// Whether it is an append that the file system cannot keep without the earlier ones.
+    /// Whether it is an append that was cut off, and that a replay does not keep without the earlier ones.
     pub is_ordered_append: bool,
 }
 

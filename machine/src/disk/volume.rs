@@ -2,6 +2,8 @@
 
 mod attribute;
 pub(super) mod durability;
+#[cfg(test)]
+mod ext4_tests;
 pub(super) mod held;
 mod lost;
 mod recording;
@@ -12,7 +14,7 @@ mod tests;
 use super::{
     DiskAction, FileSystem, RecordedCall, Space,
     backing::Backing,
-    content::Content,
+    content::{Content, Layout},
     faults::Faults,
     follow::Follower,
     lock,
@@ -365,12 +367,15 @@ impl Volume {
 
     /// Writes bytes for which there is space.
     pub fn write_admitted(&self, file: u64, offset: u64, bytes: &[u8]) -> Result<(), Errno> {
-        let content = self.modified(file)?;
+        let mut state = self.state();
+        let content = self.modified(&mut state, file)?;
+        let next_entry = state.names.journal.next_number();
+        drop(state);
         let mut content = lock(&content);
         let length_before = content.length();
-        content.write(offset, bytes).map_err(|error| self.errno(&error))?;
+        content.write(offset, bytes, next_entry).map_err(|error| self.errno(&error))?;
         let length = bytes.len() as u64;
-        let change = content.last_change(offset..offset + length, length_before);
+        let change = content.last_write(offset..offset + length, length_before);
         self.record_content(RecordedCall::Write { offset, length }, file, change);
         Ok(())
     }
@@ -388,45 +393,50 @@ impl Volume {
     }
 
     pub fn set_length(&self, file: u64, length: u64) -> Result<(), Errno> {
-        let content = self.modified(file)?;
-        if length > lock(&content).room() {
+        if length > self.room(file)? {
             self.admit_write(file, true)?;
         }
-        let mut content = lock(&content);
-        let length_before = content.length();
-        content.set_length(length).map_err(|error| self.errno(&error))?;
-        let change = content.last_change(length..length_before, length_before);
-        self.record_content(RecordedCall::Truncate { length }, file, change);
-        drop(content);
+        self.change_layout(file, RecordedCall::Truncate { length }, |before| Layout::truncation(before, length))?;
         self.state().inode(file)?.was_emptied |= length == 0;
-        self.note_layout(file);
         Ok(())
     }
 
     /// Reserves or frees the space of a range. The mode is that of fallocate(2).
     pub fn allocate(&self, file: u64, range: Range<u64>, mode: i32) -> Result<(), Errno> {
-        let content = self.modified(file)?;
-        let mut content = lock(&content);
-        let length_before = content.length();
-        if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
-            if range.end > content.room() {
-                self.admit_write(file, true)?;
-            }
-            content.reserve(range.end);
-        }
-        let grows = mode & libc::FALLOC_FL_KEEP_SIZE == 0 && range.end > content.length();
-        if grows {
-            content.set_length(range.end).map_err(|error| self.errno(&error))?;
+        let reserves = mode & libc::FALLOC_FL_PUNCH_HOLE == 0;
+        if reserves && range.end > self.room(file)? {
+            self.admit_write(file, true)?;
         }
         let clears = mode & (libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE) != 0;
-        if clears {
-            content.punch(range.clone()).map_err(|error| self.errno(&error))?;
-        }
         let call = RecordedCall::Allocate { offset: range.start, length: range.end - range.start };
-        self.record_content(call, file, content.last_change(if clears { range } else { 0..0 }, length_before));
-        drop(content);
-        if grows || clears {
-            self.note_layout(file);
+        self.change_layout(file, call, |before| Layout {
+            length: (mode & libc::FALLOC_FL_KEEP_SIZE == 0 && range.end > before).then_some(range.end),
+            cleared: if clears { range.clone() } else { 0..0 },
+        })?;
+        if reserves {
+            lock(&*self.state().content(file)?).reserve(range);
+        }
+        Ok(())
+    }
+
+    /// `layout` gets the present length of the file.
+    fn change_layout(&self, file: u64, call: RecordedCall, layout: impl FnOnce(u64) -> Layout) -> Result<(), Errno> {
+        let mut state = self.state();
+        let content = self.modified(&mut state, file)?;
+        let mut content = lock(&content);
+        let length_before = content.length();
+        let layout = layout(length_before);
+        let is_change = layout.length.is_some() || !layout.cleared.is_empty();
+        let is_journaled = is_change && self.file_system != FileSystem::Ordered;
+        if is_journaled {
+            content.begin_sync();
+        }
+        content.change_layout(&layout).map_err(|error| self.errno(&error))?;
+        self.record_content(call, file, content.last_layout(&layout.cleared, length_before));
+        if is_journaled {
+            let journal = &mut state.names.journal;
+            let change = content.end_layout(layout, journal.next_number());
+            journal.add(Vec::new(), Some((file, change)));
         }
         Ok(())
     }
@@ -535,9 +545,8 @@ impl Volume {
     }
 
     /// Returns the content of a file that is about to change.
-    fn modified(&self, file: u64) -> Result<Arc<Mutex<Content>>, Errno> {
-        let mut state = self.state();
-        self.write_back(&mut state, file, Instant::now());
+    fn modified(&self, state: &mut State, file: u64) -> Result<Arc<Mutex<Content>>, Errno> {
+        self.write_back(state, file, Instant::now());
         let inode = state.inode(file)?;
         inode.metadata.modified = SystemTime::now();
         inode.touches += 1;

@@ -1,6 +1,6 @@
 //! The sectors and the length that a file loses in a power failure, and the operations that have changed them.
 
-use super::{Content, Remainder, SECTOR_BYTES, ZEROS};
+use super::{BLOCK_SECTORS, Content, Remainder, SECTOR_BYTES, patch};
 use crate::disk::Extent;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,6 +15,7 @@ pub struct ContentChange {
     group: u64,
     bytes: Range<u64>,
     pub is_resize: bool,
+    is_write: bool,
 }
 
 /// Some bytes inside of one sector.
@@ -34,6 +35,8 @@ pub struct ContentLoss {
     groups: BTreeMap<u64, BTreeSet<u64>>,
     /// The length from which on the file is cut off, if it is.
     cut: Option<u64>,
+    /// The sectors that only a failed sync has lost.
+    failed: BTreeSet<u64>,
     /// The lost sectors that no operation has claimed yet.
     pub unclaimed: BTreeSet<u64>,
     /// The claimed bytes of the lost sectors of which earlier operations may claim others.
@@ -49,31 +52,45 @@ pub struct Claim {
     /// The lost bytes that it was the last one to change, and the same for the length.
     pub pieces: Vec<Piece>,
     pub has_length: bool,
+    /// Whether the file ends before its last byte.
+    pub is_cut: bool,
 }
 
 impl Content {
-    /// Describes the change that has just been made.
-    pub fn last_change(&self, bytes: Range<u64>, length_before: u64) -> ContentChange {
+    /// Describes the write that has just been made.
+    pub fn last_write(&self, bytes: Range<u64>, length_before: u64) -> ContentChange {
         let group = self.changes.keys().next_back().copied().unwrap_or(0);
-        ContentChange { group, bytes, is_resize: self.length != length_before }
+        ContentChange { group, bytes, is_resize: self.length != length_before, is_write: true }
     }
 
-    /// Returns `None` if nothing is lost. The journal stores the sync with the number `stored`.
-    pub fn loss(&self, stored: u64, remainder: &Remainder) -> Option<ContentLoss> {
-        let is_back = |sector: u64| remainder.length > self.length && (sector + 1) * SECTOR_BYTES > self.length;
-        let is_lost = |sector: &u64| !remainder.sectors.contains(sector) || is_back(*sector);
-        let mut groups = BTreeMap::new();
-        for (group, changes) in self.changes.range(stored..) {
-            groups.insert(*group, BTreeSet::from_iter(changes.sectors.keys().copied().filter(is_lost)));
+    /// Describes the truncation or allocation that has just been made.
+    pub fn last_layout(&self, cleared: &Range<u64>, length_before: u64) -> ContentChange {
+        ContentChange {
+            is_write: false,
+            ..self.last_write(cleared.start..cleared.end.min(length_before), length_before)
         }
-        let is_rewritten = |sector: &&u64| self.changes.values().any(|changes| changes.sectors.contains_key(sector));
-        let failed = self.failed.keys().filter(|sector| !is_rewritten(sector));
-        let unclaimed = BTreeSet::from_iter(groups.values().flatten().chain(failed).copied());
+    }
+
+    /// Returns `None` if nothing is lost. The entries of the journal that survive must have been stored.
+    pub fn loss(&self, remainder: &Remainder) -> Option<ContentLoss> {
         let has_length = remainder.length != self.length;
         let cut = Some(remainder.length).filter(|length| *length < self.length);
+        let mut groups = BTreeMap::new();
+        for (group, changes) in &self.changes {
+            let cut = cut.filter(|cut| *cut < self.length_before(group + 1));
+            let is_lost = |sector: &u64| {
+                let first_lost = remainder.stale.get(sector).and_then(|stale| stale.group);
+                first_lost.is_some_and(|first| first <= *group) || cut.is_some_and(|cut| cut / SECTOR_BYTES == *sector)
+            };
+            groups.insert(*group, BTreeSet::from_iter(changes.sectors.keys().copied().filter(is_lost)));
+        }
+        let failed = remainder.stale.iter().filter(|(_, stale)| stale.group.is_none());
+        let failed = BTreeSet::from_iter(failed.map(|(sector, _)| *sector));
+        let unclaimed = BTreeSet::from_iter(groups.values().flatten().chain(&failed).copied());
         (has_length || !unclaimed.is_empty()).then_some(ContentLoss {
             groups,
             cut,
+            failed,
             unclaimed,
             shared: BTreeMap::new(),
             has_length,
@@ -82,23 +99,13 @@ impl Content {
 
     /// Lets a power failure keep a piece, too. With `is_alone`, it keeps no other bytes of that sector: two appends often
     /// share a sector, and the loss of the second one must not damage the first.
-    pub fn spare(
-        &mut self,
-        Piece { sector, bytes }: &Piece,
-        is_alone: bool,
-        remainder: &mut Remainder,
-    ) -> io::Result<()> {
+    pub fn spare(&self, Piece { sector, bytes }: &Piece, is_alone: bool, remainder: &mut Remainder) -> io::Result<()> {
         remainder.length = remainder.length.max(self.length.min(bytes.end));
+        remainder.holes.remove(&(sector / BLOCK_SECTORS));
         if !is_alone {
-            self.failed.remove(sector);
-            remainder.sectors.insert(*sector);
-            return Ok(());
-        }
-        let new = self.read(bytes.start, (bytes.end - bytes.start) as usize)?;
-        let start = (bytes.start % SECTOR_BYTES) as usize;
-        let replaced = self.changes.values_mut().filter_map(|changes| changes.sectors.get_mut(sector));
-        for old in replaced.chain(self.failed.get_mut(sector)) {
-            old.get_or_insert_with(|| Box::from(ZEROS))[start..start + new.len()].copy_from_slice(&new);
+            remainder.stale.remove(sector);
+        } else if let Some(stale) = remainder.stale.get_mut(sector) {
+            patch(&mut stale.bytes, bytes.start, &self.read(bytes.start, (bytes.end - bytes.start) as usize)?);
         }
         Ok(())
     }
@@ -106,13 +113,16 @@ impl Content {
 
 impl ContentLoss {
     /// Returns the loss of an operation. All later ones must have made their claims.
-    pub fn claim(&mut self, ContentChange { group, bytes, is_resize }: &ContentChange) -> Claim {
+    pub fn claim(&mut self, ContentChange { group, bytes, is_resize, is_write }: &ContentChange) -> Claim {
+        // The group of a write may have joined an earlier one.
+        let joined = self.groups.range(..=group).next_back().filter(|_| *is_write);
+        let group = joined.map_or(*group, |(earlier, _)| *earlier);
         let first = bytes.start / SECTOR_BYTES;
         let all = first..if bytes.is_empty() { first } else { bytes.end.div_ceil(SECTOR_BYTES) };
-        let pieces = Vec::from_iter(all.clone().filter_map(|sector| self.claim_piece(*group, bytes, sector)));
+        let pieces = Vec::from_iter(all.clone().filter_map(|sector| self.claim_piece(group, bytes, sector)));
         let has_length = *is_resize && mem::take(&mut self.has_length);
 
-        let unstored = self.groups.get(group);
+        let unstored = self.groups.get(&group);
         let lost = unstored.map_or(0, |lost| lost.range(all.clone()).count()).max(pieces.len()) as u64;
         let cut = self.cut.filter(|cut| unstored.is_some() && *cut < bytes.end);
         let extent = match cut {
@@ -121,16 +131,19 @@ impl ContentLoss {
             _ if lost == all.end - all.start => Some(Extent::Whole),
             _ => Some(Extent::Part),
         };
-        Claim { extent, pieces, has_length }
+        Claim { extent, pieces, has_length, is_cut: self.cut.is_some_and(|cut| cut < bytes.end) }
     }
 
     fn claim_piece(&mut self, group: u64, changed: &Range<u64>, sector: u64) -> Option<Piece> {
         let whole = Piece::whole(sector).bytes;
         let bytes = changed.start.max(whole.start)..changed.end.min(whole.end);
+        let is_unstored = self.groups.get(&group).is_some_and(|lost| lost.contains(&sector));
+        if !is_unstored && !self.failed.remove(&sector) {
+            return None;
+        }
         if !self.unclaimed.remove(&sector) {
-            let is_unstored = self.groups.get(&group).is_some_and(|lost| lost.contains(&sector));
             let covers = |later: &Range<u64>| later.start <= bytes.start && bytes.end <= later.end;
-            if !is_unstored || self.shared.get(&sector)?.iter().any(covers) {
+            if self.shared.get(&sector)?.iter().any(covers) {
                 return None;
             }
         }

@@ -1,21 +1,31 @@
 //! The part of a file that survives a power failure.
 
-use super::{BLOCK_BYTES, Changes, Content, SECTOR_BYTES, Sector, ZEROS};
+use super::{BLOCK_BYTES, BLOCK_SECTORS, Changes, Content, SECTOR_BYTES, Sector, ZEROS};
 use crate::disk::{FileSystem, Loss};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io, mem,
+    io,
     os::unix::fs::FileExt,
 };
 
-/// The changes of a file that a power failure keeps.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// What a power failure leaves of a file.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Remainder {
     pub length: u64,
-    /// The changed sectors that have their new bytes.
-    pub sectors: BTreeSet<u64>,
-    /// The shares of the overwritten sectors and of the change of the length that survive.
-    pub shares: [Share; 2],
+    /// The sectors that do not keep their newest bytes.
+    pub(super) stale: BTreeMap<u64, Stale>,
+    /// The blocks that are holes again.
+    pub(super) holes: BTreeSet<u64>,
+    /// The shares that survive: of the overwritten sectors, of the change of the length, and of the appended sectors below
+    /// that length.
+    pub shares: [Share; 3],
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Stale {
+    /// The first group whose change is lost, or `None` if only a failed sync has lost one.
+    pub group: Option<u64>,
+    pub bytes: Sector,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,105 +45,150 @@ impl Share {
     }
 }
 
-impl Content {
-    /// Chooses the changes that a power failure keeps, if the journal stores the sync with the number `stored`. With
-    /// `is_behind`, the journal of ext4 loses an entry. `label` distinguishes the file from others.
-    pub fn plan_loss(
-        &self,
-        file_system: FileSystem,
-        loss: Loss,
-        stored: u64,
-        is_behind: bool,
-        label: &str,
-    ) -> Remainder {
-        let unstored = || self.changes.range(stored..).map(|(_, changes)| changes);
-        let synced_length = match self.changes.range(..stored).next() {
-            Some(_) => unstored().next().map_or(self.length, |changes| changes.length),
-            None => self.synced_length,
-        };
-        let mut before = BTreeMap::new();
-        for (sector, bytes) in unstored().flat_map(|changes| &changes.sectors) {
-            before.entry(*sector).or_insert(bytes);
-        }
-        let sectors = Vec::from_iter(before.keys().copied());
-        let mut survivors = loss.surviving_sectors(&sectors, label);
-        let is_inside = |sector: u64| sector * SECTOR_BYTES < synced_length;
-        if is_behind {
-            // A new length and new blocks need the journal. Blocks that the file had already are written without it.
-            let may_have_moved = unstored().any(|changes| changes.has_cleared);
-            let has_new_blocks = unstored().any(|changes| changes.has_grown);
-            for (sector, survives) in sectors.iter().zip(&mut survivors) {
-                let may_be_hole = has_new_blocks && before[sector].is_none();
-                *survives &= is_inside(*sector) && !may_have_moved && !may_be_hole;
-            }
-        } else if file_system == FileSystem::Ext4 && self.length > synced_length {
-            // ext4 stores the new length after the blocks below it, so what was appended has no gaps.
-            let first = synced_length / BLOCK_BYTES;
-            let blocks = loss.first_survivors((self.length.div_ceil(BLOCK_BYTES) - first) as usize, label);
-            let end = (first + blocks as u64) * BLOCK_BYTES;
-            for (sector, survives) in sectors.iter().zip(&mut survivors) {
-                if *sector >= synced_length / SECTOR_BYTES {
-                    *survives = sector * SECTOR_BYTES < end;
-                }
-            }
-        }
-        let kept = sectors.iter().zip(survivors).filter(|(_, survives)| *survives);
-        let kept = BTreeSet::from_iter(kept.map(|(sector, _)| *sector));
-        let may_lack_bytes = file_system == FileSystem::Posix && matches!(loss, Loss::Subset(_));
-        let length = match kept.len() == sectors.len() && loss != Loss::Whole {
-            _ if is_behind => synced_length,
-            true => self.length,
-            false if may_lack_bytes && loss.spares(&format!("{label}/length")) => self.length,
-            // The file becomes longer when the bytes at its end are stored.
-            false if self.length > synced_length => {
-                kept.last().map_or(0, |last| (last + 1) * SECTOR_BYTES).clamp(synced_length, self.length)
-            }
-            false => synced_length,
-        };
-        let kept_inside = kept.iter().filter(|sector| is_inside(**sector)).count();
-        let all_inside = sectors.iter().filter(|sector| is_inside(**sector)).count();
-        let shares = [
-            Share::of(kept_inside as u64, all_inside as u64),
-            Share::of(length.abs_diff(synced_length), self.length.abs_diff(synced_length)),
-        ];
-        Remainder { length, sectors: kept, shares }
+/// The changes of one sector that are not stored.
+pub(super) struct History {
+    pub sector: u64,
+    pub groups: Vec<u64>,
+    /// How many of them survive, the oldest first.
+    pub kept: usize,
+}
+
+impl History {
+    pub fn start(&self) -> u64 {
+        self.sector * SECTOR_BYTES
     }
 
-    /// Undoes all other changes that are not stored.
-    pub fn lose_power(&mut self, Remainder { length, sectors: kept, .. }: &Remainder) -> io::Result<()> {
-        let length = *length;
-        let number = self.begin_sync();
-        let mut synced: BTreeMap<u64, Sector> = BTreeMap::new();
-        for (sector, before) in mem::take(&mut self.changes).into_values().flat_map(|changes| changes.sectors) {
-            synced.entry(sector).or_insert(before);
+    pub fn count_before(&self, group: u64) -> usize {
+        self.groups.partition_point(|own| *own < group)
+    }
+
+    fn is_kept(&self) -> bool {
+        self.kept == self.groups.len()
+    }
+
+    pub fn shares_block(&self, other: &History) -> bool {
+        self.sector / BLOCK_SECTORS == other.sector / BLOCK_SECTORS
+    }
+}
+
+impl Content {
+    /// Chooses the changes that a power failure keeps. The entries of the journal that survive must have been stored, and
+    /// `lost_entry` is the number of the first other one. `label` distinguishes the file from others.
+    pub fn plan_loss(&self, file_system: FileSystem, loss: Loss, lost_entry: u64, label: &str) -> Remainder {
+        let mut sectors = self.histories();
+        if sectors.is_empty() && self.length == self.synced_length {
+            return self.remainder(&[], self.length);
         }
+        let numbers = Vec::from_iter(sectors.iter().map(|history| history.sector));
+        let survivors = loss.surviving_sectors(&numbers, label);
+        let groups = Vec::from_iter(self.changes.keys().copied());
+        let writebacks = loss.earlier_writebacks(sectors.len(), groups.len(), label);
+        for (place, history) in sectors.iter_mut().enumerate() {
+            history.kept = match file_system {
+                _ if survivors[place] => history.groups.len(),
+                FileSystem::Ordered => 0,
+                _ => history.count_before(groups[writebacks[place]]),
+            };
+        }
+        let length = match file_system {
+            FileSystem::Ext4 => self.restrict_to_ext4(&mut sectors, loss, lost_entry, label),
+            FileSystem::Posix if loss.leaves_gaps(label) => self.draw_any_length(u64::MAX, loss, label),
+            _ => self.length_of_kept(&sectors, loss),
+        };
+        for history in &mut sectors {
+            // A file that was cut off and is not gets back all that was behind its end.
+            let is_back =
+                file_system == FileSystem::Ordered && length.min(history.start() + SECTOR_BYTES) > self.length;
+            if is_back || history.start() >= length {
+                history.kept = 0;
+            } else if history.start() >= self.length.next_multiple_of(BLOCK_BYTES) {
+                history.kept = history.kept.min(history.groups.len() - 1);
+            }
+        }
+        self.remainder(&sectors, length)
+    }
+
+    fn histories(&self) -> Vec<History> {
+        let mut groups = BTreeMap::<u64, Vec<u64>>::new();
+        for (group, changes) in &self.changes {
+            for sector in changes.sectors.keys() {
+                groups.entry(*sector).or_default().push(*group);
+            }
+        }
+        groups.into_iter().map(|(sector, groups)| History { sector, groups, kept: 0 }).collect()
+    }
+
+    /// Returns the length of a file that becomes longer when the bytes at its end are stored.
+    fn length_of_kept(&self, sectors: &[History], loss: Loss) -> u64 {
+        if loss != Loss::Whole && sectors.iter().all(History::is_kept) {
+            return self.length;
+        }
+        let end = sectors.iter().rfind(|history| history.is_kept()).map_or(0, |last| last.start() + SECTOR_BYTES);
+        end.min(self.length).max(self.synced_length)
+    }
+
+    /// Returns the group that has first written to the block of these sectors, if the disk has a hole there.
+    pub(super) fn filling_group(&self, block: &[History]) -> Option<u64> {
+        let first = block.iter().map(|history| history.groups[0]).min()?;
+        self.changes[&first].new_blocks.contains(&(block[0].sector / BLOCK_SECTORS)).then_some(first)
+    }
+
+    fn remainder(&self, sectors: &[History], length: u64) -> Remainder {
+        let failed = self.failed.iter().map(|(sector, bytes)| (*sector, Stale { group: None, bytes: bytes.clone() }));
+        let mut stale = BTreeMap::from_iter(failed);
+        for History { sector, groups, kept } in sectors {
+            let failed = stale.remove(sector).filter(|_| *kept == 0);
+            if let Some(group) = groups.get(*kept) {
+                let bytes = failed.map_or_else(|| self.changes[group].sectors[sector].clone(), |failed| failed.bytes);
+                stale.insert(*sector, Stale { group: Some(*group), bytes });
+            }
+        }
+        let is_lost = |history: &History| history.kept == 0 && !self.failed.contains_key(&history.sector);
+        let holes = sectors
+            .chunk_by(History::shares_block)
+            .filter(|block| block.iter().all(is_lost) && self.filling_group(block).is_some())
+            .map(|block| block[0].sector / BLOCK_SECTORS)
+            .collect();
+        let below = |length: u64| sectors.partition_point(|history| history.start() < length);
+        let (overwritten, appended) = sectors[..below(length)].split_at(below(length.min(self.synced_length)));
+        let of_length = Share::of(length.abs_diff(self.synced_length), self.length.abs_diff(self.synced_length));
+        Remainder { length, stale, holes, shares: [share_of(overwritten), of_length, share_of(appended)] }
+    }
+
+    /// Makes the file what is left of it.
+    pub fn lose_power(&mut self, Remainder { length, stale, holes, .. }: &Remainder) -> io::Result<()> {
+        let length = *length;
         // A file that has not changed need not be opened.
         if length != self.length {
             self.file()?.set_len(length)?;
         }
-        for (sector, before) in synced {
-            let before = self.failed.remove(&sector).unwrap_or(before);
-            // A file that was cut off and is not gets back all that was behind its end.
-            let is_back = length > self.length && (sector + 1) * SECTOR_BYTES > self.length;
-            if !kept.contains(&sector) || is_back {
-                self.restore(sector, before, length)?;
+        for block in holes.range(..length.div_ceil(BLOCK_BYTES)) {
+            match self.punch(block * BLOCK_BYTES..(block + 1) * BLOCK_BYTES) {
+                Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                    self.restore(block * BLOCK_BYTES, &[0; BLOCK_BYTES as usize], length)?;
+                }
+                punched => punched?,
             }
         }
-        for (sector, before) in mem::take(&mut self.failed) {
-            self.restore(sector, before, length)?;
+        for (sector, Stale { bytes, .. }) in stale.range(..length.div_ceil(SECTOR_BYTES)) {
+            if !holes.contains(&(sector / BLOCK_SECTORS)) {
+                self.restore(sector * SECTOR_BYTES, bytes.as_deref().unwrap_or(&ZEROS), length)?;
+            }
         }
+        self.changes = BTreeMap::from([(self.begin_sync(), Changes { length, ..Changes::default() })]);
+        self.failed.clear();
+        self.allocated.end = self.allocated.end.min(length);
         self.length = length;
         self.synced_length = length;
-        self.changes.insert(number, Changes::since(length));
         Ok(())
     }
 
-    fn restore(&self, sector: u64, before: Sector, length: u64) -> io::Result<()> {
-        let start = sector * SECTOR_BYTES;
-        let count = length.saturating_sub(start).min(SECTOR_BYTES) as usize;
-        if count == 0 {
-            return Ok(());
-        }
-        self.file()?.write_all_at(&before.as_deref().unwrap_or(&ZEROS)[..count], start)
+    fn restore(&self, offset: u64, bytes: &[u8], length: u64) -> io::Result<()> {
+        self.file()?.write_all_at(&bytes[..bytes.len().min((length - offset) as usize)], offset)
     }
+}
+
+fn share_of(sectors: &[History]) -> Share {
+    let kept = sectors.iter().map(|history| history.kept as u64).sum();
+    Share::of(kept, sectors.iter().map(|history| history.groups.len() as u64).sum())
 }

@@ -5,8 +5,12 @@
 
 use super::{Data, ROOT, State, Volume};
 use crate::disk::{
-    DiskAction, FileSystem, Loss, RecordedCall, Unsynced, content::Remainder, faults::SyncEnd, journal::Selection,
-    lock, usage::program_of,
+    DiskAction, FileSystem, Loss, RecordedCall, Unsynced,
+    content::{Content, Journaled, Remainder},
+    faults::SyncEnd,
+    journal::Selection,
+    lock,
+    usage::program_of,
 };
 use nix::errno::Errno;
 use std::{
@@ -25,7 +29,7 @@ const DELETED_BYTES_MAX: u64 = 256 << 20;
 const DELETED_FILE_BYTES_MIN: u64 = 64 << 10;
 
 /// The changes that are not stored, but survive a power failure.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Survivors {
     pub entries: Selection,
     pub files: BTreeMap<u64, Remainder>,
@@ -133,17 +137,12 @@ impl Volume {
         self.store(state, &sync.contents, &sync.entries);
     }
 
-    /// Enters the present content of a file in the journal, after a change that is no write.
-    pub(super) fn note_layout(&self, file: u64) {
-        if self.file_system != FileSystem::Ordered {
-            self.state().enter_content(file);
-        }
-    }
-
     /// ext4 stores a file that replaces another one together with the journal: its option `auto_da_alloc`.
     pub(super) fn note_replacement(&self, state: &mut State, file: u64) {
-        if self.file_system == FileSystem::Ext4 && state.content(file).is_ok_and(|content| lock(&content).has_grown()) {
-            state.enter_content(file);
+        let Ok(content) = state.content(file) else { return };
+        let mut content = lock(&content);
+        if self.file_system == FileSystem::Ext4 && content.has_delayed_blocks() {
+            state.names.journal.add(Vec::new(), Some((file, Journaled::Data(content.begin_sync()))));
         }
     }
 
@@ -227,8 +226,13 @@ impl Volume {
     fn store(&self, state: &mut State, contents: &[(u64, u64)], entries: &Selection) {
         let entries = state.names.journal.take(entries);
         state.stores += u64::from(!entries.is_empty() || !contents.is_empty());
-        for content in entries.iter().filter_map(|entry| entry.content).chain(contents.iter().copied()) {
-            state.end_sync(content, true);
+        for (file, change) in entries.iter().filter_map(|entry| entry.content.as_ref()) {
+            if let Ok(content) = state.content(*file) {
+                lock(&content).store(change);
+            }
+        }
+        for content in contents {
+            state.end_sync(*content, true);
         }
         for file in entries.into_iter().flat_map(|entry| entry.names).filter_map(|name| name.before) {
             self.tidy(state, file);
@@ -248,15 +252,30 @@ impl State {
             FileSystem::Ext4 if loss.spares("journal") => journal.all(),
             _ => journal.first(loss.first_survivors(journal.len(), "names")),
         };
-        let is_behind = file_system == FileSystem::Ext4 && entries.len() < journal.len();
-        let stored = BTreeMap::from_iter(journal.contents(&entries));
-        let remainder = |file: u64| {
-            let stored = stored.get(&file).copied().unwrap_or(0);
-            let content = self.content(file).ok()?;
-            Some((file, lock(&content).plan_loss(file_system, loss, stored, is_behind, &format!("file/{file}"))))
-        };
-        let files = self.files().into_iter().filter_map(remainder).collect();
+        let lost_entry = journal.first_beside(&entries);
+        let files = self.map_contents(&entries, |file, content| {
+            Some(content.plan_loss(file_system, loss, lost_entry, &format!("file/{file}")))
+        });
         Survivors { entries, files }
+    }
+
+    /// Applies a function to each content as it would be if these entries were stored.
+    pub(super) fn map_contents<T>(
+        &self,
+        entries: &Selection,
+        map: impl Fn(u64, &Content) -> Option<T>,
+    ) -> BTreeMap<u64, T> {
+        let mut changed = BTreeMap::new();
+        for (file, change) in self.names.journal.contents(entries) {
+            if let Ok(content) = self.content(*file) {
+                changed.entry(*file).or_insert_with(|| lock(&content).clone()).store(change);
+            }
+        }
+        let map_file = |file: u64| {
+            let present = self.content(file).ok()?;
+            Some((file, map(file, changed.get(&file).unwrap_or(&lock(&present)))?))
+        };
+        self.files().into_iter().filter_map(map_file).collect()
     }
 
     fn files(&self) -> Vec<u64> {
@@ -288,10 +307,5 @@ impl State {
         if let Ok(content) = self.content(file) {
             lock(&content).end_sync(number, is_stored);
         }
-    }
-
-    fn enter_content(&mut self, file: u64) {
-        let content = self.begin_sync(file);
-        self.names.journal.add(Vec::new(), content);
     }
 }

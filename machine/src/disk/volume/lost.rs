@@ -2,11 +2,8 @@
 
 use super::{State, Volume, durability::Survivors};
 use crate::disk::{
-    ChangeId, DataLoss, Extent, FileSystem, Loss, LostChange, RecordedCall, Unsynced,
-    content::{ContentLoss, Piece},
-    keeping::LossMoment,
-    lock,
-    recorder::Trace,
+    ChangeId, DataLoss, Extent, FileSystem, Loss, LostChange, RecordedCall, Unsynced, content::Piece,
+    keeping::LossMoment, lock, recorder::Trace,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +16,8 @@ struct Parts {
     entries: Vec<u64>,
     pieces: Vec<Piece>,
     has_length: bool,
-    is_append: bool,
+    /// Whether it is an append that is missing at the end of its file, and has left no zeros.
+    is_cut_append: bool,
 }
 
 #[derive(Default)]
@@ -47,7 +45,7 @@ impl Volume {
         let describe = |(id, parts): (ChangeId, Parts)| LostChange {
             id,
             path: self.recorder().path(id.file),
-            is_ordered_append: parts.is_append && self.file_system == FileSystem::Ext4,
+            is_ordered_append: parts.is_cut_append && self.file_system == FileSystem::Ext4,
         };
         let changes = changes.into_iter().map(describe).collect();
         let unsynced = self.keep_only(&survivors)?;
@@ -65,14 +63,8 @@ impl Volume {
 impl State {
     fn attribute(&self, survivors: &Survivors, volume: &Volume) -> Attribution {
         let journal = &self.names.journal;
-        let stored = BTreeMap::from_iter(journal.contents(&survivors.entries));
         let mut entries = BTreeMap::from_iter(journal.changes_beside(&survivors.entries));
-        let mut contents = BTreeMap::<u64, ContentLoss>::new();
-        for (file, remainder) in &survivors.files {
-            let stored = stored.get(file).copied().unwrap_or(0);
-            let loss = self.content(*file).ok().and_then(|content| lock(&content).loss(stored, remainder));
-            contents.extend(loss.map(|loss| (*file, loss)));
-        }
+        let mut contents = self.map_contents(&survivors.entries, |file, content| content.loss(&survivors.files[&file]));
 
         let mut found = Attribution::default();
         let recorder = volume.recorder();
@@ -97,7 +89,7 @@ impl State {
                             entries: Vec::new(),
                             pieces: claim.pieces,
                             has_length: claim.has_length,
-                            is_append,
+                            is_cut_append: is_append && claim.is_cut,
                         };
                         found.changes.insert(id, parts);
                     }
@@ -131,7 +123,7 @@ impl State {
             let (Ok(content), Some(remainder)) = (self.content(id.file), survivors.files.get_mut(&id.file)) else {
                 continue;
             };
-            let mut content = lock(&content);
+            let content = lock(&content);
             for piece in &parts.pieces {
                 content.spare(piece, lost_sectors.contains(&(id.file, piece.sector)), remainder)?;
             }
@@ -191,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn ext4_keeps_no_append_without_the_earlier_ones() {
+    fn a_replay_makes_no_gap_in_a_file_that_ext4_has_cut_off() {
         for (file_system, expected) in [(FileSystem::Ext4, &[4, 6, 7][..]), (FileSystem::Posix, &[4, 6])] {
             let (loss, _) = cut(file_system, Loss::Whole, None);
             let chosen = loss.changes.iter().map(|it| it.id).filter(|id| [Some(4), Some(6)].contains(&id.operation));
@@ -213,6 +205,19 @@ mod tests {
                 assert_eq!(cut(file_system, loss, Some(BTreeSet::new())).1, everything, "{file_system:?} {loss:?}");
             }
         }
+    }
+
+    #[test]
+    fn zeros_are_blamed_on_the_write_whose_bytes_they_replace() {
+        let lost_in_wal = |parts: &[&[u8]]| {
+            let mut cuts = (0..2000).map(|seed| cut(FileSystem::Ext4, Loss::Subset(seed), None));
+            let (loss, _) = cuts.find(|(_, files)| files[&PathBuf::from("wal")] == parts.concat()).unwrap();
+            let changes = loss.changes.iter().filter(|change| change.path == "wal");
+            Vec::from_iter(changes.map(|change| (change.id.operation.unwrap(), change.is_ordered_append)))
+        };
+        assert_eq!(lost_in_wal(&[&[4; 4000], &[0; 100]]), [(7, false)]);
+        assert_eq!(lost_in_wal(&[&[0; 4100]]), [(6, false), (7, false)]);
+        assert_eq!(lost_in_wal(&[&[4; 4000]]), [(7, true)]);
     }
 
     #[test]

@@ -11,12 +11,11 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
     io, mem,
     os::unix::fs::FileExt,
-    path::PathBuf,
     sync::{Arc, Mutex},
     time::Instant,
 };
 
-/// The number of random losses among which the different ones are looked for. The rarest extreme of one file comes once in 20.
+/// The number of random losses among which the different ones are looked for. The rarest extreme of one file comes once in 40.
 const DRAWS: u64 = 96;
 
 /// Bytes, each part after its offset.
@@ -36,7 +35,6 @@ pub struct SavedDisk {
 pub(super) struct LastCopy {
     /// Each file with the number of its changes by then.
     files: BTreeMap<u64, (u64, Arc<Parts>)>,
-    paths: BTreeMap<u64, PathBuf>,
 }
 
 impl SavedDisk {
@@ -51,12 +49,13 @@ impl SavedDisk {
     }
 
     /// Returns losses that leave different states, each with whether it is *extreme*: it keeps all or nothing of the names, of
-    /// the overwrites of each file, and of its new length. These come first, then those that keep parts in a new way.
+    /// the overwrites of each file, of its new length, and of its appended bytes.
+    /// These come first, then those that keep parts in a new way.
     pub fn losses(&self, seed: u64) -> Vec<(Loss, bool)> {
         let drawn = (0..DRAWS).map(|draw| Loss::Subset(seed::derive(seed, &format!("loss/{draw}")) >> 1));
         let (mut shapes, mut plans, mut ranked) = (BTreeSet::new(), Vec::new(), Vec::new());
         for loss in [Loss::Whole].into_iter().chain(drawn) {
-            let plan = self.state.plan_loss(self.file_system, loss);
+            let plan = self.plan_loss(loss);
             if !plans.contains(&plan) {
                 let shape = self.shape(&plan);
                 let parts = shape.iter().filter(|share| **share == Share::Part).count();
@@ -66,6 +65,10 @@ impl SavedDisk {
         }
         ranked.sort_by_key(|(is_repeated, parts, _)| (*is_repeated, *parts));
         ranked.into_iter().map(|(is_repeated, parts, loss)| (loss, !is_repeated && parts == 0)).collect()
+    }
+
+    pub(super) fn plan_loss(&self, loss: Loss) -> Survivors {
+        self.state.plan_loss(self.file_system, loss)
     }
 
     fn shape(&self, Survivors { entries, files }: &Survivors) -> Vec<Share> {
@@ -109,19 +112,12 @@ impl Volume {
         [state.names.journal.len() > 0, has_grown, is_dirty(file), has_others]
     }
 
-    /// Returns the files whose bytes or path have changed since the last copy.
-    pub fn changed_since_save(&self) -> BTreeMap<u64, PathBuf> {
-        let (state, last) = (self.state(), lock(&self.last_copy));
-        let mut paths = state.names.paths();
-        paths.retain(|file, path| {
-            let is_written = last.files.get(file).is_some_and(|(touches, _)| *touches != state.inodes[file].touches);
-            is_written || last.paths.get(file) != Some(path)
-        });
-        paths
-    }
-
     pub fn save(&self) -> io::Result<SavedDisk> {
         self.age(Instant::now());
+        self.copy()
+    }
+
+    pub(super) fn copy(&self) -> io::Result<SavedDisk> {
         let state = self.state().copy();
         let mut last = lock(&self.last_copy);
         let mut known = mem::take(&mut last.files);
@@ -139,7 +135,6 @@ impl Volume {
             last.files.insert(file, (touches, Arc::clone(&parts)));
             files.insert(file, parts);
         }
-        last.paths = state.names.paths();
         let boot = lock(&self.boots).current;
         Ok(SavedDisk { file_system: self.file_system, state, files, new_bytes, boot })
     }
@@ -163,13 +158,15 @@ impl Volume {
         self.lose_power(loss.unwrap_or(Loss::Whole)).map(drop)
     }
 
-    /// Returns a hash of all names and bytes.
+    /// Returns a hash of all names and bytes, and of the metadata except for times.
     pub fn fingerprint(&self) -> io::Result<u64> {
         let mut hasher = DefaultHasher::new();
         let names = BTreeMap::from_iter(self.paths().into_iter().map(|(file, path)| (path, file)));
         for (path, file) in names {
             let metadata = self.metadata(file)?;
-            (path, metadata.file_type(), metadata.length, metadata.links).hash(&mut hasher);
+            (path, metadata.mode, metadata.user, metadata.group, metadata.length, metadata.links).hash(&mut hasher);
+            self.target(file).ok().hash(&mut hasher);
+            self.state().inode(file)?.attributes.hash(&mut hasher);
             if self.state().content(file).is_ok() {
                 data_of(&*self.backing.file(file)?)?.hash(&mut hasher);
             }

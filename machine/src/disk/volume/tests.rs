@@ -77,6 +77,8 @@ fn each_file_system_keeps_what_it_promises_and_no_more() {
         ("mkdir d, make d/c, append d/c x, fsync d/c, rename d/c a, fsync", "a", ["x", "x", "x"]),
         ("punch a", "a", ["old"; 3]),
         ("punch a, fdatasync a", "a", ["o\0d"; 3]),
+        ("grow b, fsync", "b", ["\0\0\0\0\0", "", ""]),
+        ("punch b, fsync", "b", [""; 3]),
         ("tag a 1", "a", ["old"; 3]),
         ("tag a 1, fdatasync a", "a", ["old"; 3]),
         ("tag a 1, fsync a, tag a 2, untag a", "a", ["old1"; 3]),
@@ -112,7 +114,7 @@ fn ext4_can_keep_an_overwrite_without_the_length_that_was_set_before_it() {
     let left = outcomes(Ext4, "grow a, overwrite a new", &["a"]);
     assert_eq!(Vec::from_iter(left), ["new", "new\0\0", "old", "old\0\0"]);
     let left = outcomes(Ext4, "empty a, append a new", &["a"]);
-    assert_eq!(Vec::from_iter(left), ["", "new", "old"]);
+    assert_eq!(Vec::from_iter(left), ["", "\0\0\0", "new", "old"]);
     assert!(!outcomes(Ext4, "make b, empty a, append a new", &["a", "b"]).contains("new-"), "it has new blocks");
 }
 
@@ -137,10 +139,11 @@ fn the_sync_of_a_range_stores_no_other_bytes() {
 }
 
 #[test]
-fn ext4_keeps_the_first_blocks_of_what_was_appended() {
-    let [ext4, posix] = [Ext4, Posix].map(|it| outcomes(it, &format!("append a {}", "x".repeat(9000)), &["a"]));
-    assert_eq!(ext4.iter().map(String::len).collect::<Vec<_>>(), [3, 4096, 8192, 9003]);
-    assert_eq!([ext4, posix].map(|texts| texts.iter().any(|text| text.contains('\0'))), [false, true]);
+fn a_torn_append_keeps_its_first_blocks() {
+    let steps = format!("append a {}", "x".repeat(9000));
+    let texts = BTreeSet::from_iter((0..20).map(|random| left(Ext4, Loss::Torn(random), &steps, "a")));
+    assert_eq!(Vec::from_iter(texts.iter().map(String::len)), [3, 4096, 8192, 9003]);
+    assert!(!texts.iter().any(|text| text.contains('\0')));
 }
 
 #[test]
