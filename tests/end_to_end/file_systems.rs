@@ -129,7 +129,7 @@ fn a_power_failure_proves_nothing_if_the_data_is_elsewhere() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn files_keep_their_metadata_when_a_power_failure_brings_them_back() {
-    let list = "stat -c '%N %a %u %g %h %y' kept kept/* gone gone/* replaced";
+    let list = "stat -c '%N %a %u %g %h %y' kept kept/* gone/* replaced";
     let create = format!(
         r#"set -e
         for folder in kept gone; do

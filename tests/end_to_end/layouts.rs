@@ -172,14 +172,15 @@ fn a_power_failure_keeps_what_the_image_and_the_setup_have_in_run_and_tmp() {
         test "$(stat -c %a /run/app)" = 750
         for folder in /run/app /run/link /run/lock/app /run/of-setup /run; do mkdir $folder/lock-${folder##*/}; done
         : >/tmp/app/file >/var/tmp/app/file
+        echo >>$1/starts; sync $1/starts
         echo up; exec sleep 1000"#;
     let file = "[node]
         root = 'image'
         setup = ['mkdir', '/run/of-setup']
-        command = ['sh', '/server']
+        command = ['sh', '/server', '{data}']
         ready = 'log:up'\n";
     for (world, mounts) in [("", ""), ("--deterministic", ""), ("--deterministic", "mounts.'/run/project/c' = 'c'")] {
-        let system = with_image(machine(&format!("{file}{mounts}"), &[("anytime_a", "echo >file")]))
+        let system = with_image(machine(&format!("{file}{mounts}"), &[("anytime_a", "")]))
             .file("image/server", server)
             .faults(&["nemesis = 'power', start = '1s', duration = '200ms', nodes = ['n1'], kind = 'whole', sync = 0"]);
         let image = system.folder().join("image");
