@@ -6,6 +6,8 @@ pub(super) mod durability;
 mod ext4_tests;
 pub(super) mod held;
 mod lost;
+#[cfg(test)]
+mod random_tests;
 mod recording;
 pub(super) mod saved;
 #[cfg(test)]

@@ -143,11 +143,11 @@ impl Content {
                 stale.insert(*sector, Stale { group: Some(*group), bytes });
             }
         }
-        let is_lost = |history: &History| history.kept == 0 && !self.failed.contains_key(&history.sector);
         let holes = sectors
             .chunk_by(History::shares_block)
-            .filter(|block| block.iter().all(is_lost) && self.filling_group(block).is_some())
+            .filter(|block| block.iter().all(|history| history.kept == 0) && self.filling_group(block).is_some())
             .map(|block| block[0].sector / BLOCK_SECTORS)
+            .filter(|block| self.failed.range(block * BLOCK_SECTORS..(block + 1) * BLOCK_SECTORS).next().is_none())
             .collect();
         let below = |length: u64| sectors.partition_point(|history| history.start() < length);
         let (overwritten, appended) = sectors[..below(length)].split_at(below(length.min(self.synced_length)));
