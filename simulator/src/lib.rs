@@ -29,6 +29,7 @@ mod linux;
 mod net;
 mod opening;
 mod probes;
+mod runtime;
 mod simulation;
 mod stacks;
 
@@ -38,5 +39,6 @@ pub use fingerprint::{Fingerprint, IO_URING, TIME_ONLY, digest};
 pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
 pub use probes::{Activity, ActivityKind, CodeReader, Debugging, Functions, Observations, Pause, Probed, Probes};
+pub use runtime::Runtime;
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

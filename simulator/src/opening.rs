@@ -1,14 +1,13 @@
 //! Tells from the writes of a program whether it keeps lines in a buffer, which its kill would lose.
 
-use std::{ffi::OsStr, fs};
+use crate::Runtime;
+use std::fs::File;
 
 /// A younger opening says nothing: each program needs a moment between opening a file and writing to it.
 const AGE_MIN_NS: i64 = 100_000_000;
 /// The least that libraries write when their buffer is full: if they keep lines whole, and if they do not.
 const WHOLE_BLOCK_BYTES_MIN: usize = 4000;
 const CUT_BLOCK_BYTES_MIN: usize = 1000;
-/// The runtimes of JavaScript, whose SDK has no first line, and shells. All of them write each line at once.
-const UNBUFFERED_PROGRAMS: [&str; 7] = ["node", "nodejs", "deno", "bun", "bash", "dash", "busybox"];
 
 /// What a program has left behind that was killed, or still runs, with a file open. The greatest of several counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,11 +39,12 @@ pub struct Opening {
 impl Opening {
     /// `flags` are those of open(2).
     pub fn new(thread: u32, flags: i32, time: i64) -> Opening {
-        let program = fs::read_link(format!("/proc/{thread}/exe")).unwrap_or_default();
-        let name = program.file_name().and_then(OsStr::to_str).unwrap_or_default();
+        let runtime = || Runtime::of_file(File::open(format!("/proc/{thread}/exe")).ok()?);
+        // Both write each line at once, and the SDK for JavaScript has no first line.
+        let is_unbuffered = || matches!(runtime(), Some(Runtime::JavaScript | Runtime::Shell));
         // Older SDKs for Go have no buffer, and write their first line only with the first assertion. They use this mode.
         let is_readable = flags & nix::libc::O_ACCMODE == nix::libc::O_RDWR;
-        let may_be_silent = is_readable || UNBUFFERED_PROGRAMS.contains(&name);
+        let may_be_silent = is_readable || is_unbuffered();
         Opening { time, state: if may_be_silent { Unflushed::Unused } else { Unflushed::Silent } }
     }
 

@@ -14,7 +14,7 @@ use std::{
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct CodeReader {
-    /// Returns whether a file can have such code, and is no runtime, interpreter or common library.
+    /// Returns whether a file at this path can have such code. One that is a [`Runtime`](crate::Runtime) never has.
     pub is_own: fn(&Path) -> bool,
     pub functions: fn(&[u8]) -> Result<Functions, String>,
 }
@@ -72,7 +72,7 @@ pub struct Observations {
 
 impl Observations {
     /// The reason why a program does not count as own code.
-    pub const FOREIGN: &str = "its name is that of an interpreter, a runtime or a shell";
+    pub const FOREIGN: &str = "it is an interpreter, a runtime or a shell";
 }
 
 #[doc(hidden)]

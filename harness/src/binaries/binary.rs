@@ -24,12 +24,13 @@ pub(super) fn frames(
 ) -> Result<BTreeMap<u64, Vec<Frame>>, NoLine> {
     let elf = Elf::parse(bytes).map_err(|_| NoLine::Unreadable)?;
     let addresses = Vec::from_iter(offsets.iter().filter_map(|offset| Some((*offset, address_of(&elf, *offset)?))));
+    let is_runtime = runtime::has_binary(seen, bytes);
     let mut result = BTreeMap::new();
     let mut add = |offset: u64, sources: Vec<Source>, language: runtime::Language| {
         let count = sources.len();
         let frame = |(position, source): (usize, Source)| Frame {
             is_inlined: position + 1 < count,
-            is_runtime: runtime::has_binary(seen) || language.has(&source),
+            is_runtime: is_runtime || language.has(&source),
             function: source.function,
             line: source.line,
             binary: path.to_owned(),

@@ -95,7 +95,7 @@ pub fn frames(
     offsets: &BTreeSet<u64>,
 ) -> BTreeMap<u64, Vec<Frame>> {
     bytes.and_then(|bytes| binary::frames(path, seen, bytes, offsets)).unwrap_or_else(|reason| {
-        let is_runtime = runtime::has_binary(seen);
+        let is_runtime = runtime::has_binary(seen, bytes.unwrap_or_default());
         let unknown = |offset| Frame {
             function: None,
             line: Err(reason),

@@ -10,7 +10,7 @@ use super::{
     trap_signal::Action,
 };
 use crate::{
-    CodePlace, Functions, Observations, Probes,
+    CodePlace, Functions, Observations, Probes, Runtime,
     guest::Places,
     linux::{
         Event, Pointer, Tid,
@@ -134,7 +134,8 @@ impl Kernel {
     pub(super) fn own_mappings(&self) -> Vec<Mapping> {
         let Some(reader) = self.breakpoints.probes.reader else { return Vec::new() };
         let is_own = |mapping: &Mapping| mapping.is_private_code && (reader.is_own)(Path::new(&mapping.path));
-        mappings(self.current).into_iter().filter(is_own).collect()
+        let runtime = |mapping: &Mapping| Runtime::of_file(mapping.open(self.current)?.0);
+        mappings(self.current).into_iter().filter(|it| is_own(it) && runtime(it).is_none()).collect()
     }
 
     fn read_own_file(&self, mapping: &Mapping) -> Result<OwnFile, String> {

@@ -96,16 +96,15 @@ fn a_program_without_unwind_tables_gets_pauses_by_its_symbols_or_a_remark() {
 }
 
 #[test]
-#[ignore = "needs a sandbox"]
-fn a_program_with_the_name_of_an_interpreter_gets_pauses_or_a_remark() {
-    let named = |path: &str| {
-        account(&format!("{BUILD} && install -D account {path} && ln -sf {path} account"), "broken threads")
-    };
-    assert_has(&named("node").test(OPTIONS, 1), &[LOST]);
-    let system = named("bin/node");
-    assert_has(&system.test(OPTIONS, 4), &["bin/node got no breakpoints: its name is that of an interpreter"]);
+#[ignore = "needs a sandbox and Python"]
+fn a_runtime_is_known_by_its_content_and_not_by_its_name() {
+    let own = account(&format!("{BUILD} && install -D account bin/node && ln -sf bin/node account"), "broken threads");
+    assert_has(&own.test(OPTIONS, 1), &[LOST]);
+    let threads = "-S -c 'import threading, time; threading.Timer(0.1, time.time).start(); time.sleep(0.2)'";
+    let python = account("cp /usr/bin/python3 account", threads);
+    assert_has(&python.test(OPTIONS, 4), &["account got no breakpoints: it is an interpreter"]);
     let search = "search --system system.toml --deterministic --jobs 1";
-    system.search_until(search, 0, &["node was not searched for races: its name is that of an interpreter"]);
+    python.search_until(search, 0, &["account was not searched for races: it is an interpreter"]);
 }
 
 #[test]
