@@ -18,12 +18,10 @@ const MESSAGES_MAX: usize = 1000;
 const CHARACTERS_MAX: usize = 2000;
 /// The values that turn a verdict into its opposite, as in `valid: no`.
 const DENIALS: [&str; 10] = ["false", "no", "n", "f", "0", "none", "null", "nil", "off", "never"];
-/// The words that cast doubt on `valid` if they follow it.
-const DOUBTS: [&str; 8] = ["not", "but", "except", "maybe", "fail", "failed", "error", "skipped"];
-/// The beginnings of the words that cast doubt on `valid` if they follow a number other than 0.
-const FLAWS: [&str; 9] = ["corrupt", "lost", "missing", "differ", "mismatch", "fail", "error", "bad", "wrong"];
-/// With these words after `invalid`, a tool complains of its own input.
-const MISUSES: &str = "argument arguments option options parameter syntax usage command choice input literal number";
+/// The values that contradict `valid`.
+const DOUBTS: [&str; 7] = ["invalid", "unknown", "maybe", "fail", "failed", "error", "skipped"];
+/// With these words after `invalid`, a tool that fails complains of its own input.
+const MISUSES: &str = "argument arguments option options parameter syntax usage command choice input literal";
 
 /// A line that begins with a verdict.
 struct Said<'a> {
@@ -34,7 +32,8 @@ struct Said<'a> {
     is_adjective: bool,
 }
 
-fn said(line: &str) -> Option<Said<'_>> {
+/// The first word decides. The sentence after it is not read, but a value in its place makes the line ambiguous.
+fn said(line: &str, has_failed: bool) -> Option<Said<'_>> {
     let is_mark = |letter: char| !letter.is_alphanumeric();
     let start = line.trim_start_matches(is_mark);
     let (word, after) = start.split_at(start.find(is_mark).unwrap_or(start.len()));
@@ -51,6 +50,8 @@ fn said(line: &str) -> Option<Said<'_>> {
     let is_affirmed = is_value && ["true", "yes"].contains(&first);
     let is_count = |word: &str| word.parse::<u64>().is_ok();
     let is_denied = first == "false" || is_value && DENIALS.contains(&first);
+    let is_tally = is_count(first) && (words.len() == 1 || words[1] == "invalid" && is_value);
+    let is_doubted = verdict == Verdict::Valid && (is_tally || is_value && DOUBTS.contains(&first));
     let is_label = ["-", "_", "/"].contains(&gap) && !rest.is_empty()
         || is_adjective
             && rest.contains([':', '='])
@@ -58,24 +59,10 @@ fn said(line: &str) -> Option<Said<'_>> {
             && (is_count(words[1]) || DENIALS.contains(&words[1]));
     let is_asked =
         gap.contains('?') || gap.trim() == "=" && !rest.is_empty() || before.ends_with(['!', '¬']) && before.len() < 3;
-    let names_other = |at: usize| {
-        ["invalid", "unknown"].contains(&words[at]) && !(at > 0 && ["no", "0", "nothing"].contains(&words[at - 1]))
-    };
-    let is_doubted = verdict == Verdict::Valid
-        && (DOUBTS.contains(&first) || words.len() == 1 && is_count(first) || (0..words.len()).any(names_other));
-    let counts_flaws = |at: usize| match words[at..] {
-        [part, "of", whole, ..] if is_count(part) && is_count(whole) => part != whole && part != "0",
-        [count, ..] if is_count(count) && count != "0" => words[at + 1..]
-            .iter()
-            .take(2)
-            .take_while(|it| !is_count(it) && !["no", "none"].contains(it))
-            .any(|it| FLAWS.iter().any(|flaw| it.starts_with(flaw))),
-        _ => false,
-    };
     let is_empty_value =
         rest.is_empty() && gap.split_once([':', '=']).is_some_and(|(_, value)| !value.trim().is_empty());
-    let is_doubted = is_doubted || verdict == Verdict::Valid && (0..words.len()).any(counts_flaws);
-    let is_misuse = verdict == Verdict::Invalid && is_adjective && MISUSES.split(' ').any(|word| word == first);
+    let is_misuse =
+        has_failed && verdict == Verdict::Invalid && is_adjective && MISUSES.split(' ').any(|word| word == first);
     let is_ambiguous = is_empty_value || is_misuse || is_denied || is_label || is_doubted || is_asked && !is_affirmed;
     // A sentence may begin with a quotation mark, a bracket or a path.
     let sentence = gap.rfind(' ').map_or(rest, |space| &after[space + 1..]);
@@ -96,12 +83,13 @@ pub fn of(output: io::Result<Output>) -> CheckResult {
     let mut lines: Vec<String> = text.lines().map(shortened).filter(|line| !line.is_empty()).collect();
     let last = lines.pop().unwrap_or_default();
     let accuses = |said: &Said<'_>| said.verdict == Some(Verdict::Invalid) && !said.is_adjective;
-    let earlier: Vec<&str> = lines.iter().filter_map(|line| said(line)).filter(accuses).map(|it| it.sentence).collect();
+    let earlier: Vec<&str> =
+        lines.iter().filter_map(|line| said(line, false)).filter(accuses).map(|it| it.sentence).collect();
     let summary = |verdict: Verdict, sentence: &str| match sentence {
         "" => format!("the command `check` says {verdict}"),
         sentence => sentence.to_owned(),
     };
-    match said(&last).map(|said| (said.verdict, said.sentence)) {
+    match said(&last, !output.status.success()).map(|said| (said.verdict, said.sentence)) {
         Some((Some(Verdict::Valid), _)) if !earlier.is_empty() => {
             unknown("the command `check` says invalid in one line, and valid in its last one".to_owned())
         }
@@ -173,19 +161,21 @@ mod tests {
         for script in ["echo unknown", "echo valid; exit 1", "echo invalid; echo more", "echo validating", "true"] {
             assert_eq!(check(script).verdict, Verdict::Unknown, "{script}");
         }
+        assert_eq!(check("echo Invalid option --foo; exit 2").verdict, Verdict::Unknown);
         assert!(check("echo KeyError >&2; exit 1").summary.contains("(exit status: 1): KeyError"));
     }
 
     #[test]
     fn a_verdict_is_read_in_any_spelling_and_an_ambiguous_one_is_unknown() {
-        let valid = "Valid.|VALID!|\u{feff}valid|✓ valid|\u{1b}[32mvalid\u{1b}[0m|[valid]|valid: true|{\"valid\": true}|\
+        let valid = "valid: lost 3 rows|valid: 3 rows lost|valid but slow|valid: 3/3 agree|\
+            Valid.|VALID!|\u{feff}valid|✓ valid|\u{1b}[32mvalid\u{1b}[0m|[valid]|valid: true|{\"valid\": true}|\
             valid: 3 of 3 agree, 0 lost|valid: 9 rows, none lost|valid: no key differs|valid: 0 keys differ|valid; no invalid entry|valid\t3 nodes agree|invalid keys: 0\nvalid";
         let invalid = "INVALID!|Invalid.|**invalid**|invalid - n1 differs|invalid;n1 differs|invalid\tn1 differs|\
-            invalid: true|invalid: no leader|invalid: unknown key, not valid|invalid the hashes differ|invalid: 3";
+            invalid: true|invalid: no leader|invalid: unknown key, not valid|invalid the hashes differ|invalid: 3|\
+            invalid row count|invalid number of rows|invalid: error";
         let unknown = "valid: false|valid=False|Valid: no|valid 0|{:valid? false}|{\"valid\": false, \"lost\": 3}|valid?|\
-            !valid|valid: 3, invalid: 2|valid=0 lost=3|valid keys: 0|valid_count 7|valid: unknown|valid but slow|not valid|\
-            invalid: false|invalid: 0|invalid: 0, valid: 9|invalid keys: 0|invalid: n1 differs\nvalid|Unknown.|valid: []|\
-            valid: 98 of 100 agree|valid: 98 agree, 2 rows lost|Invalid option --foo";
+            !valid|valid: 3, invalid: 2|valid=0 lost=3|valid keys: 0|valid_count 7|valid: unknown|not valid|\
+            invalid: false|invalid: 0|invalid: 0, valid: 9|invalid keys: 0|invalid: n1 differs\nvalid|Unknown.|valid: []";
         for (lines, verdict) in [(valid, Verdict::Valid), (invalid, Verdict::Invalid), (unknown, Verdict::Unknown)] {
             for line in lines.split('|') {
                 assert_eq!(printed(line).verdict, verdict, "{line}");
