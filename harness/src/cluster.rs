@@ -3,6 +3,7 @@
 pub(crate) mod activity;
 mod clock;
 mod disk;
+pub(crate) mod end;
 mod failures;
 mod leaders;
 mod members;

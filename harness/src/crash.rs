@@ -1,10 +1,12 @@
 //! Reads the reports that runtimes print when a program fails inside: panics, exceptions and failed assertions.
 
+mod defect;
 mod frame;
 mod last_words;
 mod marks;
 mod read;
 
+pub(crate) use defect::{Defect, has_child_with_bad_access};
 pub(crate) use last_words::{last_words, more_telling};
 pub(crate) use marks::{mark, mark_of_lines};
 pub(crate) use read::is_logged;

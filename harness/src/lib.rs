@@ -67,6 +67,8 @@ pub mod cause;
 pub mod client;
 #[doc(hidden)]
 pub mod cluster;
+#[doc(hidden)]
+pub mod control;
 mod crash;
 #[doc(hidden)]
 pub mod doctor;

@@ -30,11 +30,11 @@ const HARNESS: &[(&str, &str)] = &[
     ("monitor", "checker client history net store test"),
     ("world", "clock disk history net store test"),
     ("system", "assertions checker client disk history net outcome store test"),
-    ("cluster", "assertions client clock disk history monitor net store system test world"),
-    ("workload", "checker client generator outcome test"),
-    ("nemesis", "clock cluster disk history net system test world"),
     ("symptom", "checker exit"),
     ("verdict", "checker exit store symptom system test"),
+    ("cluster", "assertions client clock disk history monitor net store system test verdict world"),
+    ("workload", "checker client generator outcome test"),
+    ("nemesis", "clock cluster disk history net system test world"),
     ("cause", "checker disk verdict"),
     (
         "runner",
@@ -46,6 +46,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
     ("shrink", "checker exit nemesis series store symptom system test verdict"),
+    ("control", "checker exit nemesis runner shrink store test verdict"),
     (
         "search",
         "checker disk exit history nemesis points series shrink simulation source_lines store system test verdict",

@@ -55,7 +55,8 @@ pub(crate) enum Request {
     HoldInNode { pid: u32, sort: Sort, passing: u64 },
     Preempt(PreemptionPlan),
     EndPreemption { number: u64 },
-    IsDeadlocked { pid: u32 },
+    Deadlock { pid: u32 },
+    HasBadAccess { pid: u32 },
 }
 
 /// The requests whose result is a new descriptor.
@@ -190,10 +191,27 @@ pub fn unflushed(file: &File) -> io::Result<Unflushed> {
     Request::Unflushed { file: file.as_raw_fd() }.send().map(|position| Unflushed::ALL[position as usize])
 }
 
-/// Returns whether a process and its descendants wait for each other for ever. Outside of a simulation, that is not known.
+/// The place at which the threads of a process and of its descendants wait for each other for ever.
 #[doc(hidden)]
-pub fn is_deadlocked(pid: u32) -> bool {
-    is_inside() && Request::IsDeadlocked { pid }.send().is_ok_and(|answer| answer != 0)
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Deadlock {
+    /// At least one of them waits for a mutex.
+    AtLock = 1,
+    Elsewhere,
+}
+
+/// Outside of a simulation, no deadlock is known.
+#[doc(hidden)]
+pub fn deadlock(pid: u32) -> Option<Deadlock> {
+    let answer = is_inside().then(|| Request::Deadlock { pid }.send().ok())??;
+    [Deadlock::AtLock, Deadlock::Elsewhere].into_iter().find(|it| *it as i64 == answer)
+}
+
+/// Returns whether a child of this process, or a descendant of that child, has just ended because of a signal such as
+/// SIGSEGV. Outside of a simulation, that is not known.
+#[doc(hidden)]
+pub fn has_bad_access(pid: u32) -> bool {
+    is_inside() && Request::HasBadAccess { pid }.send().is_ok_and(|answer| answer != 0)
 }
 
 /// The calls at which a [`Hold`] begins.

@@ -7,6 +7,7 @@ use crate::{
 };
 use harness::{
     checker::Results,
+    control,
     future::BoxFuture,
     machine::Mend,
     nemesis::PlannedFault,
@@ -101,14 +102,8 @@ impl Host for Program {
     ) -> BoxFuture<'static, Ended> {
         let console = self.shows_tests.then(|| Arc::new(reports::Console::new()) as Arc<dyn Observer>);
         Box::pin(async move {
-            let ended = match test.deterministic {
-                true => {
-                    let rules = system_file::system(&test).map(|system| system.log_rules()).unwrap_or_default();
-                    simulation::run_with_rules(test, &rules, &faults, console.as_slice(), interrupt).await
-                }
-                false => run_here(test, faults, console, interrupt).await,
-            };
-            ended.map_err(|Failure { exit, text }| (exit, text))
+            let run = |test, faults, observer| Box::pin(run_in_its_world(test, faults, observer, interrupt.clone()));
+            control::run(test, faults, console, run).await.map_err(|Failure { exit, text }| (exit, text))
         })
     }
 
@@ -119,6 +114,19 @@ impl Host for Program {
     fn render(&self, run: &RunDir) {
         render(run);
     }
+}
+
+async fn run_in_its_world(
+    test: Test,
+    faults: Vec<PlannedFault>,
+    observer: Option<Arc<dyn Observer>>,
+    interrupt: watch::Receiver<bool>,
+) -> Result<(Results, RunDir), Failure> {
+    if !test.deterministic {
+        return run_here(test, faults, observer, interrupt).await;
+    }
+    let rules = system_file::system(&test).map(|system| system.log_rules()).unwrap_or_default();
+    simulation::run_with_rules(test, &rules, &faults, observer.as_slice(), interrupt).await
 }
 
 /// Runs a test in this process.

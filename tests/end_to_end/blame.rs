@@ -59,8 +59,9 @@ fn a_call_that_the_disk_refuses_excuses_only_its_command() {
     let options = "--nemesis power --time-limit 3s --rate 10";
     let system = machine("", &[IDLE, ("anytime_collapse", collapse), ("anytime_broken", "sleep 0.3; exit 3")]);
     let said = system.test(options, 1);
-    assert!(said.contains("a failure of anytime_collapse was not counted"), "{said}");
+    assert!(said.contains("anytime_collapse failed after the disk that Whitewater serves refused"), "{said}");
     assert!(accusations(&system).iter().all(|it| it["identity"]["command"] == "anytime_broken"));
+    system.file("c/anytime_broken", "#!/bin/sh").test(options, 255);
 }
 
 #[test]
@@ -178,7 +179,7 @@ fn what_a_node_reports_when_it_is_stopped_is_not_lost() {
     let options = "--deterministic --nemesis none --time-limit 1s --rate 10";
     assert!(at_stop(FALSE_ASSERTION).test(options, 1).contains("sums agree"));
     assert!(at_stop("echo FATAL no peer").test(options, 0).contains("a forbidden line was not counted"));
-    assert!(at_stop("kill -SEGV $$").test(options, 0).contains("a node crashed when it was stopped"));
+    assert!(at_stop("kill -SEGV $$").test(options, 0).contains("the rule `final-stop` excused a node"));
 }
 
 #[test]

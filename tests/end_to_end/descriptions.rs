@@ -243,7 +243,7 @@ def watch";
             .replace("system.toml", ": >", removal)
             .faults(&["nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'"]);
         let said = system.test("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
-        assert!(said.contains("a node ended by itself while it joined"), "{said}");
+        assert!(said.contains("the rule `membership` excused a node"), "{said}");
         let starts = system.read("runs/latest/nodes/n1/stdout");
         assert_eq!(starts.lines().last(), Some("joins 3 ['id']"), "{starts}");
         assert_eq!(starts.contains("entry"), removal == with_vote, "{starts}");

@@ -30,6 +30,8 @@ mod endings;
 mod events;
 mod evidence;
 mod examples;
+#[cfg(target_arch = "x86_64")]
+mod excuses;
 mod explain;
 mod fail_overs;
 mod file_systems;

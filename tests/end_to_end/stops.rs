@@ -7,7 +7,9 @@ const FULL: &str =
 const FAIL: &str = r#"nemesis = "disk", kind = "fail-sync", syncs = 1, nodes = ["n1"], start = "1s", duration = "1s""#;
 const FLIP: &str =
     r#"nemesis = "file-damage", kind = "flip-file", file = "id", nodes = ["n1"], start = "1s", duration = "200ms""#;
-const OPTIONS: &str = "--schedule faults.toml --time-limit 4s";
+const OPTIONS: &str = "--schedule faults.toml --time-limit 4s --deterministic";
+/// For what only FUSE and real signals can show.
+const REAL: &str = "--schedule faults.toml --time-limit 4s";
 
 /// Returns a store that runs this statement after each error of its disk.
 fn on_error(statement: &str) -> SmallSystem {
@@ -26,20 +28,20 @@ serve(answer)"
 
 #[test]
 #[ignore = "needs a sandbox, FUSE and Python"]
-fn a_node_may_stop_in_any_way_after_a_disk_error() {
-    on_error("os.abort()").faults(&[FAIL]).test(OPTIONS, 0);
-    on_error("os._exit(0)").faults(&[FULL]).test(OPTIONS, 0);
+fn a_node_may_abort_or_exit_after_an_error_of_a_real_disk() {
+    on_error("os.abort()").faults(&[FAIL]).test(REAL, 0);
+    on_error("os._exit(0)").faults(&[FULL]).test(REAL, 0);
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_slow_stop_is_no_outage_and_may_last_into_the_recovery() {
     let system = on_error("time.sleep(6); os._exit(1)").node(r#"fail_over = "2s""#).faults(&[FULL]);
-    system.test("--schedule faults.toml --time-limit 5s", 0);
+    system.test("--schedule faults.toml --time-limit 5s --deterministic", 0);
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_is_restarted_if_only_its_helper_stops() {
     let helper = r#"processes = {helper = ["sh", "-c", "echo >> starts; while echo >> $0/ticks; do sleep 0.1; done", "{data}"]}"#;
     let system = on_error("pass").node(helper).faults(&[FULL]);
@@ -48,15 +50,15 @@ fn a_node_is_restarted_if_only_its_helper_stops() {
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_disk_error_does_not_excuse_a_node_that_has_worked_since() {
     let system = on_error("threading.Timer(6, os._exit, [1]).start()").faults(&[FULL]);
-    let said = system.test("--schedule faults.toml --time-limit 9s", 1);
+    let said = system.test("--schedule faults.toml --time-limit 9s --deterministic", 1);
     assert!(said.contains("n1 ended by itself"), "{said}");
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_disk_fault_does_not_excuse_a_node_that_got_no_error() {
     let system =
         SmallSystem::new("is_restarted() or threading.Timer(3, os._exit, [1]).start()\nserve(on_disk(id, '.'))");
@@ -65,12 +67,12 @@ fn a_disk_fault_does_not_excuse_a_node_that_got_no_error() {
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_node_may_refuse_a_damaged_file_at_once_or_later() {
     for stop in ["os.abort()", "threading.Timer(1, os._exit, [0]).start()"] {
         let server = format!("if open(DATA + '/id', 'rb').read() != b'good': {stop}\nserve(on_disk())");
         let system = SmallSystem::new(&server).node(r#"files = {id = "good"}"#).faults(&[FLIP]);
-        system.test("--schedule faults.toml --time-limit 6s", 0);
+        system.test("--schedule faults.toml --time-limit 6s --deterministic", 0);
         assert_eq!(std::fs::read(system.folder().join("runs/latest/nodes/n1/data/id")).unwrap(), b"good");
     }
 }
@@ -104,12 +106,12 @@ serve(on_disk())"#;
     let kill = r#"nemesis = "kill", target = "all", start = "1s", duration = "100ms""#;
     let power = r#"nemesis = "power", kind = "whole", target = "all", start = "2s", duration = "100ms""#;
     let system = SmallSystem::new(server).faults(&[kill, power]);
-    system.test(OPTIONS, 0);
+    system.test(REAL, 0);
     assert!(!system.folder().join("seen").exists());
 }
 
 #[test]
-#[ignore = "needs a sandbox, FUSE and Python"]
+#[ignore = "needs a sandbox and Python"]
 fn a_crash_during_an_orderly_stop_is_a_crash() {
     for (end, code) in [("os.abort()", 1), ("os._exit(143)", 0)] {
         let server = format!("import signal\nsignal.signal(signal.SIGTERM, lambda *_: {end})\nserve(on_disk())");

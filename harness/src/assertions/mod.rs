@@ -154,15 +154,17 @@ impl Collector {
         self.error.failure(Part::Assertions, None)
     }
 
-    /// Returns and notes the reason if the output of a program says that it may not open its file. Another user may
+    /// Returns and notes whether a program says that it may not open its file, where that can be true. Another user may
     /// not if root has created the file without FUSE, or if it has no view and a folder above that of the run is closed.
-    pub(crate) fn note_refusal(&self, name: &str, output: &str) -> Option<String> {
+    pub(crate) fn note_refusal(&self, name: &str, output: &str) -> bool {
+        let can_be_refused = !self.shared.is_empty() && (self.mount.is_none() || !self.has_views);
         let folder = seen_folder(&self.folder, self.has_views).to_string_lossy();
-        let is_refusal = |line: &&str| line.contains(&*folder) && line.to_lowercase().contains("permission denied");
-        output.lines().find(is_refusal)?;
-        let reason = format!("the user of {name} may not write to its file for assertions in {folder}");
-        self.so_far().doubt(reason.clone());
-        Some(reason)
+        let is_refusal = |line: &str| line.contains(&*folder) && line.to_lowercase().contains("permission denied");
+        let is_refused = can_be_refused && output.lines().any(is_refusal);
+        if is_refused {
+            self.so_far().doubt(format!("the user of {name} may not write to its file for assertions in {folder}"));
+        }
+        is_refused
     }
 
     /// Gives a program a new file.

@@ -4,7 +4,10 @@ use super::{Cluster, restarts::Restarts};
 use std::{
     io,
     process::{Child, Command},
-    sync::{Arc, OnceLock, atomic::AtomicBool},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use tokio::{
@@ -21,8 +24,8 @@ pub(crate) struct Activity {
     pub is_quiet: watch::Sender<bool>,
     /// The number of faults that have begun, and are not undone yet.
     pub faults: watch::Sender<usize>,
-    /// Whether a fault has begun that pauses threads inside of their code.
-    pub has_preempted: AtomicBool,
+    /// Whether a fault has asked that no command start until the final checks.
+    pub are_commands_stopped: AtomicBool,
     /// The number of drivers that run, and the time that the last one has needed.
     pub drivers: watch::Sender<(usize, Duration)>,
     /// The seed of [`Test::later_seed`](crate::test::Test::later_seed), once its time has come.
@@ -65,7 +68,7 @@ impl Activity {
         let moment = async {
             // The first steps of a program only load it.
             let mut share = 0.5 + (random % 500) as f64 / 1000.0;
-            while drivers.borrow().0 == 0 {
+            while drivers.borrow().0 == 0 && !self.are_commands_stopped.load(Relaxed) {
                 let length = drivers.wait_for(|(running, _)| *running > 0).await.map(|it| it.1).unwrap_or_default();
                 tokio::time::sleep(length.mul_f64(share)).await;
                 share *= 0.7;

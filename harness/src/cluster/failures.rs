@@ -5,7 +5,7 @@ use crate::{
     launch::{CannotStart, FailedStarts},
     own_failure::OwnFailure,
 };
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How often to look for a program that cannot start.
 const POLL: Duration = Duration::from_millis(100);
@@ -18,6 +18,16 @@ impl Cluster {
     /// Returns the first program of the user that could not start. Its end is not among the unexpected ones.
     pub fn cannot_start(&self) -> Option<CannotStart> {
         self.all_failed_starts().filter_map(FailedStarts::mistake).min_by_key(|mistake| mistake.time).cloned()
+    }
+
+    /// Notes the beginning of a fault that a control run does not have.
+    pub(crate) fn note_fault(&self) {
+        self.all_failed_starts().for_each(FailedStarts::note_fault);
+    }
+
+    /// Returns when a program first ended after such a fault as if it could not start.
+    pub(crate) fn failed_start_after_fault(&self) -> Option<Instant> {
+        self.all_failed_starts().filter_map(FailedStarts::first_after_fault).min()
     }
 
     pub(crate) async fn await_cannot_start(&self) -> CannotStart {

@@ -1,12 +1,12 @@
-//! Nodes that stop after an error of their disk, with a damaged file, or after they have announced it. They may do so in any
-//! way and at any time, and are started again, as an operator would do it.
+//! Nodes that stop after an error of their disk, with a damaged file, or after they have announced it. They may do so at any
+//! time, and are started again, as an operator would do it.
 
-use super::{Cluster, POLL, reservation::Reservation};
+use super::{Cluster, POLL, end::NodeEnd, reservation::Reservation};
 use crate::{
     disk::{DiskError, Wound},
     future::join_all,
     lock,
-    system::LogRules,
+    verdict::Rule,
     world::{ProcessState, UnexpectedExit},
 };
 use std::{
@@ -38,14 +38,13 @@ pub(crate) struct Stop {
     is_restarted: bool,
 }
 
-/// The ends that the world did not expect, divided by what came before them.
 #[derive(Default)]
 pub(super) struct Ends {
+    all: Vec<NodeEnd>,
+    /// Those after which the node is started again.
     stops: Vec<Stop>,
-    crashes: Vec<UnexpectedExit>,
-    /// The nodes that may end because they are being removed or added, their ends, and the nodes with a new one.
-    excused: BTreeSet<String>,
-    excused_ends: Vec<UnexpectedExit>,
+    /// The nodes that are being removed or added, and those of them that have ended.
+    changing: BTreeSet<String>,
     newly_ended: BTreeSet<String>,
     /// The damage that the files of each node have, the oldest first; `None` for damage that is no wound.
     damage: BTreeMap<String, Vec<Option<Wound>>>,
@@ -63,35 +62,47 @@ impl Ends {
 }
 
 impl Cluster {
-    /// Returns the ends of processes that no fault can explain, in the order in which they were noticed.
+    /// Returns the ends of processes that no rule excuses, in the order in which they were noticed.
     pub fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.ends().crashes.clone()
+        self.ends().all.iter().filter_map(NodeEnd::crash).collect()
     }
 
-    pub(crate) fn ended_processes(&self) -> BTreeMap<Instant, u32> {
-        self.world.ended_processes()
+    pub(crate) fn node_ends(&self) -> Vec<NodeEnd> {
+        self.ends().all.clone()
+    }
+
+    pub(crate) fn note_deadlocks(&self) {
+        if !self.test.deterministic {
+            return;
+        }
+        for end in self.nodes().iter().filter_map(|node| self.deadlock(node)) {
+            let all = &mut lock(&self.ends).all;
+            if all.iter().all(|known| known.pid != end.pid) {
+                all.push(end);
+            }
+        }
     }
 
     pub(crate) fn stops(&self) -> Vec<Stop> {
         self.ends().stops.clone()
     }
 
-    /// Declares whether a node may end by itself because it is being removed or added. It must still not crash.
-    pub(crate) fn excuse_ends(&self, node: &str, are_excused: bool) {
+    /// Declares whether a node is being removed or added.
+    pub(crate) fn set_changing(&self, node: &str, is_changing: bool) {
         let mut ends = self.ends();
         ends.newly_ended.remove(node);
-        if are_excused {
-            ends.excused.insert(node.to_owned())
+        if is_changing {
+            ends.changing.insert(node.to_owned())
         } else {
-            ends.excused.remove(node)
+            ends.changing.remove(node)
         };
     }
 
-    pub(crate) fn is_excused(&self, node: &str) -> bool {
-        self.ends().excused.contains(node)
+    pub(crate) fn is_changing(&self, node: &str) -> bool {
+        self.ends().changing.contains(node)
     }
 
-    /// Returns whether an excused node has ended since the last call, without an error of its disk.
+    /// Returns whether such a node has ended since the last call, without an error of its disk.
     pub(crate) fn take_excused_end(&self, node: &str) -> bool {
         self.ends().newly_ended.remove(node)
     }
@@ -135,7 +146,12 @@ impl Cluster {
         let look = async {
             // Each call of a simulation takes real time, and its signals are never late.
             let mut ended = self.test.deterministic.then(|| signal(SignalKind::child()).ok()).flatten();
+            let mut searched = self.now();
             loop {
+                if self.now() - searched >= SIMULATED_POLL {
+                    searched = self.now();
+                    self.note_deadlocks();
+                }
                 let has_stop = self.ends().stops.iter().any(|stop| stop.back.is_none());
                 has_looked.notify_waiters();
                 match ended.as_mut().filter(|_| !has_stop) {
@@ -202,66 +218,30 @@ impl Cluster {
         self.disk(node).inspect(|disk| disk.sync_all());
     }
 
-    /// Returns the ends so far. It divides the new ones, so it has to run before an error or damage is forgotten.
+    /// Returns the ends so far. It examines the new ones, so it has to run before an error or damage is forgotten.
     fn ends(&self) -> MutexGuard<'_, Ends> {
         let mut ends = lock(&self.ends);
-        for exit in self.world.unexpected_exits() {
-            let is_known = ends.crashes.contains(&exit) || ends.excused_ends.contains(&exit);
-            if is_known || ends.stops.iter().any(|stop| stop.exit == exit) {
+        for ended in self.world.process_ends() {
+            if ends.all.iter().any(|known| known.pid == ended.pid && known.noticed == ended.exit.noticed) {
                 continue;
             }
-            let is_announced = self.system.has_announced_stop(&exit.node, &exit.last_output)
-                && !is_crash_despite_announcement(&exit, &self.system.log_rules());
+            let exit = ended.exit.clone();
+            let is_changing = ends.changing.contains(&exit.node);
+            let end = self.examine_end(ended, is_changing, ends.is_damaged(&exit.node));
             let error = self.disk(&exit.node).and_then(|disk| disk.last_error());
-            if ends.excused.contains(&exit.node) && (is_announced || !exit.is_crash()) {
-                ends.newly_ended.extend(error.is_none().then(|| exit.node.clone()));
-                ends.excused_ends.push(exit);
-                continue;
-            }
-            // A system whose files are known has to refuse them in its own way, which the world expects.
-            let is_damaged = ends.is_damaged(&exit.node) && self.system.data_files().is_none();
-            match error.filter(|_| !is_damaged) {
-                None if !is_damaged && !is_announced => ends.crashes.push(exit),
-                error => {
-                    let is_announced = is_announced && !is_damaged;
+            match end.facts.excuse() {
+                Some(Rule::Membership | Rule::Announced) if is_changing => {
+                    ends.newly_ended.extend(error.is_none().then_some(exit.node));
+                }
+                Some(rule @ (Rule::DamagedFile | Rule::Announced | Rule::DiskError)) => {
+                    let error = if rule == Rule::DamagedFile { None } else { error };
+                    let is_announced = rule == Rule::Announced;
                     ends.stops.push(Stop { exit, error, is_announced, back: None, is_restarted: false });
                 }
+                _ => {}
             }
+            ends.all.push(end);
         }
         ends
-    }
-}
-
-/// The exit code alone does not count: a program may stop on purpose with the code of a panic.
-fn is_crash_despite_announcement(exit: &UnexpectedExit, rules: &LogRules) -> bool {
-    exit.has_crash_signal() || !exit.status.success() && rules.ends_with_panic(&exit.last_output)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-    use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
-
-    #[test]
-    fn an_announcement_excuses_no_signal_of_a_crash_and_no_panic() {
-        let rules: LogRules = serde_json::from_value(json!({"stops": ["evicted"]})).expect("rules");
-        let is_crash = |status, output: &str| {
-            let (node, status, last_output) = ("n1".to_owned(), ExitStatus::from_raw(status), output.to_owned());
-            is_crash_despite_announcement(
-                &UnexpectedExit { node, status, last_output, noticed: Instant::now() },
-                &rules,
-            )
-        };
-        let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1, in f\nKeyError: 7";
-        for status in [11, 6, 7, 139 << 8, 134 << 8] {
-            assert!(is_crash(status, "evicted"), "{status}");
-        }
-        assert!(is_crash(1 << 8, &format!("evicted\n{traceback}")) && is_crash(2 << 8, "evicted\npanic: no log"));
-        assert!(is_crash(101 << 8, "thread 'a' panicked at a.rs:1:1:\nno log\nevicted"));
-        for status in [0, 1 << 8, 2 << 8, 15, 9] {
-            assert!(!is_crash(status, "evicted") && !is_crash(status, &format!("{traceback}\nevicted")), "{status}");
-        }
-        assert!(!is_crash(2 << 8, "panic: evicted") && !is_crash(0, &format!("evicted\n{traceback}")));
     }
 }

@@ -50,14 +50,6 @@ pub(crate) fn gaps(faults: &[Fault], nodes: &[String]) -> impl Iterator<Item = S
     gaps.flat_map(|gaps| gaps(faults, nodes))
 }
 
-/// Returns a sentence for each kind of failure that the faults of a run have excused, with its count.
-pub(crate) fn excuses(faults: &[Fault]) -> impl Iterator<Item = (&'static str, u64)> {
-    let excuses = FAMILIES.iter().filter_map(|family| family.kinds.iter().find_map(|kind| kind.traits.excuse));
-    let counted =
-        excuses.map(|(name, it)| (it, faults.iter().filter_map(|fault| fault.evidence.numbers.get(name)).sum()));
-    counted.filter(|(_, count)| *count > 0)
-}
-
 /// Returns the warnings of all nemeses about the faults of a run.
 pub(crate) fn warnings(faults: &[Fault]) -> impl Iterator<Item = String> {
     FAMILIES.iter().filter_map(|family| family.kinds.iter().find_map(|kind| kind.traits.warning)?(faults))

@@ -20,7 +20,7 @@ mod target;
 mod traits;
 
 pub use family::{Family, aiming_at_processes, are_all, equipment, usual_families};
-pub(crate) use family::{excuses, gaps, warnings};
+pub(crate) use family::{gaps, warnings};
 pub(crate) use faults::UNEXPLAINED;
 pub use faults::{ANSWERING_AFTER, FAMILIES, UPGRADE};
 pub use injection::run::{Sink, run, run_requested};
@@ -35,7 +35,7 @@ pub(crate) use need::are_named;
 pub use need::{Need, for_schedule, is_suitable, refusal, refusal_of_schedule, suitable};
 pub use parameter::{Domain, Parameter, Parameters, Value};
 pub(crate) use plan::{
-    call::{AwaitedCall, is_turn_of_short_write},
+    call::{AwaitedCall, has_stopped_drivers, is_turn_of_short_write},
     cue::Cue,
     schedule::earliest,
 };

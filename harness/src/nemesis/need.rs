@@ -34,6 +34,11 @@ pub enum Need {
 }
 
 impl Need {
+    /// Returns whether such a fault starts programs that a run without it would not start.
+    pub(crate) fn starts_programs(self) -> bool {
+        matches!(self, Need::NewProgram | Need::Members | Need::Transfer | Need::Actions)
+    }
+
     /// Returns a phrase that completes "This fault needs …".
     pub fn summary(self) -> &'static str {
         match self {

@@ -73,8 +73,6 @@ pub struct Traits {
     pub(super) gaps: Option<Gaps>,
     /// Returns a warning about the faults of a run.
     pub(super) warning: Option<Warning>,
-    /// The name of a number in the evidence that counts excused failures of nodes, and a sentence about them.
-    pub(super) excuse: Option<(&'static str, &'static str)>,
 }
 
 type Gaps = fn(faults: &[Fault], nodes: &[String]) -> Vec<String>;
@@ -95,7 +93,6 @@ impl Traits {
         words: Words::Shown("hit {nodes}"),
         gaps: None,
         warning: None,
-        excuse: None,
     };
 }
 

@@ -11,10 +11,13 @@ use crate::{
     points::Recorder,
     store::RunDir,
     test::Test,
-    verdict::{Gap, Judged},
+    verdict::{End, Gap, Judged, Trouble},
 };
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
 use tokio::sync::watch::Receiver;
+
+/// The commands that have not succeeded, by the position of their completion in the history.
+pub(super) type CommandEnds = BTreeMap<u64, End>;
 
 /// Chooses between clients and commands. No other part of the runner does.
 pub(super) fn kind_of(test: &Test) -> &dyn ActorKind {
@@ -45,16 +48,15 @@ pub(super) trait ActorKind: Sync {
     /// Takes back the evidence of faults that no actor can have felt.
     fn discount_faults(&self, _faults: &mut [Fault], _operations: &[Operation], _has_server: bool) {}
 
-    /// Returns the actors that have failed by themselves, if that is a violation. `processes` is that of
-    /// [`Actors::failed_processes`].
-    fn failures(&self, _record: &Record, _processes: &BTreeMap<u64, u32>) -> Option<Judged> {
+    /// Returns the actors that have failed by themselves, if that is a violation.
+    fn failures(&self, _record: &Record, _ends: &CommandEnds) -> Option<Judged> {
         None
     }
 
     fn coverage(&self, record: &Record) -> Vec<Situation>;
 
     /// Returns what the operations of a valid record have not tested. `remarks` are those of the checkers.
-    fn gaps(&self, record: &Record, remarks: Vec<Remark>) -> Vec<Gap>;
+    fn gaps(&self, record: &Record, ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap>;
 }
 
 /// The actors of one run. The runner calls `prepare`, `begin`, `work` and `finish` in this order.
@@ -78,13 +80,12 @@ pub(super) trait Actors: Send + Sync {
     /// Performs the operations after the faults.
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>>;
 
-    /// Returns a gap for each failure of an actor that was not counted.
-    fn excused(&self) -> Vec<Gap> {
+    /// Returns the limits of Whitewater that may have made an actor fail.
+    fn troubles(&self) -> Vec<Trouble> {
         Vec::new()
     }
 
-    /// Returns the process of each actor that has failed, by the position of its completion in the history.
-    fn failed_processes(&self) -> BTreeMap<u64, u32> {
+    fn ends(&self) -> CommandEnds {
         BTreeMap::new()
     }
 }

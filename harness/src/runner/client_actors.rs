@@ -2,7 +2,7 @@
 
 use super::{
     Clients, Phase, RunError,
-    actors::{ActorKind, Actors, Ending, NewClient, Setting, Unfinished, Work},
+    actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
     clients::told,
     comeback,
     fail_over::Leaders,
@@ -45,7 +45,7 @@ impl ActorKind for ClientKind {
         checker::coverage(record)
     }
 
-    fn gaps(&self, _record: &Record, remarks: Vec<Remark>) -> Vec<Gap> {
+    fn gaps(&self, _record: &Record, _ends: &CommandEnds, remarks: Vec<Remark>) -> Vec<Gap> {
         let mut gaps = Vec::new();
         for Remark { sentence, example, is_decisive } in remarks {
             gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));

@@ -1,46 +1,64 @@
-//! The nodes that have ended by themselves. That is a violation, whatever else was correct.
+//! The nodes that have ended by themselves, or are in a deadlock. That is a violation, unless a rule excuses it.
 
 use super::Clock;
 use crate::{
     checker::{Violation, Witness},
+    cluster::end::NodeEnd,
     crash,
     mask::plain,
-    verdict::{Identity, Judged, Origin},
-    world::UnexpectedExit,
+    verdict::{End, Identity, Judged, Origin},
 };
-use std::{collections::BTreeMap, time::Instant};
 
 /// The property that a node violates if it ends by itself.
 pub const PROCESS_LIVENESS: &str = "Process Liveness";
 
-pub(super) fn judge(exits: &[UnexpectedExit], processes: &BTreeMap<Instant, u32>, clock: Clock) -> Judged {
-    let found = exits.iter().map(|exit| (violation(exit, clock), origin(exit, processes.get(&exit.noticed).copied())));
-    Judged::of(found.collect(), [("exits", exits.len() as u64)], || "no node crashed by itself".to_owned())
+pub(super) const DEADLOCK: &str = "its threads are in a deadlock";
+
+pub(super) fn judge(ends: &[NodeEnd], clock: Clock) -> Judged {
+    let crashes = ends.iter().filter(|end| end.facts.excuse().is_none());
+    let found = Vec::from_iter(crashes.map(|end| (violation(end, clock), origin(end))));
+    let counts = [("exits", found.len() as u64)];
+    Judged::of(found, counts, || "no node crashed by itself".to_owned())
 }
 
-fn origin(exit: &UnexpectedExit, process: Option<u32>) -> Origin {
-    let status = crash::status_in(&exit.status.to_string());
-    let output = Vec::from_iter(exit.last_output.trim_end().lines().map(plain));
-    Origin::new(Identity::of_end(&status, &output), Some(&exit.node)).ended(process, &status, &output)
+/// `time` is in ns since the start of the workload.
+pub(super) fn recorded(end: &NodeEnd, time: u64) -> End {
+    let status = end.status.map_or(DEADLOCK.to_owned(), |status| status.to_string());
+    End { node: Some(end.node.clone()), command: None, process: end.pid, time, status, facts: end.facts.clone() }
 }
 
-fn violation(exit: &UnexpectedExit, clock: Clock) -> Violation {
-    let mut explanation =
-        vec![format!("{} ended, and no fault or request to stop explains how: {}", exit.node, exit.status)];
-    if exit.status.success() {
+fn origin(end: &NodeEnd) -> Origin {
+    let Some(status) = end.status else {
+        // Its last output says nothing about the deadlock.
+        let identity = Identity::Crash { message: "deadlock".to_owned(), frames: Vec::new(), status: String::new() };
+        return Origin { process: Some(end.pid), ..Origin::new(identity, Some(&end.node)) };
+    };
+    let status = crash::status_in(&status.to_string());
+    let output = Vec::from_iter(end.last_output.trim_end().lines().map(plain));
+    Origin::new(Identity::of_end(&status, &output), Some(&end.node)).ended(Some(end.pid), &status, &output)
+}
+
+fn violation(end: &NodeEnd, clock: Clock) -> Violation {
+    let node = &end.node;
+    let mut explanation = vec![match (end.status, end.facts.objection()) {
+        (None, _) => format!("a thread of {node} waits for a lock, and no other one can ever run again"),
+        (Some(status), Some(objection)) => format!("{node} ended {objection}: {status}"),
+        (Some(status), None) => format!("{node} ended, and no fault or request to stop explains how: {status}"),
+    }];
+    if end.status.is_some_and(|status| status.success()) {
         explanation.push("each command of a node has to stay in the foreground, and must not end".to_string());
     }
-    if exit.last_output.trim().is_empty() {
+    if end.last_output.trim().is_empty() {
         explanation.push("it printed nothing".to_string());
     } else {
         explanation.push("its last output:".to_string());
-        explanation.extend(exit.last_output.trim_end().lines().map(str::to_string));
+        explanation.extend(end.last_output.trim_end().lines().map(str::to_string));
     }
     Violation {
         property: PROCESS_LIVENESS.to_string(),
-        summary: exit.summary(),
+        summary: end.crash().map_or_else(|| format!("node {node} cannot go on: {DEADLOCK}"), |exit| exit.summary()),
         explanation,
-        time: Some(clock.time(exit.noticed)),
+        time: Some(clock.time(end.noticed)),
         witness: Witness::None,
     }
 }
@@ -48,19 +66,24 @@ fn violation(exit: &UnexpectedExit, clock: Clock) -> Violation {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checker::Verdict;
+    use crate::{
+        checker::Verdict,
+        verdict::{EndFacts, Manner},
+    };
     use std::{os::unix::process::ExitStatusExt, process::ExitStatus};
 
     #[test]
     fn a_node_that_died_by_itself_is_a_violation_and_its_last_words_are_told() {
         let clock = Clock::start().expect("a clock");
-        let exit = UnexpectedExit {
+        let end = NodeEnd {
+            pid: 42,
+            facts: EndFacts::new(Manner::Abort, []),
             node: "n2".to_owned(),
-            status: ExitStatus::from_raw(6),
+            status: Some(ExitStatus::from_raw(6)),
             last_output: "assertion failed\nnote: in append\n".to_owned(),
             noticed: clock.instant(7),
         };
-        let Judged { result, origins } = judge(&[exit], &[(clock.instant(7), 42)].into(), clock);
+        let Judged { result, origins } = judge(&[end], clock);
         assert_eq!((result.verdict, result.violations[0].time), (Verdict::Invalid, Some(7)));
         assert_eq!(result.violations[0].explanation.last().expect("an explanation"), "note: in append");
         assert_eq!((origins[0].node.as_deref(), origins[0].process), (Some("n2"), Some(42)));

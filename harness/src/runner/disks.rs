@@ -1,16 +1,16 @@
-//! What the disks of a run mean for its verdict: which stops of nodes they excuse, when they are to blame themselves, and
+//! What the disks of a run mean for its verdict: which stops of nodes followed their errors, when they are to blame themselves, and
 //! which file system a finding assumes.
 
 use super::{Clock, facts::Facts};
 use crate::{
     checker::CheckResult,
-    cluster::{Cluster, stop::Stop},
+    cluster::{Cluster, end::NodeEnd, stop::Stop},
     disk::{NodeDisk, Refusal, refusal},
     history::{Fault, Operation, Outcome},
     nemesis::{Family, FaultKind, Need},
     store::RunDir,
     test::Commands,
-    verdict::{Gap, Harm, PROCESSES, Trouble},
+    verdict::{Gap, Harm, PROCESSES, Rule, Trouble},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +25,10 @@ const STORED_EARLY: &str =
 pub(super) fn weigh(cluster: &Cluster, facts: &mut Facts) {
     for stop in cluster.stops().into_iter().filter(|stop| !stop.is_announced) {
         if has_worked_before(&stop, cluster, facts) {
-            facts.exits.push(stop.exit);
+            let is_it = |end: &&mut NodeEnd| end.node == stop.exit.node && end.noticed == stop.exit.noticed;
+            for end in facts.node_ends.iter_mut().filter(is_it) {
+                end.facts.conditions.remove(&Rule::DiskError);
+            }
         } else {
             prolong_cause(&stop, &mut facts.progress.faults, facts.clock);
         }
@@ -107,11 +110,10 @@ fn prolong_cause(Stop { exit, error, back, .. }: &Stop, faults: &mut [Fault], cl
 /// Describes a call that only the served disk refuses, if the process that made it failed after it.
 fn harmful_refusal(node: &String, cluster: &Cluster, facts: &Facts) -> Option<Trouble> {
     let refusals = cluster.disk(node)?.refusals();
-    let exits = Vec::from_iter(facts.exits.iter().filter(|exit| exit.node == *node));
+    let exits = Vec::from_iter(facts.node_ends.iter().filter(|end| end.node == *node && end.facts.excuse().is_none()));
     let is_harmful = |first: &&Refusal| {
         let mut callers = refusals.iter().filter(|it| it.call == first.call).map(|it| it.program);
-        let has_ended =
-            |caller: u32| exits.iter().any(|exit| facts.ended_processes.get(&exit.noticed) == Some(&caller));
+        let has_ended = |caller: u32| exits.iter().any(|end| end.pid == caller);
         (exits.is_empty() || callers.any(|caller| caller.is_none_or(has_ended)))
             && has_failed_from(facts.clock.time(first.time), node, cluster, facts)
     };
@@ -124,7 +126,7 @@ fn harmful_refusal(node: &String, cluster: &Cluster, facts: &Facts) -> Option<Tr
 /// Returns whether a node failed after a refusal at this time, without having shown that it does without the call, as many
 /// programs do. A refusal during the first start has the time 0.
 fn has_failed_from(refused: u64, node: &String, cluster: &Cluster, facts: &Facts) -> bool {
-    let end = facts.exits.iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
+    let end = facts.crashes().iter().filter(|exit| exit.node == *node).map(|exit| facts.clock.time(exit.noticed)).min();
     let (has_failed, end) = (end.is_some() || facts.progress.not_recovered.is_some(), end.unwrap_or(u64::MAX));
     if end < refused {
         return false;

@@ -1,9 +1,10 @@
 //! All that the phases of a run have recorded, as the input for judging it.
 
-use super::{Clock, fail_over::Leaders, overload::Load, watch::Scans};
+use super::{Clock, actors::CommandEnds, fail_over::Leaders, overload::Load, watch::Scans};
 use crate::{
     assertions::Assertions,
     checker::{Aftermath, CheckResult, Checker},
+    cluster::end::NodeEnd,
     history::Fault,
     net::{ProxyCost, Traffic},
     store::{Recorded, RunDir},
@@ -12,7 +13,6 @@ use crate::{
     verdict::{Gap, Trouble},
     world::UnexpectedExit,
 };
-use std::{collections::BTreeMap, time::Instant};
 
 /// The location of the traces and the parameters for reading them.
 pub(super) struct Sources {
@@ -51,11 +51,10 @@ pub(super) struct Facts {
     pub(super) are_named: bool,
     /// `None` if the system does not report its leader.
     pub(super) leaders: Option<Leaders>,
-    pub(super) exits: Vec<UnexpectedExit>,
-    /// The process of each end, by the time at which the end was noticed.
-    pub(super) ended_processes: BTreeMap<Instant, u32>,
-    /// The process of each command that has failed, by the position of its completion in the history.
-    pub(super) failed_commands: BTreeMap<u64, u32>,
+    pub(super) node_ends: Vec<NodeEnd>,
+    pub(super) command_ends: CommandEnds,
+    /// See [`crate::verdict::Evidence::failed_start`].
+    pub(super) failed_start: Option<u64>,
     pub(super) assertions: Assertions,
     pub(super) raft_messages: Option<CheckResult>,
     pub(super) log_rules: LogRules,
@@ -70,4 +69,11 @@ pub(super) struct Facts {
     /// The name of the file system by whose rules data was lost, and a sentence about these rules.
     pub(super) file_system: Option<(&'static str, String)>,
     pub(super) warnings: Vec<String>,
+}
+
+impl Facts {
+    /// Returns the exits of nodes that no rule excuses.
+    pub(super) fn crashes(&self) -> Vec<UnexpectedExit> {
+        self.node_ends.iter().filter_map(NodeEnd::crash).collect()
+    }
 }

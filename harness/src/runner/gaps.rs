@@ -61,7 +61,7 @@ pub(super) fn of_operations(
             remarks.extend(unseen);
             remarks.extend(facts.checkers.iter().flat_map(|checker| checker.remarks(record)));
         }
-        gaps.extend(kind_of(test).gaps(record, remarks));
+        gaps.extend(kind_of(test).gaps(record, &facts.command_ends, remarks));
     }
     gaps
 }
@@ -113,9 +113,6 @@ pub(super) fn of_faults(facts: &Facts, record: &Record, coverage: &[Situation], 
         false => untested.into_iter().map(remark).collect(),
     };
     gaps.extend(nemesis::gaps(&record.faults, &record.nodes).map(remark));
-    for (topic, count) in nemesis::excuses(&record.faults) {
-        gaps.push(Gap { weight: Weight::Warning, ..Gap::skipped(topic, &format!(" ({count}×)")) });
-    }
     if has_fail_overs && is_undisturbed {
         let missing = fail_over::missing(test, record, coverage, facts.leaders.as_ref(), facts.are_scheduled);
         gaps.extend(missing.map(|missing| Gap::remark(GapKind::Faults, missing.sentence, missing.is_decisive)));

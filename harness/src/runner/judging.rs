@@ -52,7 +52,12 @@ pub(super) fn judge(mut facts: Facts) -> (Results, Evidence) {
             evidence.add(checker, judged);
         }
     }
-    let checkers = BTreeMap::from_iter(judged.into_iter().map(|(name, judged)| (name, judged.result)));
+    let node_ends = facts.node_ends.iter().map(|end| crashes::recorded(end, facts.clock.time(end.noticed)));
+    evidence.add_ends(node_ends.chain(facts.command_ends.values().cloned()).collect());
+    let mut checkers = BTreeMap::from_iter(judged.into_iter().map(|(name, judged)| (name, judged.result)));
+    for (name, result) in checkers.iter_mut().filter(|(_, result)| result.verdict == Verdict::Valid) {
+        result.summary += &evidence.excuses_of(name);
+    }
     let coverage = coverage(&facts, &record);
     evidence.gaps.splice(0..0, gaps::of_operations(&facts, &record, &checkers, unseen));
     let is_undisturbed = evidence.accusations.is_empty() && evidence.troubles.is_empty() && !facts.interrupted;
@@ -95,6 +100,7 @@ fn evidence_of_phases(facts: &Facts) -> Evidence {
         accusations: Vec::from_iter(facts.progress.not_recovered.clone().map(Accusation::not_recovered)),
         gaps: facts.progress.gaps.clone(),
         troubles: facts.troubles.clone(),
+        failed_start: facts.failed_start,
         is_interrupted: facts.interrupted,
         promise: facts.sources.test.consistency.clone(),
         is_beyond_contract: facts.sources.test.beyond_contract,
@@ -117,13 +123,14 @@ fn check_record(facts: &Facts, record: &Record, safety: CheckResult) -> BTreeMap
     results.extend(facts.raft_messages.clone().map(|result| (raft_messages::NAME.to_owned(), result)));
     results.insert(NETWORK.to_owned(), network::judge(test.network, &record.faults, &facts.scans));
     if let Some(traffic) = &facts.traffic {
-        let is_whole = !facts.interrupted && facts.troubles.is_empty() && facts.exits.is_empty();
+        let is_whole = !facts.interrupted && facts.troubles.is_empty() && facts.crashes().is_empty();
         traffic::judge((traffic, is_whole), &facts.profile.conventions, (record, facts.clock), &mut results);
     }
     let with_origins = |(name, result): (String, CheckResult)| {
         let origins = match (name.as_str(), &facts.traffic) {
-            (Commands::NAME, _) => {
-                kind_of(test).failures(record, &facts.failed_commands).map(|judged| judged.origins).unwrap_or_default()
+            // The history alone does not say in which manner a command has ended.
+            (Commands::NAME, _) if result.verdict == Verdict::Invalid => {
+                return (name, kind_of(test).failures(record, &facts.command_ends).unwrap_or_else(|| result.into()));
             }
             (traffic::PROTOCOL, Some(traffic)) => traffic::origins(traffic, &result, record, facts.clock),
             _ => Vec::new(),
@@ -142,7 +149,7 @@ fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BT
         Judged { result: judged.result.not_judged_unless(facts.profile.has_server, reason), ..judged }
     });
     let all = [
-        (PROCESSES, Some(crashes::judge(&facts.exits, &facts.ended_processes, facts.clock))),
+        (PROCESSES, Some(crashes::judge(&facts.node_ends, facts.clock))),
         (LOGS, logs),
         (OWN_CHECK, facts.progress.own_check.clone().map(Judged::of_own_check)),
         (checker::assertions::NAME, assertions::judge(&facts.assertions, record)),

@@ -16,8 +16,9 @@ const CRASHES: &str = "crashes.json";
 
 /// Saves the crashes so far, which no other file has.
 pub(super) fn note_crashes(cluster: &Cluster, clock: Clock, run: &RunDir) -> io::Result<()> {
-    let exits = Vec::from_iter(cluster.unexpected_exits().into_iter().filter(|exit| !exit.is_from_outside()));
-    replace_json(&run.path().join(CRASHES), &crashes::judge(&exits, &cluster.ended_processes(), clock))
+    let mut ends = cluster.node_ends();
+    ends.retain(|end| !end.crash().is_some_and(|exit| exit.is_from_outside()));
+    replace_json(&run.path().join(CRASHES), &crashes::judge(&ends, clock))
 }
 
 pub(super) fn forget_crashes(run: &RunDir) {

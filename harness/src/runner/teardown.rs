@@ -1,11 +1,12 @@
 //! Stops the nodes after the run was judged, and judges their reports of that time.
 
-use super::{assertions, logs};
+use super::{assertions, crashes, logs};
 use crate::{
     checker::{self, Record, Results, Verdict},
     cluster::Cluster,
+    machine::monotonic_ns,
     store::RunDir,
-    verdict::{Evidence, Gap, Identity, Judged, LOGS, PROCESSES},
+    verdict::{Evidence, Gap, Identity, Judged, LOGS, Rule},
 };
 
 /// Stops the nodes, and adds what they report meanwhile to the evidence and to the results. Returns whether there was any.
@@ -13,15 +14,15 @@ use crate::{
 /// A failed assertion counts, and so does the report of a crash where that is a violation. Other forbidden lines and crashes
 /// get a remark: all nodes end at once, which many systems call an error.
 pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results, evidence: &mut Evidence) -> bool {
-    let before = (evidence.accusations.len(), evidence.gaps.len());
+    let before = (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len());
     cluster.stop().await;
-    let processes = cluster.ended_processes();
-    let crashed = evidence.accusations.iter().filter(|it| it.checker == PROCESSES);
-    let crashed = Vec::from_iter(crashed.map(|it| it.origin.process));
-    for exit in cluster.unexpected_exits().iter().filter(|it| !crashed.contains(&processes.get(&it.noticed).copied())) {
-        let detail = format!(" ({}: {})", exit.node, exit.status);
-        evidence.gaps.push(Gap::skipped("a node crashed when it was stopped after the test", &detail));
+    let judged_ends = evidence.ends.iter().filter(|end| end.command.is_none()).count();
+    let now = monotonic_ns().saturating_sub(results.epoch);
+    let mut ends = Vec::from_iter(cluster.node_ends()[judged_ends..].iter().map(|end| crashes::recorded(end, now)));
+    for end in &mut ends {
+        end.facts.conditions.insert(Rule::FinalStop);
     }
+    evidence.add_ends(ends);
     if let Some(collector) = cluster.assertions() {
         collector.catch_up(true).await;
         let record = Record { epoch: results.epoch, ..Record::default() };
@@ -38,7 +39,7 @@ pub(super) async fn stop(cluster: &Cluster, run: &RunDir, results: &mut Results,
         let judged = logs::judge(&rules, run, cluster.nodes(), &mut Evidence::default());
         add_new(LOGS, judged.unwrap_or_default(), results, evidence);
     }
-    before != (evidence.accusations.len(), evidence.gaps.len())
+    before != (evidence.accusations.len(), evidence.gaps.len(), evidence.ends.len())
 }
 
 fn add_new(checker: &str, judged: Judged, results: &mut Results, evidence: &mut Evidence) {

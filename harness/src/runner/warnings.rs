@@ -23,7 +23,8 @@ pub(super) fn all(facts: &Facts, record: &Record, stats: &Stats) -> Vec<String> 
     warnings.extend(slow(kind_of(test).rate(test).filter(|_| !is_cut_short), stats, &record.operations));
     warnings.extend(unclear(&record.operations).filter(|_| record.faults.is_empty()));
     warnings.extend(nemesis::warnings(&record.faults));
-    let crashes = Vec::from_iter(facts.exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
+    let exits = facts.crashes();
+    let crashes = Vec::from_iter(exits.iter().map(|exit| (&exit.node, facts.clock.time(exit.noticed))));
     let stops = record.stops.iter().filter(|(node, time, _)| !crashes.contains(&(node, *time)));
     warnings.extend(announced(&Vec::from_iter(stops.cloned())));
     warnings

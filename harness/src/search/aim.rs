@@ -28,6 +28,8 @@ pub(super) struct Aimed {
     pub turn: u64,
     /// Whether it is the first trial at this point.
     pub is_first: bool,
+    /// Whether the trial of an error has the crash of its sequel. The nemeses of the search may allow none.
+    pub is_repair_excluded: bool,
     pub origin: Origin,
     pub passing: Passing,
 }
@@ -71,11 +73,13 @@ impl Aims {
     pub fn choose(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Aimed> {
         let targets = || self.0.iter().filter(|((own, _), _)| own == variant);
         let mut of_files = BTreeMap::<_, u64>::new();
-        let mut syncs = BTreeMap::<_, u64>::new();
+        let mut commits = BTreeMap::<_, u64>::new();
         for ((_, point), target) in targets() {
             *of_files.entry((point.call, &point.file)).or_default() += target.trials();
-            let most = syncs.entry(&point.file).or_insert(1);
-            *most = if point.call == FileCall::Sync { target.calls.max(*most) } else { *most };
+            let most = commits.entry(&point.file).or_insert(1);
+            if [FileCall::Sync, FileCall::Rename].contains(&point.call) {
+                *most = target.calls.max(*most);
+            }
         }
         let mut candidates = Vec::new();
         for (key @ (_, point), target) in targets() {
@@ -83,9 +87,9 @@ impl Aims {
                 let hits = table.row(key).map_or(0, |row| row.tries(way));
                 let tries = target.begun.get(&way).map_or(hits, |begun| hits.max(*begun));
                 // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
-                // syncs has its commits. A crash at a write is much like one at the sync after it.
+                // syncs or replacements has its commits. A crash at a write is much like one at the sync after it.
                 let head_start = match point.call {
-                    _ if ways == [Way::Error] => i64::from(target.calls.max(1).ilog2() + syncs[&point.file].ilog2()),
+                    _ if ways == [Way::Error] => i64::from(target.calls.max(1).ilog2() + commits[&point.file].ilog2()),
                     FileCall::Rename => RENAME_HEAD_START,
                     FileCall::Write => -RENAME_HEAD_START,
                     _ => 0,
@@ -106,7 +110,7 @@ impl Aims {
             && all.iter().any(|(_, passing)| passing.can_be_short);
         let fitting = Vec::from_iter(all.iter().filter(|(_, passing)| passing.can_be_short || !must_be_short));
         let (origin, passing) = (*fitting.choose_weighted(rng, |it| weight(it)).ok()?).clone();
-        Some(Aimed { key: key.clone(), way, turn, is_first: trials == 0, origin, passing })
+        Some(Aimed { key: key.clone(), way, turn, is_first: trials == 0, is_repair_excluded: false, origin, passing })
     }
 
     /// Notes that the trial of a fault begins.

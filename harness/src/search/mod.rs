@@ -98,6 +98,7 @@ mod saved;
 mod scenario_trials;
 mod scenarios;
 #[allow(clippy::disallowed_methods)]
+mod sequel;
 mod share;
 mod signature;
 mod space;

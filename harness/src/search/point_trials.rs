@@ -8,6 +8,7 @@ use super::{
     first_start,
     points::Way,
     saved,
+    sequel::Sequel,
     time_shares::Progress,
     timeline::{Hit, Timeline},
     trials::Task,
@@ -20,6 +21,7 @@ use crate::{
     seed,
     series::{Outcome, Proposal},
     shrink::cut::beginning_before,
+    test::CommandKind,
 };
 use rand::RngExt;
 use std::time::Duration;
@@ -86,7 +88,7 @@ impl Search<'_> {
         ways.retain(|way| {
             kind_of(&kinds, *way, 0).is_some() && (*way == Way::Error || !self.walks.cover_crashes(space))
         });
-        let aimed = self.aims.choose(&space.usual.variant, &self.state.coverage.points, &ways, rng)?;
+        let mut aimed = self.aims.choose(&space.usual.variant, &self.state.coverage.points, &ways, rng)?;
         let progress = match aimed.turn {
             0 if aimed.is_first => Progress::NewPoints,
             0 => Progress::NewWays,
@@ -96,6 +98,7 @@ impl Search<'_> {
             return None;
         }
         let kind = kind_of(&kinds, aimed.way, aimed.turn)?;
+        aimed.is_repair_excluded = aimed.crash_after(&aimed.passing.counted(), &kinds).is_some();
         let (Proposal { test, faults, .. }, _) = &*aimed.origin;
         let round = match space.profile.has_server {
             true => space.at_point(&aimed, kind, &kinds, profile, rng)?,
@@ -129,7 +132,8 @@ impl Search<'_> {
         let mut known_until = None;
         if let Task::AtPoint(aimed, number) = task {
             let mut faults = outcome.results.iter().flat_map(|results| &results.faults);
-            if faults.any(|fault| fault.id == *number && fault.evidence.effect == Effect::Installed) {
+            let has_hit = faults.any(|fault| fault.id == *number && fault.evidence.effect == Effect::Installed);
+            if has_hit && (aimed.way != Way::Error || is_checked_in_time(aimed, proposal, outcome)) {
                 table.count(&aimed.key, aimed.way);
             }
             known_until = Some(aimed.passing.time);
@@ -148,14 +152,23 @@ impl Search<'_> {
     }
 }
 
+/// Returns whether a check has followed an error before later work could repair its damage.
+fn is_checked_in_time(aimed: &Aimed, proposal: &Proposal, outcome: &Outcome) -> bool {
+    let Some(results) = outcome.results.as_ref().filter(|it| it.aftermath.is_some() && !it.obstacles.interrupted)
+    else {
+        return false;
+    };
+    let checks = proposal.test.commands.as_ref().map(|all| all.of(CommandKind::CHECKS)).unwrap_or_default();
+    let has_ended = |name: &&str| {
+        results.stats.operations.get(*name).is_some_and(|ends| ends.contains_key("ok") || ends.contains_key("fail"))
+    };
+    aimed.is_repair_excluded && (checks.is_empty() || checks.iter().any(has_ended))
+}
+
 /// Returns the faults of a trial without a server. Each later command opens the store anew, so only a failed sync needs another
 /// fault: its loss shows when the cache is gone.
-fn on_one_machine(
-    Aimed { origin, passing, turn, way, .. }: &Aimed,
-    kind: &'static FaultKind,
-    kinds: &[&'static FaultKind],
-    rng: &mut Rng,
-) -> Round {
+fn on_one_machine(aimed: &Aimed, kind: &'static FaultKind, kinds: &[&'static FaultKind], rng: &mut Rng) -> Round {
+    let Aimed { origin, passing, turn, way, .. } = aimed;
     let (Proposal { test, faults, .. }, _) = &**origin;
     let mut faults = beginning(faults, passing.time);
     // A walk has taken time to save the disk, so only its calls are the same.
@@ -163,6 +176,9 @@ fn on_one_machine(
     let latest = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
     let mut fault = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
     fault.await_call(&call, *turn);
+    if aimed.stops_drivers() {
+        fault.stop_drivers();
+    }
     // An error has to last until its call, while a crash begins there.
     let duration = if kind.traits.at_call == Some(AtCall::Error) { latest - call.from } else { MARGIN / 10 };
     fault.end_ns = duration.as_millis() as u64 * 1_000_000;
@@ -170,13 +186,14 @@ fn on_one_machine(
     faults.push(fault);
     let length = latest + AFTERWARDS;
     let has_failed_sync = *way == Way::Error && passing.point.call == FileCall::Sync;
-    if *way == Way::Error && !has_failed_sync && !turn.is_multiple_of(2) && test.walk.is_none() {
-        // The checks follow the command with the error, before another one can write the same data again.
-        let last_ms = (passing.time / 1_000_000 + 1).max(test.election_timeout_ms_min + 1);
-        let length = Duration::from_millis(last_ms);
-        return Round { faults: beginning_before(&faults, length), length };
+    if let Some((kind, next)) = aimed.crash_after(&call, kinds) {
+        let mut crash = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
+        crash.await_call(&next, 0);
+        crash.end_ns = (MARGIN / 20).as_nanos() as u64;
+        crash.id = faults.len() as u64;
+        faults.push(crash);
     }
-    if *way == Way::Error && passing.point.call == FileCall::Write {
+    if *way == Way::Error && passing.point.call == FileCall::Write && aimed.sequel() == Sequel::Work {
         for number in 0..FURTHER_ERRORS {
             let mut error = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
             let from = latest + PERIOD_OF_ERROR * number;
@@ -191,7 +208,7 @@ fn on_one_machine(
     if let Some(power) = kind_for(kinds, AtCall::WholeLoss).filter(|_| has_failed_sync) {
         let mut power = PlannedFault::at_once(power, &passing.node, rng.random(), test);
         // The program either goes on for long, or ends after its error, and leaves the next sync to another one.
-        match turn.is_multiple_of(2) {
+        match turn.is_multiple_of(2) || aimed.sequel() != Sequel::Work {
             true => power.start_ns = (length - MARGIN / 10).as_nanos() as u64,
             false => power.await_call(&AwaitedCall { passing: call.passing + 1, ..call }, 0),
         }
@@ -225,7 +242,8 @@ impl Space {
 
 impl Timeline<'_> {
     /// Adds the fault at a point and those that follow it, and returns their end.
-    fn strike_point(&mut self, Aimed { passing, way, turn, .. }: &Aimed, kind: &'static FaultKind) -> Option<Duration> {
+    fn strike_point(&mut self, aimed: &Aimed, kind: &'static FaultKind) -> Option<Duration> {
+        let Aimed { passing, way, turn, .. } = aimed;
         let first_nodes = self.inputs.test.first_nodes();
         let is_at_start = self.inputs.test.faults_at_start;
         // A fault that waits for any node also hits with other seeds, and with fewer faults before it.
@@ -247,10 +265,19 @@ impl Timeline<'_> {
         // A first start makes the same calls with each seed, but at other times.
         let call = if is_at_start { passing.counted() } else { passing.exact((!is_for_any).then_some(node)) };
         fault.await_call(&call, *turn);
+        if aimed.stops_drivers() {
+            fault.stop_drivers();
+        }
         let until_call = Duration::from_nanos(passing.time).saturating_sub(call.from);
         // A node that is back at once is still a part of the step in which it was hit.
         let length = if *way == Way::Error { until_call + self.time(0.3, 1.0) } else { self.time(0.01, 0.5) };
         let number = self.add(fault, Duration::ZERO, length);
+        if let Some((kind, next)) = aimed.crash_after(&call, self.inputs.kinds) {
+            let mut crash = placed(self.fault(kind, Hit::Nodes(vec![node.clone()]))?);
+            crash.await_call(&next, 0);
+            let length = self.time(0.01, 0.05);
+            self.add(crash, Duration::ZERO, length);
+        }
         let mut lasting = length + self.inputs.start;
         let choice: f64 = self.rng.random();
         if choice < LEADER_AWAY && !is_of_all {
@@ -276,6 +303,6 @@ impl Timeline<'_> {
         }
         let end = Duration::from_millis(passing.time / 1_000_000) + lasting + self.time(0.5, 1.2);
         let is_restarting = self.rng.random_bool(if *way == Way::Error { RESTARTING_AFTER_ERROR } else { RESTARTING });
-        Some(if is_restarting { self.restart_all(end) } else { end })
+        Some(if is_restarting || aimed.sequel() != Sequel::Work { self.restart_all(end) } else { end })
     }
 }

@@ -41,7 +41,7 @@ pub fn judge(evidence: &Evidence) -> Judgement {
     let parts = parts(evidence, exit, decided);
     let gaps = evidence.gaps.iter().map(|gap| gap.sentence.clone());
     let troubles = evidence.troubles.iter().map(|trouble| trouble.sentence.clone());
-    let excused = evidence.accusations.iter().filter(|it| evidence.excuse(it).is_some()).map(not_counted);
+    let excused = evidence.accusations.iter().filter_map(|it| not_counted(it, evidence));
     let beyond = evidence
         .is_beyond_contract
         .then(|| format!("{BEYOND}; faults may have left no good copy of what was committed"));
@@ -113,15 +113,18 @@ fn worst_trouble(evidence: &Evidence) -> Option<&Trouble> {
     evidence.troubles.iter().min_by_key(|trouble| Reverse(trouble.kind))
 }
 
-fn not_counted(accusation: &Accusation) -> String {
-    format!("this may follow from a failure that is not the system's, and does not count: {}", accusation.sentence())
+fn not_counted(accusation: &Accusation, evidence: &Evidence) -> Option<String> {
+    let (rule, sentence) = (evidence.excuse(accusation)?.rule(), accusation.sentence());
+    Some(format!(
+        "this may follow from a failure that is not the system's, so by the rule `{rule}` it does not count: {sentence}"
+    ))
 }
 
 /// Returns the last remark on a run that has no violation, and did not end as planned.
 fn until_then(evidence: &Evidence) -> String {
-    let excused = evidence.accusations.iter().find(|it| !it.is_limit());
+    let excused = evidence.accusations.iter().filter(|it| !it.is_limit()).find_map(|it| not_counted(it, evidence));
     match (excused, evidence.standing().into_iter().find(|it| it.checker != RECOVERY)) {
-        (Some(excused), _) => not_counted(excused),
+        (Some(excused), _) => excused,
         (None, Some(limit)) => format!("until then, a limit was missed: {}", limit.sentence()),
         (None, None) => "nothing was violated until then".to_owned(),
     }
@@ -176,6 +179,7 @@ impl Evidence {
         results.exit_code = exit.into();
         results.reason = reason;
         results.obstacles = self.obstacles();
+        self.count_excuses(results);
         for warning in warnings {
             if !results.warnings.contains(&warning) {
                 results.warnings.push(warning);

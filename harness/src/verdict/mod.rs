@@ -3,6 +3,7 @@
 //! | value | says | made by |
 //! | --- | --- | --- |
 //! | [`Accusation`] | that the system has violated a property, or missed a limit | the checker that found it |
+//! | [`End`] | in which [`Manner`] a program has failed, and for which [`Rule`]s the conditions held | the cluster, or the runner of commands |
 //! | [`Gap`] | what the run has not shown | the step that skipped it, or could not decide |
 //! | [`Trouble`] | that Whitewater, the machine or the user's set-up has failed, and what that may have caused | the part that failed |
 //!
@@ -12,10 +13,13 @@
 
 mod accusation;
 mod earlier;
+mod end;
 mod gap;
 mod identity;
 mod judge;
+mod manner;
 mod reason;
+mod rule;
 #[allow(clippy::disallowed_methods)]
 mod stored;
 mod trouble;
@@ -23,10 +27,13 @@ mod trouble;
 pub(crate) use accusation::Judged;
 pub use accusation::{Accusation, Origin};
 pub(crate) use earlier::kind_in_words;
+pub use end::{End, EndFacts};
 pub use gap::{Gap, GapKind, Weight};
 pub use identity::Identity;
 pub use judge::{Judgement, judge};
+pub use manner::Manner;
 pub use reason::Reason;
+pub use rule::Rule;
 pub(crate) use stored::save_subject;
 pub use trouble::{Harm, Trouble, TroubleKind};
 
@@ -50,6 +57,10 @@ pub(crate) const OWN_CHECK: &str = "own-check";
 pub struct Evidence {
     /// With those that a trouble may have caused.
     pub accusations: Vec<Accusation>,
+    /// With the excused ones. The others are among the accusations, too.
+    pub ends: Vec<End>,
+    /// The first time after a fault at which a program ended as if it could not start. A control run has to decide why.
+    pub failed_start: Option<u64>,
     pub gaps: Vec<Gap>,
     pub troubles: Vec<Trouble>,
     pub is_interrupted: bool,

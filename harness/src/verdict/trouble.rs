@@ -1,6 +1,6 @@
 //! A failure that is not the system's, and the accusations that it may have caused.
 
-use super::{Accusation, Identity};
+use super::{Accusation, Identity, Rule};
 use crate::checker::assertions;
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +66,10 @@ impl Trouble {
 
     pub(crate) fn of_harness(harm: Harm, sentence: impl Into<String>) -> Trouble {
         Trouble::new(TroubleKind::Harness, harm, sentence)
+    }
+
+    pub(super) fn rule(&self) -> Rule {
+        if self.kind == TroubleKind::SetUp { Rule::SetUp } else { Rule::Whitewater }
     }
 
     pub(super) fn of_checker(sentence: String) -> Trouble {

@@ -1,6 +1,8 @@
 //! Tells a program that cannot start, which is a mistake in the set-up, from one that has started and failed.
 //!
 //! Only a start that has failed is examined. An earlier check would refuse programs that a set-up creates.
+//! The words of a shell, a loader or an interpreter decide only before the first fault. After it, the system may have lost
+//! the file, so the caller has to try whether the start also fails without faults.
 
 mod file;
 
@@ -15,14 +17,17 @@ use file::Defect;
 pub use file::{interpreter, words_before_script};
 use nix::errno::Errno;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     env,
-    ffi::{OsStr, OsString},
+    ffi::OsString,
     io,
     net::IpAddr,
     path::{Path, PathBuf},
     process::{Command, ExitStatus},
-    sync::{Arc, Mutex, OnceLock},
+    sync::{
+        Arc, Mutex, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Instant,
 };
 
@@ -38,18 +43,16 @@ const REFUSALS: [(i32, &str); 12] = [
     (NOT_FOUND, ": command not found"),
     (NOT_FOUND, ": No such file or directory"),
     (NOT_FOUND, ": error while loading shared libraries: "),
-    (NOT_FOUND, WRONG_LIBRARY[0]),
+    (NOT_FOUND, ": symbol lookup error: "),
     (NOT_EXECUTED, ": Permission denied"),
     (NOT_EXECUTED, ": Exec format error"),
     (NOT_EXECUTED, ": cannot execute"),
     (NOT_EXECUTED, ": bad interpreter"),
     (MISUSED, ": can't open file '"),
     (MISUSED, "sh: 0: cannot open "),
-    (1, WRONG_LIBRARY[1]),
+    (1, "' not found (required by "),
 ];
 const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
-/// The words of a loader for a library that lacks a symbol or a version. The first does not name that library.
-const WRONG_LIBRARY: [&str; 2] = [": symbol lookup error: ", "' not found (required by "];
 /// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
 const MISSING_MODULES: [&str; 5] = [
     "ModuleNotFoundError: No module named ",
@@ -150,31 +153,39 @@ impl Launch {
     }
 
     /// Returns the mistake behind an end, if the program or one that it needs has never run.
-    pub fn ended(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
-        if status.success() {
-            return None;
-        }
+    fn ended(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
+        self.own_defect(status).or_else(|| self.reported_defect(status, output))
+    }
+
+    /// Returns whether the program or its interpreter has a defect in a file that no fault touches.
+    fn has_defect_beyond_faults(&self) -> bool {
+        self.examine(|| self.defect(&self.program)).is_some_and(|defect| {
+            // A bare name may have been in a directory of `PATH` that is among the data.
+            defect.file().components().count() > 1 && !self.is_data_program(defect.file())
+        })
+    }
+
+    fn own_defect(&self, status: ExitStatus) -> Option<CannotStart> {
         let is_from_shell = status.code().is_some_and(|code| [NOT_EXECUTED, NOT_FOUND, MISUSED].contains(&code));
         // A build may have replaced the file after its start, so most defects count only if the end fits.
-        let defect = self.examine(|| self.defect(&self.program));
-        if let Some(defect) = defect.filter(|defect| is_from_shell || defect.crashes()) {
-            return Some(self.mistake(defect.to_string()));
-        }
+        let defect = self.examine(|| self.defect(&self.program))?;
+        (is_from_shell || defect.crashes()).then(|| self.mistake(defect.to_string()))
+    }
+
+    fn reported_defect(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
         let is_missing = |line: &&str| {
             MISSING_MODULES.iter().any(|start| line.starts_with(start)) && !line.contains("object method")
         };
         // Only a few known lines may follow. After others, the program has gone on without the module.
         let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
         let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
-        let names_data = |line: &str| self.data_folders().any(|folder| line.contains(&*folder.to_string_lossy()));
-        if let Some(line) = last.filter(is_missing).filter(|line| !names_data(line)) {
+        if let Some(line) = last.filter(is_missing) {
             return Some(self.mistake(line.to_owned()));
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
         REFUSALS.iter().find(|(code, words)| status.code() == Some(*code) && line.contains(words))?;
         let names = Vec::from_iter(line.split(' ').map(|word| word.trim_matches(QUOTES)).filter(|it| it.contains('/')));
-        if let Some(name) = names.iter().map(Path::new).find(|name| self.is_data(name)) {
-            let beside = self.examine(|| self.beside_program(name))?;
+        if let Some(beside) = self.examine(|| names.iter().find_map(|name| self.beside_program(Path::new(name)))) {
             let (beside, folder) = (beside.display(), self.folder.display());
             return Some(self.mistake(format!("{line} (the file is {beside}, but the working directory is {folder})")));
         }
@@ -183,32 +194,21 @@ impl Launch {
             let existing = names.iter().map(Path::new).filter(|name| self.folder.join(name).is_file());
             existing.filter_map(|name| self.defect(name)).next_back()
         });
-        match defect {
-            Some(defect) if self.is_data_program(defect.file()) => None,
-            Some(defect) => Some(self.mistake(format!("{line} ({defect})"))),
-            None => Some(self.mistake(line.to_owned())),
-        }
+        Some(self.mistake(defect.map_or(line.to_owned(), |defect| format!("{line} ({defect})"))))
     }
 
     /// Returns the file that a relative name was probably meant for, if it is beside the program and not in the working directory.
     fn beside_program(&self, name: &Path) -> Option<PathBuf> {
         let beside = self.program.parent()?.join(name.strip_prefix(".").ok()?);
-        (!self.is_data(&beside) && beside.is_file() && !self.folder.join(name).exists()).then_some(beside)
+        (beside.is_file() && !self.folder.join(name).exists()).then_some(beside)
     }
 
     /// A fault may take a program away that is among the data of a node, and the system may be to blame for that.
-    fn is_data(&self, path: &Path) -> bool {
-        self.data_folders().any(|folder| self.folder.join(path).starts_with(folder))
-    }
-
-    fn data_folders(&self) -> impl Iterator<Item = &Path> {
-        let mounted = self.view.iter().flat_map(|view| &view.changes).flat_map(|changes| &changes.data);
-        mounted.map(PathBuf::as_path).chain([Path::new(view::NODES)])
-    }
-
     fn is_data_program(&self, program: &Path) -> bool {
+        let mounted = self.view.iter().flat_map(|view| &view.changes).flat_map(|changes| &changes.data);
+        let mut folders = mounted.map(PathBuf::as_path).chain([Path::new(view::NODES)]);
         // A bare name is looked up in `PATH`.
-        program.components().count() > 1 && self.is_data(program)
+        program.components().count() > 1 && folders.any(|folder| self.folder.join(program).starts_with(folder))
     }
 
     fn defect(&self, program: &Path) -> Option<Defect> {
@@ -231,8 +231,9 @@ pub struct FailedStarts {
     mistake: OnceLock<CannotStart>,
     /// The errors of the machine, by node.
     errors: Mutex<BTreeMap<Option<String>, FirstError>>,
-    /// The names, without their directories, of the files that a power failure may have taken away.
-    unsynced: Mutex<BTreeSet<OsString>>,
+    has_had_fault: AtomicBool,
+    /// The time of the first end after a fault that would have been a mistake before it.
+    after_fault: OnceLock<Instant>,
 }
 
 impl FailedStarts {
@@ -258,25 +259,25 @@ impl FailedStarts {
     /// Notes the end of a program. Returns the mistake behind it, if there is one.
     #[doc(hidden)]
     pub fn note_end(&self, launch: &Launch, status: ExitStatus, output: &str) -> Option<CannotStart> {
-        self.note(launch.ended(status, output).filter(|_| !self.misses_unsynced(output)))
+        if status.success() {
+            return None;
+        }
+        let mistake = launch.ended(status, output)?;
+        if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() {
+            self.after_fault.get_or_init(|| mistake.time);
+            return None;
+        }
+        self.note(Some(mistake))
     }
 
     #[doc(hidden)]
-    pub fn note_unsynced<'a>(&self, paths: impl Iterator<Item = &'a PathBuf>) {
-        lock(&self.unsynced).extend(paths.filter_map(|path| path.file_name()).map(OsString::from));
+    pub fn note_fault(&self) {
+        self.has_had_fault.store(true, Relaxed);
     }
 
-    /// Shells and loaders give only the bare name of a file that they did not find, as in `check: 4: tool: not found`.
-    fn misses_unsynced(&self, output: &str) -> bool {
-        let line = output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        let unsynced = lock(&self.unsynced);
-        if WRONG_LIBRARY.iter().any(|words| line.contains(words)) {
-            return unsynced.iter().any(|name| name.to_string_lossy().split('.').skip(1).any(|part| part == "so"));
-        }
-        // `env` and `timeout` put the name in quotes.
-        let parts = line.split(": ").skip(1).flat_map(|part| part.split(QUOTES));
-        let mut names = parts.map(|part| part.trim_start_matches("./"));
-        names.any(|name| name.parse::<u64>().is_err() && unsynced.contains(OsStr::new(name)))
+    #[doc(hidden)]
+    pub fn first_after_fault(&self) -> Option<Instant> {
+        self.after_fault.get().copied()
     }
 
     fn note(&self, mistake: Option<CannotStart>) -> Option<CannotStart> {
@@ -344,7 +345,6 @@ mod tests {
         assert!(!is_mistake(NOT_FOUND, "127 rows were not found"));
         assert!(is_mistake(NOT_FOUND, "db: error while loading shared libraries: libz.so.9: cannot open"));
         assert!(!is_mistake(1, "key 7: not found") && !is_mistake(NOT_FOUND, "127 rows are lost"));
-        assert!(!is_mistake(NOT_FOUND, "./program: 3: /run/whitewater/n1/data/tool: not found"));
     }
 
     #[test]
@@ -356,39 +356,35 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_a_power_failure_may_have_taken_is_left_to_the_verdict() {
+    fn after_a_fault_no_words_make_a_mistake() {
         let launch = Launch::of("it".to_owned(), &Command::new("/bin/sh"));
-        for (file, line) in [
-            ("bin/tool", "check: 4: tool: not found"),
-            ("bin/tool", "env: ‘tool’: No such file or directory"),
-            ("bin/tool", "timeout: failed to run command 'tool': No such file or directory"),
-            ("libf.so.1", "app: symbol lookup error: app: undefined symbol: f"),
+        let status = ExitStatus::from_raw(NOT_FOUND << 8);
+        for line in [
+            "check: 4: tool: not found",
+            "env: ‘tool’: No such file or directory",
+            "timeout: failed to run command 'tool': No such file or directory",
+            "app: symbol lookup error: app: undefined symbol: f",
         ] {
-            let is_mistake = |unsynced: &str| {
-                let starts = FailedStarts::default();
-                starts.note_unsynced([PathBuf::from(unsynced)].iter());
-                starts.note_end(&launch, ExitStatus::from_raw(NOT_FOUND << 8), line).is_some()
-            };
-            assert!(!is_mistake(file) && is_mistake("4") && is_mistake("db.sock"), "{line}");
+            assert!(FailedStarts::default().note_end(&launch, status, line).is_some(), "{line}");
+            let starts = FailedStarts::default();
+            starts.note_fault();
+            assert!(starts.note_end(&launch, status, line).is_none() && starts.first_after_fault().is_some(), "{line}");
         }
     }
 
     #[test]
-    fn a_lost_interpreter_is_left_to_the_verdict_and_a_helper_in_another_directory_is_a_mistake() {
+    fn a_lost_interpreter_is_left_to_the_verdict_and_a_helper_in_another_directory_is_named() {
         let commands = tempfile::tempdir().expect("a folder");
         let [check, helper] = ["check", "helper"].map(|name| commands.path().join(name));
-        for (path, text) in [(&check, "#!/bin/sh\n"), (&helper, "#!/run/whitewater/n1/data/sh\n")] {
+        for (path, text) in [(&check, "#!/no/such\n"), (&helper, "#!/run/whitewater/n1/data/sh\n")] {
             fs::write(path, text).expect("a file");
             fs::set_permissions(path, Permissions::from_mode(0o755)).expect("a file");
         }
-        let launch = Launch::of("it".to_owned(), Command::new(check).current_dir("/run/whitewater/n1/data"));
-        let cause = |name: &str| {
-            launch
-                .ended(ExitStatus::from_raw(NOT_FOUND << 8), &format!("check: 2: {name}: not found"))
-                .map(|it| it.cause)
-        };
-        assert_eq!([cause(&helper.to_string_lossy()), cause("./tool")], [None, None]);
-        assert!(cause("./helper").is_some_and(|cause| cause.contains("but the working directory is")));
+        let launch = |file| Launch::of("it".to_owned(), Command::new(file).current_dir("/run/whitewater/n1/data"));
+        assert!(launch(&check).has_defect_beyond_faults() && !launch(&helper).has_defect_beyond_faults());
+        let mistake =
+            launch(&check).reported_defect(ExitStatus::from_raw(NOT_FOUND << 8), "check: 2: ./helper: not found");
+        assert!(mistake.is_some_and(|it| it.cause.contains("but the working directory is")));
     }
 
     #[test]

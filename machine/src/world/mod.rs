@@ -16,7 +16,7 @@ mod states;
 pub use crate::history::ProcessState;
 pub use error::WorldError;
 pub use kernel::{keep_as_log, open_output};
-pub use process::{Ended, OwnEnd, UnexpectedExit};
+pub use process::{Ended, OwnEnd, ProcessEnd, UnexpectedExit};
 pub use processes::{Connect, NodeNetwork, ProcessWorld};
 pub use site::{LastWords, MAIN_PROCESS, NodeSpec, PeerSpec, Site, SiteNode};
 #[doc(hidden)]
@@ -172,12 +172,21 @@ pub trait World: Send + Sync {
     /// Waits until a node's main process has ended by itself. Returns `None` if it still exists after `limit`.
     fn await_own_end<'a>(&'a self, node: &'a str, pid: u32, limit: Duration) -> BoxFuture<'a, Option<Ended>>;
 
-    /// Returns the unexpected exits of all nodes, by node, and for each node in the order in which they were noticed.
-    fn unexpected_exits(&self) -> Vec<UnexpectedExit>;
+    /// Returns the unexpected exits with all that is known of them.
+    #[doc(hidden)]
+    fn process_ends(&self) -> Vec<ProcessEnd> {
+        Vec::new()
+    }
+
+    /// Returns the exits that no signal of the harness has caused, by node, and for each node in the order in which they
+    /// were noticed.
+    fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
+        self.process_ends().into_iter().map(|end| end.exit).collect()
+    }
 
     /// Returns the process ID of each unexpected exit, by the time at which it was noticed.
     fn ended_processes(&self) -> std::collections::BTreeMap<Instant, u32> {
-        Default::default()
+        self.process_ends().into_iter().map(|end| (end.exit.noticed, end.pid)).collect()
     }
 
     /// Returns the error that reports the end of a node's main process.

@@ -3,9 +3,6 @@
 use nix::sys::signal::Signal;
 use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
 
-/// The exit codes of a panic in Go and in Rust.
-const PANIC_CODES: [i32; 2] = [2, 101];
-
 /// A process that ended because of the harness or one of its faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
@@ -41,17 +38,6 @@ impl UnexpectedExit {
         format!("node {} ended by itself: {}", self.node, self.status)
     }
 
-    /// Returns whether this end is a crash even for a process that has a reason to end.
-    #[doc(hidden)]
-    pub fn is_crash(&self) -> bool {
-        is_crash(self.status)
-    }
-
-    #[doc(hidden)]
-    pub fn has_crash_signal(&self) -> bool {
-        has_crash_signal(self.status)
-    }
-
     /// Returns whether the process was ended by a signal that comes from the kernel when memory runs out, from another
     /// program, or from a user.
     pub fn is_from_outside(&self) -> bool {
@@ -60,17 +46,15 @@ impl UnexpectedExit {
     }
 }
 
-/// Returns whether this end is a crash even for a process that was asked to terminate. Many programs answer that request
-/// with an exit code such as 1 or 143.
-pub(super) fn is_crash(status: ExitStatus) -> bool {
-    has_crash_signal(status) || status.code().is_some_and(|code| PANIC_CODES.contains(&code))
-}
-
-fn has_crash_signal(status: ExitStatus) -> bool {
-    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
-    // A shell adds 128 to the signal that has ended its command.
-    let signal = status.signal().or(status.code().map(|code| code - 128));
-    [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP].iter().any(|crash| signal == Some(*crash as i32))
+/// The end of a node's process that no signal of the harness has caused, with the requests that it had got.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct ProcessEnd {
+    pub pid: u32,
+    pub exit: UnexpectedExit,
+    pub was_asked_to_end: bool,
+    /// Whether [`OwnEnd::Failed`] was expected.
+    pub was_failure_expected: bool,
 }
 
 #[cfg(test)]

@@ -115,10 +115,10 @@ impl Kernel {
         waited.and(error(ETIMEDOUT))
     }
 
-    /// Returns whether a thread waits for a futex in memory that no other process has.
-    pub fn awaits_private_futex(&self, tid: Tid) -> bool {
+    /// Returns the value at which a thread waits for a futex, if that is in memory that no other process has.
+    pub fn awaited_private_futex(&self, tid: Tid) -> Option<u32> {
         let is_private = |word: &Word| !word.may_be_shared || word.origin().is_none();
-        self.waiters.iter().any(|waiter| waiter.tid == tid && is_private(&waiter.word))
+        self.waiters.iter().find(|waiter| waiter.tid == tid && is_private(&waiter.word)).map(|waiter| waiter.value)
     }
 
     fn wake_at(&mut self, word: &Word, bits: u32, most: usize) -> usize {

@@ -49,6 +49,7 @@ impl Kernel {
     }
 
     pub(super) fn sys_exit_group(&mut self, code: i32) -> Reply {
+        self.note_end_in_handler();
         let pid = self.thread().pid;
         self.thread().tracee.resume(0);
         self.reap(pid, code & 0xff);

@@ -1,5 +1,6 @@
 //! The state of a simulation, and its life from the first program to the last kill.
 
+mod bad_access;
 mod breakpoint;
 mod call;
 mod cue;
@@ -81,6 +82,7 @@ pub struct Kernel {
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
+    bad_accesses: bad_access::BadAccesses,
     breakpoints: breakpoint::Breakpoints,
     preemptions: preemption::Preemptions,
     trails: trail::Trails,
@@ -146,6 +148,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
+        bad_accesses: bad_access::BadAccesses::default(),
         breakpoints: breakpoint::Breakpoints::new(probes),
         preemptions: preemption::Preemptions::default(),
         trails: trail::Trails::default(),

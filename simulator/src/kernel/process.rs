@@ -284,6 +284,7 @@ impl Kernel {
         if code == 0 {
             self.missing_for.values_mut().for_each(|processes| _ = processes.remove(&pid));
         }
+        self.note_end_by_signal(&process.lineage, &threads, code);
         self.judge_suspect(&process.lineage, has_failed);
         self.end_openings(false);
         process.descriptors.into_values().for_each(|file| self.release(file));

@@ -91,6 +91,7 @@ impl Kernel {
                     None
                 }
                 Event::Signal(number) => self.emulate_instruction(number).unwrap_or_else(|| {
+                    self.note_crash_signal(number);
                     signal = self.deliver(number);
                     None
                 }),

@@ -4,12 +4,13 @@
 use super::{kill::bring_all_back, *};
 use crate::disk::FileCall;
 use nix::errno::Errno;
+use std::sync::atomic::Ordering::Relaxed;
 
 pub(super) const KIND: FaultKind = FaultKind {
     name: "fail-call",
     summary: "one write, sync, rename or other call on a node's disk fails",
     needs: Need::ServedDisk,
-    parameters: &[CALL, FILE, PASSING, ERROR],
+    parameters: &[CALL, FILE, PASSING, ERROR, DRIVERS],
     aims: Aims::Nodes(&[Leader, One]),
     processes: Processes::MayEnd,
     purposes: &[(Any, 1.0), (DiskError, 1.0)],
@@ -58,6 +59,7 @@ async fn fail(context: &NemesisContext<'_>, planned: &PlannedFault, node: &str, 
     let hold = next(planned.parameters.count(PASSING.name)).await?;
     let time = context.now();
     context.reservations.take(node, Reservation::Killed);
+    context.cluster.activity.are_commands_stopped.fetch_or(planned.stops_drivers(), Relaxed);
     match planned.parameters.word(ERROR.name) {
         SHORT if call == FileCall::Write => {
             let rest = next(1);

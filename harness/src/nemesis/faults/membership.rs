@@ -45,7 +45,6 @@ const GROW: FaultKind = FaultKind {
         words: Words::Always("was to add a member"),
         gaps: Some(rejoin::gaps),
         warning: Some(rejoin::warning),
-        excuse: Some((rejoin::ENDS, "a node ended by itself while it joined, which is allowed")),
         ..Traits::NONE
     },
     inject: |context, planned, fault| Box::pin(change_members(context, Wish::Grow, planned, fault)),

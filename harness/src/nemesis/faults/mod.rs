@@ -58,7 +58,7 @@ use super::{
         rule::{self, LinkEffect, LinkEvidence, SHAPES, left_note},
     },
     plan::{
-        call::{CALL, ERROR, FILE, NO_SPACE, PASSING, SHORT},
+        call::{CALL, DRIVERS, ERROR, FILE, NO_SPACE, PASSING, SHORT},
         role::PROCESS,
     },
 };

@@ -186,8 +186,6 @@ async fn enter_losses(cluster: &Cluster, victim: &Victim, loss: Loss, fault: &mu
     let numbers = match cluster.disk(node) {
         Some(disk) => match complete(cluster, victim, disk, loss).await {
             Ok(unsynced) => {
-                let paths = unsynced.files.iter().map(|(path, _)| path).chain(&unsynced.names);
-                cluster.failed_starts().inspect(|starts| starts.note_unsynced(paths));
                 notes.push(match unsynced == Unsynced::default() {
                     true => format!("{node} had synced everything"),
                     false => format!("{node} had not synced {unsynced}"),

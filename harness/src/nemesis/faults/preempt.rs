@@ -7,7 +7,6 @@ use crate::{
     words::{count, duration_of, plural},
 };
 use simulator::guest::{Places, Preemption, PreemptionPlan, PreemptionTotals};
-use std::sync::atomic::Ordering::Relaxed;
 
 const SORTS_OF_PLACES: [Places; 3] = [Places::Functions, Places::Atomics, Places::Blocks];
 
@@ -79,7 +78,6 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
             return;
         }
     };
-    context.cluster.activity.has_preempted.store(true, Relaxed);
     context.begin(fault, "under way");
     context.await_end(&planned, fault).await;
     let totals = preemption.end().unwrap_or_default();

@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The longest time that the members get to learn of a new node before it starts.
 const HEAD_START_MAX: Duration = Duration::from_secs(4);
 
-pub(super) const ENDS: &str = "ends of joining nodes";
+const ENDS: &str = "ends of joining nodes";
 const GIVEN_UP: &str = "changes given up";
 
 pub(super) fn gaps(faults: &[Fault], _nodes: &[String]) -> Vec<String> {
@@ -77,7 +77,7 @@ impl<'a> Rejoiner<'a> {
         let (context, cluster) = (self.context, self.context.cluster);
         // No other fault may start the node until it has joined again.
         context.reservations.take(node, Reservation::Killed);
-        cluster.excuse_ends(node, true);
+        cluster.set_changing(node, true);
         let others: Members = self.members.iter().filter(|member| *member != node).cloned().collect();
         context.may_vote(others.clone());
         let mut patience = Patience::new(context, node);
@@ -95,7 +95,7 @@ impl<'a> Rejoiner<'a> {
     async fn add(&mut self, node: &str) -> Result<(), String> {
         let (context, cluster, others) = (self.context, self.context.cluster, self.members.clone());
         let all: Members = others.iter().cloned().chain([node.to_owned()]).collect();
-        cluster.excuse_ends(node, true);
+        cluster.set_changing(node, true);
         cluster.let_join(node, &others);
         context.may_vote(all.clone());
         let (mut patience, mut head_start) = (Patience::new(context, node), Duration::ZERO);
@@ -107,7 +107,7 @@ impl<'a> Rejoiner<'a> {
             }
             head_start = (2 * head_start).clamp(PAUSE, HEAD_START_MAX);
         }
-        cluster.excuse_ends(node, false);
+        cluster.set_changing(node, false);
         cluster.disk(node).inspect(|disk| disk.settle());
         context.vote(all.clone());
         self.members = all;
@@ -208,7 +208,7 @@ impl<'a> Patience<'a> {
         cluster.sleep(PAUSE).await;
         let is_held = |node: &&String| context.is_held_down(node);
         let is_one_down =
-            cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_excused(node));
+            cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_changing(node));
         let is_hindered = !context.is_over() && (is_one_down || !cluster.links().links_cut().is_empty());
         let passed = cluster.now() - std::mem::replace(&mut self.since, cluster.now());
         self.left = self.left.saturating_sub(if is_hindered { Duration::ZERO } else { passed });

@@ -173,6 +173,9 @@ impl<'a> NemesisContext<'a> {
             }
             Ok((mut planned, hold)) => {
                 activity.faults.send_modify(|faults| *faults += 1);
+                if !planned.kind.needs.starts_programs() {
+                    self.cluster.note_fault();
+                }
                 self.resolve_names(&mut planned).await;
                 fault.planned = (planned.start_ns, planned.end_ns);
                 let release = async {

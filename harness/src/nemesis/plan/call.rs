@@ -3,6 +3,7 @@
 use super::{Aim, Domain, Event, FaultKind, Parameter, PlannedFault, Wait};
 use crate::{
     disk::{FileCall, FileEvent},
+    history::{Effect, Fault},
     nemesis::{AtCall, Value, Variation},
     test::Test,
 };
@@ -33,6 +34,13 @@ pub const ERROR: Parameter = Parameter::new(
     "EIO, ENOSPC, or a write that takes half of its bytes, after which the next one gets ENOSPC",
     Domain::Words(&[IO, NO_SPACE, SHORT]),
 );
+const STOP: &str = "stop";
+pub const DRIVERS: Parameter = Parameter {
+    name: "drivers",
+    summary: "whether commands go on starting after that call, or only the checks at the end follow",
+    allowed: Domain::Words(&["go-on", STOP]),
+    drawn: Domain::Words(&["go-on"]),
+};
 /// A parameter that every kind of fault can have. Writes are no [`Event`], because that type cannot gain variants.
 pub const BEFORE_WRITE: Parameter = Parameter::new(
     "before_write",
@@ -64,6 +72,10 @@ pub(crate) fn is_turn_of_short_write(call: FileCall, turn: u64) -> bool {
     error_of(call, turn) == SHORT
 }
 
+pub(crate) fn has_stopped_drivers(fault: &Fault) -> bool {
+    fault.evidence.effect == Effect::Installed && fault.parameters.get(DRIVERS.name).is_some_and(|value| value == STOP)
+}
+
 impl PlannedFault {
     /// Returns a fault of one node without times, which waits for no step of its own.
     pub(crate) fn at_once(kind: &'static FaultKind, node: &str, random: u64, test: &Test) -> PlannedFault {
@@ -90,6 +102,15 @@ impl PlannedFault {
         } else {
             self.parameters.set_name(BEFORE_WRITE.name, &format!("`{file}` {passing} times"));
         }
+    }
+
+    /// Lets no driver start after the error of this fault.
+    pub(crate) fn stop_drivers(&mut self) {
+        self.parameters.set(DRIVERS.name, Value::Word(STOP));
+    }
+
+    pub(crate) fn stops_drivers(&self) -> bool {
+        self.parameters.word(DRIVERS.name) == STOP
     }
 
     /// Returns the files of [`BEFORE_WRITE`], and the number of the write.

@@ -9,12 +9,12 @@ use crate::{
     lock,
     runner::{
         Clients, RunError,
-        actors::{ActorKind, Actors, Ending, NewClient, Setting, Unfinished, Work},
+        actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Judged},
+    verdict::{Gap, Harm, Judged, Trouble},
 };
-use std::{collections::BTreeMap, convert::Infallible, io};
+use std::{convert::Infallible, io};
 
 impl ActorKind for Commands {
     fn create<'a>(&'a self, setting: Setting<'a>) -> Result<Box<dyn Actors + 'a>, RunError> {
@@ -46,18 +46,18 @@ impl ActorKind for Commands {
         evidence::discount_idle_faults(faults, operations, has_server);
     }
 
-    fn failures(&self, record: &Record, processes: &BTreeMap<u64, u32>) -> Option<Judged> {
-        Some(exits::failures(record, processes))
+    fn failures(&self, record: &Record, ends: &CommandEnds) -> Option<Judged> {
+        Some(exits::failures(record, ends))
     }
 
     fn coverage(&self, record: &Record) -> Vec<Situation> {
         checker::protocol_coverage(record).into_iter().chain(evidence::situations(self, &record.operations)).collect()
     }
 
-    fn gaps(&self, record: &Record, _remarks: Vec<Remark>) -> Vec<Gap> {
+    fn gaps(&self, record: &Record, ends: &CommandEnds, _remarks: Vec<Remark>) -> Vec<Gap> {
         // The checkers give no remarks after a violation. But a search may accept the failure of one command, and then it
         // still matters what the others have tested.
-        exits::gaps(self, record)
+        exits::gaps(self, record, ends)
     }
 }
 
@@ -88,24 +88,22 @@ impl Actors for CommandRunner<'_> {
                 return Ok(Unfinished::default());
             }
             let (mut process, last) = (next_process, self.last_commands());
-            let hung = self.run_each(&last, clients, &mut process, &core.names).await;
-            let hung = hung.map_err(|error| self.run_error(error))?;
+            self.run_each(&last, clients, &mut process, &core.names).await.map_err(|error| self.run_error(error))?;
+            let failures = exits::hangs(&lock(&self.state).ends);
             let gaps = Vec::from_iter(self.await_children().await);
-            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| hung.is_none()) {
+            if let Some(walk) = self.cluster.test().walk.as_ref().filter(|_| failures.is_empty()) {
                 self.walk(walk, clients, &mut process).await.map_err(|error| self.run_error(error))?;
             }
-            Ok(Unfinished { failures: Vec::from_iter(hung), gaps })
+            Ok(Unfinished { failures, gaps })
         })
     }
 
-    fn excused(&self) -> Vec<Gap> {
-        let topic =
-            |name| format!("a failure of {name} was not counted, because it followed a call that the disk refused");
-        lock(&self.state).refused.iter().map(|name| Gap::skipped(topic(name), "")).collect()
+    fn troubles(&self) -> Vec<Trouble> {
+        lock(&self.state).refusals.iter().map(|sentence| Trouble::of_harness(Harm::Nothing, sentence)).collect()
     }
 
-    fn failed_processes(&self) -> BTreeMap<u64, u32> {
-        lock(&self.state).failed.clone()
+    fn ends(&self) -> CommandEnds {
+        lock(&self.state).ends.clone()
     }
 }
 

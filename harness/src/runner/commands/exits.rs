@@ -1,15 +1,16 @@
 //! The checker of commands: none may fail by itself, and those that check have to run.
 
-use super::{NOT_ENDED, process::DEADLOCK};
 use crate::{
     checker::{CheckResult, Record, Remark, Violation, Witness},
     crash,
     history::{Fault, Operation, Outcome},
+    nemesis,
+    runner::actors::CommandEnds,
     test::{
         CommandKind::{self, Eventually, Finally},
         Commands,
     },
-    verdict::{Gap, GapKind, Identity, Judged, Origin, Weight},
+    verdict::{End, Gap, GapKind, Identity, Judged, Manner, Origin, Weight},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ const FAILURES_MAX: usize = 100;
 /// Returns the result of the checker `commands`.
 #[doc(hidden)]
 pub fn check_commands(record: &Record) -> CheckResult {
-    failures(record, &BTreeMap::new()).result
+    failures(record, &CommandEnds::new()).result
 }
 
 /// Returns the remarks of the checker `commands`.
@@ -27,17 +28,16 @@ pub fn check_commands(record: &Record) -> CheckResult {
 pub fn remarks_on_commands(commands: &Commands, record: &Record) -> Vec<Remark> {
     let remark =
         |gap: Gap| Remark { is_decisive: gap.weight > Weight::Remark, sentence: gap.sentence, example: String::new() };
-    gaps(commands, record).into_iter().map(remark).collect()
+    gaps(commands, record, &CommandEnds::new()).into_iter().map(remark).collect()
 }
 
-/// `processes` has the process of each failure, by the position of its completion.
-pub fn failures(record: &Record, processes: &BTreeMap<u64, u32>) -> Judged {
+pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     let mut failed = Vec::from_iter(with_outcome(record, Outcome::Fail));
     failed.sort_by_key(|operation| operation.end_time);
     let mut known = BTreeMap::<_, BTreeSet<_>>::new();
     let mut found = Vec::new();
     for operation in failed {
-        let (violation, origin) = accuse(operation, &record.faults, processes);
+        let (violation, origin) = accuse(operation, &record.faults, end_of(operation, ends));
         let identities = known.entry(&operation.f).or_default();
         if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
             found.push((violation, origin));
@@ -45,7 +45,7 @@ pub fn failures(record: &Record, processes: &BTreeMap<u64, u32>) -> Judged {
     }
     let count = |outcome| with_outcome(record, outcome).count() as u64;
     let (ok, cut) = (count(Outcome::Ok), count(Outcome::Info));
-    let valid = || format!("{ok} succeeded, and none failed by itself; faults or the end of the test stopped {cut}");
+    let valid = || format!("{ok} succeeded, and none failed by itself");
     let judged = Judged::of(found, [("ok", ok), ("failed", count(Outcome::Fail)), ("stopped", cut)], valid);
     Judged { result: judged.result.not_judged_unless(ok > 0, "no command succeeded"), ..judged }
 }
@@ -54,23 +54,42 @@ fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Oper
     record.operations.iter().filter(move |operation| operation.outcome == outcome)
 }
 
-fn accuse(operation: &Operation, faults: &[Fault], processes: &BTreeMap<u64, u32>) -> (Violation, Origin) {
+fn end_of<'a>(operation: &Operation, ends: &'a CommandEnds) -> Option<&'a End> {
+    ends.get(&operation.ret?)
+}
+
+/// Returns a sentence for each command that should have ended, and did not. It may only be slow, so it has missed a limit.
+pub fn hangs(ends: &CommandEnds) -> Vec<String> {
+    let hung = ends.values().filter(|end| end.facts.manner == Manner::Hang && end.facts.excuse().is_none());
+    let sentence = |end: &End| {
+        let objection = end.facts.objection().map(|words| format!(". That was {words}")).unwrap_or_default();
+        format!("{}: {}{objection}", end.command.as_deref().unwrap_or_default(), end.status)
+    };
+    BTreeSet::from_iter(hung.map(sentence)).into_iter().collect()
+}
+
+fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Violation, Origin) {
     let (name, end) = (&operation.f, operation.last_time());
     let output = operation.output.as_array().into_iter().flatten();
     let output = Vec::from_iter(output.filter_map(|line| line.as_str().map(str::to_owned)));
     let error = operation.error.as_deref().unwrap_or_default();
     let status = crash::status_in(error);
-    let process = operation.ret.and_then(|completion| processes.get(&completion).copied());
-    let identity = match error {
-        // The last output of such a command says nothing about the deadlock.
-        DEADLOCK => Identity::Command { command: name.to_string(), message: "deadlock".to_owned() },
-        _ => Identity::of_command(name, &status, &output),
+    let process = ended.map(|it| it.process);
+    let node = operation.node.as_deref();
+    let origin = match ended.map(|it| it.facts.manner) {
+        // The last output says nothing about a deadlock, unless the runtime has ended the program for it.
+        Some(Manner::Deadlock) if status.is_empty() => {
+            let identity = Identity::Command { command: name.to_string(), message: "deadlock".to_owned() };
+            Origin::new(identity, node).ended(process, &status, &[error.to_owned()])
+        }
+        _ => Origin::new(Identity::of_command(name, &status, &output), node).ended(process, &status, &output),
     };
-    let origin = Origin::new(identity, operation.node.as_deref()).ended(process, &status, &output);
 
     let place = operation.node.as_ref().map(|node| format!("{node}: ")).unwrap_or_default();
     let printed = if output.is_empty() { "It printed nothing." } else { "Its last output:" };
-    let first = format!("{} {printed}", Fault::around(faults, operation.call_time..=end));
+    let objection = ended.and_then(|it| it.facts.objection()).map(|words| format!("It failed {words}. "));
+    let first =
+        format!("{} {}{printed}", Fault::around(faults, operation.call_time..=end), objection.unwrap_or_default());
     let violation = Violation {
         property: format!("Success of {name}"),
         summary: format!("{place}{name} failed by itself: {error}"),
@@ -82,27 +101,29 @@ fn accuse(operation: &Operation, faults: &[Fault], processes: &BTreeMap<u64, u32
 }
 
 /// Returns what the commands have not tested.
-pub fn gaps(commands: &Commands, record: &Record) -> Vec<Gap> {
+pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap> {
     let has = |name: &str, outcome| with_outcome(record, outcome).any(|it| *it.f == *name);
     // A check that fails has done its work. A driver that fails may have written nothing.
     let has_worked = |name: &&str| {
         has(name, Outcome::Ok) || has(name, Outcome::Fail) && !CommandKind::is(name, CommandKind::DRIVERS)
     };
     let mut gaps = Vec::new();
-    for (kinds, sentence) in [
-        (CommandKind::DRIVERS, "no driver succeeded"),
-        (CommandKind::CHECKS, "none of the commands that check has succeeded"),
+    // Such a fault may hit the first driver, and the checks then judge what that one has left.
+    let needs_driver = !record.faults.iter().any(nemesis::has_stopped_drivers);
+    for (kinds, sentence, is_decisive) in [
+        (CommandKind::DRIVERS, "no driver succeeded", needs_driver),
+        (CommandKind::CHECKS, "none of the commands that check has succeeded", true),
     ] {
         let names = commands.of(kinds);
         if !names.is_empty() && !names.iter().any(has_worked) {
-            gaps.push(Gap::remark(GapKind::Operations, sentence, true));
+            gaps.push(Gap::remark(GapKind::Operations, sentence, is_decisive));
         }
     }
     let mut untried = Vec::new();
     for name in commands.names.iter().map(String::as_str) {
         let starts = Vec::from_iter(record.operations.iter().filter(|it| *it.f == *name));
         if !starts.is_empty() {
-            gaps.extend(unfinished(name, &starts));
+            gaps.extend(unfinished(name, &starts, ends));
         } else if CommandKind::is(name, &[Finally]) && with_outcome(record, Outcome::Info).next().is_some() {
             gaps.push(Gap::skipped(format!("{name} did not run, because not every command ended by itself"), ""));
         } else {
@@ -116,10 +137,12 @@ pub fn gaps(commands: &Commands, record: &Record) -> Vec<Gap> {
 }
 
 /// Returns a gap if a command hung after the faults, was always stopped, or was stopped in the last check.
-fn unfinished(name: &str, starts: &[&Operation]) -> Option<Gap> {
+fn unfinished(name: &str, starts: &[&Operation], ends: &CommandEnds) -> Option<Gap> {
     let has = |outcome| starts.iter().any(|it| it.outcome == outcome);
     let is_ending = CommandKind::is(name, &[Finally, Eventually]);
-    let hung = starts.iter().filter_map(|it| it.error.as_deref()).find(|error| error.starts_with(NOT_ENDED));
+    let stopped = starts.iter().filter(|it| it.outcome == Outcome::Info).filter_map(|it| end_of(it, ends));
+    let mut hung = stopped.filter(|end| matches!(end.facts.manner, Manner::Hang | Manner::Deadlock));
+    let hung = hung.next().map(|end| end.status.as_str());
     let error = hung.or(starts.last()?.error.as_deref().filter(|_| !has(Outcome::Fail)))?;
     let sentence = match has(Outcome::Ok) {
         false => format!("{name} never succeeded: {error}"),

@@ -38,18 +38,17 @@ impl<'a> CommandRunner<'a> {
         let Some(started) = self.start(name, node)? else {
             return Ok(Some(format!("{name} did not run, because {node} is down")));
         };
-        let pid = started.pid();
-        let completion = started.end(self.timeout()).await?;
-        let obstacle = completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
-        lock(&self.state).first = Some((name.to_owned(), pid, completion));
+        let finished = started.end(self.timeout()).await?;
+        let obstacle = finished.completion.error.as_ref().map(|error| format!("{name} did not succeed: {error}"));
+        lock(&self.state).first = Some((name.to_owned(), finished));
         self.cluster.settle_disks();
         Ok(obstacle)
     }
 
     /// Enters a command that has run before the workload at the beginning of the history.
     pub(super) fn record_first(&self, clients: &Clients) -> io::Result<()> {
-        let Some((name, pid, completion)) = lock(&self.state).first.take() else { return Ok(()) };
+        let Some((name, finished)) = lock(&self.state).first.take() else { return Ok(()) };
         clients.invoke(0, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, 0, (&name, &self.places[&name].nodes[0], pid), completion).map(drop)
+        self.complete(clients, 0, &name, &self.places[&name].nodes[0], finished).map(drop)
     }
 }

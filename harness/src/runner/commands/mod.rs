@@ -1,7 +1,8 @@
 //! Runs the files of [`Test::commands`](crate::test::Test::commands) in place of clients. Each start is an operation: `ok`
-//! after the exit code 0, `info` if a fault or the harness explains another end, and `fail` otherwise.
+//! after the exit code 0, `info` if a rule of the verdict excuses another end or if the command hangs, and `fail` otherwise.
 
 mod actors;
+mod ending;
 mod evidence;
 mod exits;
 mod first;
@@ -14,7 +15,7 @@ pub use exits::{check_commands, remarks_on_commands};
 
 use super::{
     Clients,
-    actors::{Setting, Work},
+    actors::{CommandEnds, Setting, Work},
     clients::told,
 };
 use crate::{
@@ -23,18 +24,17 @@ use crate::{
     generator::{Invocation, Next},
     history::{Event, EventType, Outcome, Process, ProcessId},
     lock,
-    outcome::Completion,
     points::Recorder,
     seed,
-    span::Span,
     system::{CommandRules, Endings},
     test::{
-        CommandKind::{self, Eventually, Finally, First, Singleton},
+        CommandKind::{self, Anytime, Eventually, Finally, First, Singleton},
         Commands,
     },
-    verdict::Gap,
+    verdict::{End, Gap},
     world::ProcessState,
 };
+use ending::{Cut, Finished};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use place::Place;
 use process::Started;
@@ -44,7 +44,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::PathBuf,
-    sync::Mutex,
+    sync::{Mutex, atomic::Ordering::Relaxed},
     time::Duration,
 };
 use tokio::{
@@ -52,8 +52,6 @@ use tokio::{
     time::{sleep, sleep_until},
 };
 
-/// The beginning of the error in the history of a command that hung after the faults.
-const NOT_ENDED: &str = "it did not end";
 /// How often to look for a node that runs, and for a request.
 const POLL: Duration = Duration::from_millis(20);
 /// A filter of a command's output may still have assertions to write.
@@ -78,11 +76,11 @@ struct CommandRunner<'a> {
 struct State {
     starts: u64,
     /// The result of the command `first_`, until there is a history.
-    first: Option<(String, u32, Completion)>,
+    first: Option<(String, Finished)>,
     /// Whether a command `first_` that runs under faults has yet to succeed.
     is_creating: bool,
-    /// The process of each command that has failed, by the position of its completion in the history.
-    failed: BTreeMap<u64, u32>,
+    ends: CommandEnds,
+    has_failed: bool,
     /// The names of the commands that have succeeded.
     succeeded: BTreeSet<String>,
     has_driven: bool,
@@ -90,8 +88,8 @@ struct State {
     is_walking: bool,
     /// Whether a command did not end by itself.
     has_unfinished: bool,
-    /// The commands that have failed after a call that only the served disk refuses.
-    refused: BTreeSet<String>,
+    /// A sentence for each command that has failed after a call that only the served disk refuses.
+    refusals: BTreeSet<String>,
     /// The process groups of commands that have left processes behind.
     left_behind: Vec<process::Group>,
 }
@@ -117,18 +115,20 @@ impl<'a> CommandRunner<'a> {
         })
     }
 
-    async fn timeout(&self) -> String {
+    async fn timeout(&self) -> Cut {
         sleep(self.rules.timeout).await;
-        format!("{NOT_ENDED} within {} without faults (`timeout` in [commands])", Span(self.rules.timeout))
+        Cut::Timeout(self.rules.timeout)
     }
 
     fn complete(
         &self,
         clients: &Clients,
         process: ProcessId,
-        (name, node, pid): (&str, &str, u32),
-        completion: Completion,
+        name: &str,
+        node: &str,
+        finished: Finished,
     ) -> io::Result<Event> {
+        let Finished { pid, completion, failure } = finished;
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
         state.has_driven |= completion.outcome == Outcome::Ok && CommandKind::is(name, CommandKind::DRIVERS);
@@ -141,9 +141,13 @@ impl<'a> CommandRunner<'a> {
             self.points.note_creation(false);
         }
         let node = self.places[name].is_on_node.then(|| node.to_owned());
-        let event = clients.history.complete(Process::Client(process), name, completion, node)?;
+        let event = clients.history.complete(Process::Client(process), name, completion, node.clone())?;
+        if let Some((status, facts)) = failure {
+            let end = End { node, command: Some(name.to_owned()), process: pid, time: event.time, status, facts };
+            state.ends.insert(event.index, end);
+        }
         if event.kind == EventType::Fail {
-            state.failed.insert(event.index, pid);
+            state.has_failed = true;
             // The failure has to be in the file, whatever happens to the run.
             clients.history.flush()?;
         }
@@ -155,11 +159,11 @@ impl<'a> CommandRunner<'a> {
         clients: &Clients,
         process: ProcessId,
         started: Started<'_>,
-        cut: BoxFuture<'_, String>,
+        cut: BoxFuture<'_, Cut>,
     ) -> io::Result<Event> {
-        let (name, node, pid) = (started.name.clone(), started.node, started.pid());
+        let (name, node) = (started.name.clone(), started.node);
         clients.invoke(process, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, process, (&name, node, pid), started.end(cut).await?)
+        self.complete(clients, process, &name, node, started.end(cut).await?)
     }
 
     /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
@@ -187,13 +191,15 @@ impl<'a> CommandRunner<'a> {
                 None => {}
             }
             if let Some(name) = &due
+                && !self.cluster.activity.are_commands_stopped.load(Relaxed)
                 && let Some(node) = self.open_nodes(&self.places[name]).choose(&mut rng)
                 && let Some(started) = self.start(name, node)?
             {
                 let is_singleton = CommandKind::is(name, &[Singleton]);
+                let has_to_end = started.has_to_end();
                 let patience = async move {
                     tokio::join!(told(over), told(healed));
-                    self.patience(is_singleton).await
+                    self.patience(is_singleton || has_to_end()).await
                 };
                 let process = idle.pop().expect("the command was drawn for an idle process");
                 running.push(self.perform(clients, process, started, Box::pin(unless(abort, patience))));
@@ -234,11 +240,11 @@ impl<'a> CommandRunner<'a> {
 
     /// Waits for as long as a command may go on after the faults. A driver may run for ever, so it gets the whole timeout
     /// only if the verdict needs its end.
-    async fn patience(&self, is_singleton: bool) -> String {
+    async fn patience(&self, is_awaited: bool) -> Cut {
         let recovery = Duration::from_millis(self.cluster.test().recovery_ms);
         let is_needed = || {
             let state = lock(&self.state);
-            is_singleton || !state.has_driven || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()
+            is_awaited || !state.has_driven || !state.has_unfinished && !self.commands.of(&[Finally]).is_empty()
         };
         let sooner = async {
             sleep(recovery).await;
@@ -248,7 +254,7 @@ impl<'a> CommandRunner<'a> {
         };
         tokio::select! {
             reason = self.timeout() => reason,
-            () = sooner => format!("{NOT_ENDED} within {} without faults (--recovery)", Span(recovery)),
+            () = sooner => Cut::Recovery(recovery),
         }
     }
 
@@ -264,17 +270,21 @@ impl<'a> CommandRunner<'a> {
     fn last_commands(&self) -> Vec<&'a str> {
         let kinds: &[CommandKind] =
             if lock(&self.state).has_unfinished { &[Eventually] } else { &[Finally, Eventually] };
-        self.with_creation(self.endings(kinds))
+        let mut checks = self.endings(kinds);
+        if self.cluster.activity.are_commands_stopped.load(Relaxed) {
+            checks.splice(0..0, self.commands.of(&[Anytime]));
+        }
+        self.with_creation(checks)
     }
 
-    /// Runs commands one by one at the healed nodes. Returns a sentence if one of them did not end.
+    /// Runs commands one by one at the healed nodes. Returns false if one of them did not end in time.
     async fn run_each(
         &self,
         names: &[&str],
         clients: &Clients,
         process: &mut ProcessId,
         healed: &[String],
-    ) -> io::Result<Option<String>> {
+    ) -> io::Result<bool> {
         for &name in names {
             let place = &self.places[name];
             let copies = if place.is_on_node && self.rules.endings == Endings::All { usize::MAX } else { 1 };
@@ -285,13 +295,13 @@ impl<'a> CommandRunner<'a> {
                 if event.kind == EventType::Info {
                     let is_late = self.cluster.now() - begun >= self.rules.timeout;
                     if is_late || *self.interrupt.borrow() {
-                        return Ok(event.error.filter(|_| is_late).map(|error| format!("{name}: {error}")));
+                        return Ok(!is_late);
                     }
                     *process += 1;
                 }
             }
         }
-        Ok(None)
+        Ok(true)
     }
 
     /// Waits a moment for the processes that commands have left behind. Returns a remark if some still run.
@@ -310,9 +320,9 @@ impl<'a> CommandRunner<'a> {
     }
 }
 
-async fn unless(abort: &watch::Receiver<bool>, reason: impl Future<Output = String>) -> String {
+async fn unless(abort: &watch::Receiver<bool>, reason: impl Future<Output = Cut>) -> Cut {
     tokio::select! {
-        () = told(abort) => "the test was stopped".to_owned(),
+        () = told(abort) => Cut::Stopped("the test was stopped"),
         reason = reason => reason,
     }
 }

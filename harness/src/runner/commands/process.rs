@@ -1,15 +1,17 @@
-//! One start of a command, and the meaning of its end.
+//! One start of a command, until its end.
 
-use super::{CommandRunner, POLL, Place, quiet};
+use super::{
+    CommandRunner, POLL, Place,
+    ending::{Cut, Finished, NodeState},
+    quiet,
+};
 use crate::{
     assertions::{Followed, Source},
     crash,
-    disk::{Refusal, refusal},
     history::Outcome,
     launch::{Launch, words_before_script},
     lock,
     mask::plain,
-    outcome::Completion,
     output::Output,
     own_failure::{FirstError, Part},
     seed,
@@ -20,20 +22,18 @@ use nix::{
     sys::signal::{Signal, killpg},
     unistd::Pid,
 };
-use simulator::guest;
 use std::{
     fs::{self, File},
     io::{self, Read, Seek, SeekFrom, Write},
     os::unix::process::{CommandExt, ExitStatusExt},
     path::PathBuf,
     process::{Child, ExitStatus, Stdio},
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::Arc,
     time::Instant,
 };
 use tokio::time::sleep;
 
 const LOG: &str = "output.txt";
-pub(super) const DEADLOCK: &str = "its threads are in a deadlock";
 /// A command begins only after a line on its standard input. By then it is among the processes of its node, so no kill
 /// can miss it, and it never sees the empty folder below a disk without power. The words after the folder are those of
 /// an interpreter.
@@ -66,44 +66,21 @@ impl Drop for Group {
 pub(super) struct Started<'a> {
     pub name: String,
     pub node: &'a str,
-    place: &'a Place,
-    runner: &'a CommandRunner<'a>,
+    pub place: &'a Place,
+    pub runner: &'a CommandRunner<'a>,
     child: Child,
     group: Group,
-    launch: Launch,
+    pub launch: Launch,
     output: PathBuf,
     /// Writes that file.
     log: Output,
     log_error: Arc<FirstError>,
     assertions: Option<Arc<Followed>>,
-    begun: Instant,
-    before: Harm,
-}
-
-/// The facts about a node that change when a fault hits its programs.
-#[derive(Default)]
-struct Harm {
-    main: Option<u32>,
-    terminations: u64,
-    disk_errors: i64,
-    is_damaged: bool,
+    pub begun: Instant,
+    pub before: NodeState,
 }
 
 impl CommandRunner<'_> {
-    fn harm(&self, place: &Place, node: &str) -> Harm {
-        if !place.is_on_node {
-            return Harm::default();
-        }
-        let cluster = self.cluster;
-        let counts = cluster.disk(node).into_iter().flat_map(|disk| disk.counts());
-        Harm {
-            main: cluster.pid(node),
-            terminations: cluster.terminations(node),
-            disk_errors: counts.filter(|(name, _)| name != "syncs_delayed").map(|(_, count)| count).sum(),
-            is_damaged: cluster.has_damaged_data(node),
-        }
-    }
-
     /// Returns `None` if the node does not run, or if the shell cannot start.
     pub(super) fn start<'a>(&'a self, name: &str, node: &'a str) -> io::Result<Option<Started<'a>>> {
         let cluster = self.cluster;
@@ -139,7 +116,7 @@ impl CommandRunner<'_> {
             false => Source { node: None, name: name.to_owned() },
         };
         let assertions = cluster.assertions().map(|all| all.direct(&mut command, source));
-        let (before, begun) = (self.harm(place, node), cluster.now());
+        let (before, begun) = (self.node_state(place, node), cluster.now());
         let spawned = if is_on_node {
             cluster.spawn_on(node, command)
         } else {
@@ -156,7 +133,7 @@ impl CommandRunner<'_> {
             Err(error) => return Err(error),
         };
         let group = Group(child.id());
-        let is_in_time = self.can_start(place, node) && self.harm(place, node).main == before.main;
+        let is_in_time = self.can_start(place, node) && self.node_state(place, node).main == before.main;
         if !child.stdin.take().is_some_and(|mut gate| is_in_time && gate.write_all(b"\n").is_ok()) {
             assertions.inspect(|file| file.retire());
             return child.kill().and(child.wait()).and(fs::remove_file(output)).map(|()| None);
@@ -185,52 +162,32 @@ impl Started<'_> {
     }
 
     /// Waits for the end. If `cut` returns a reason before that, the command is killed.
-    pub async fn end(mut self, cut: impl Future<Output = String>) -> io::Result<Completion> {
+    pub async fn end(mut self, cut: impl Future<Output = Cut>) -> io::Result<Finished> {
         let is_driver = CommandKind::is(&self.name, CommandKind::DRIVERS) || self.runner.unfinished_first().is_some();
         let drivers = Some(&self.runner.cluster.activity.drivers).filter(|_| is_driver);
         drivers.inspect(|drivers| drivers.send_modify(|(running, _)| *running += 1));
-        let mut is_deadlocked = false;
-        let (status, cut) = tokio::select! {
+        let deadlock = self.await_deadlock();
+        let cut = tokio::select! {
             biased;
-            status = self.wait() => (status?, None),
-            reason = cut => {
-                is_deadlocked = self.is_deadlocked();
-                self.group.kill();
-                (self.wait().await?, Some(reason))
-            }
+            status = self.wait() => status.map(|_| None)?,
+            cut = deadlock => Some(cut),
+            cut = cut => Some(self.examine_cut(cut)),
         };
+        if cut.is_some() {
+            self.group.kill();
+        }
+        let status = self.wait().await?;
         drivers.inspect(|drivers| {
             drivers.send_modify(|(running, last)| (*running, *last) = (*running - 1, self.begun.elapsed()))
         });
         let (text, lines) = self.take_output(status)?;
-        let refusal = self.runner.cluster.assertions().and_then(|all| all.note_refusal(&self.name, &text));
-        // The calls that the disk has refused to a command excuse no other program.
-        let disk = self.runner.cluster.disk(self.node);
-        let refused = disk.and_then(|disk| disk.take_refusal(self.pid()));
-        let excuse = match cut.filter(|_| is_killed(status)) {
-            None if !status.success() => {
-                self.excuse(status, refused).or_else(|| self.mistake(status, &text)).or(refusal)
-            }
-            cut => cut,
-        };
-        let (outcome, error) = match excuse {
-            _ if is_deadlocked => (Outcome::Fail, Some(DEADLOCK.to_owned())),
-            Some(excuse) => (Outcome::Info, Some(excuse)),
-            None if status.success() => (Outcome::Ok, None),
-            None => (Outcome::Fail, Some(status.to_string())),
-        };
-        self.keep_output(&text, outcome, error.as_deref().unwrap_or("ok"))?;
+        let finished = self.finished(status, cut.filter(|_| is_killed(status)), &text, lines);
+        self.keep_output(&text, finished.completion.outcome, finished.completion.error.as_deref().unwrap_or("ok"))?;
         match self.group.exists() {
             true => lock(&self.runner.state).left_behind.push(self.group),
             false => self.assertions.iter().for_each(|file| file.retire_after(status)),
         }
-        Ok(Completion { outcome, value: (outcome == Outcome::Fail).then_some(lines).into(), error, found: None })
-    }
-
-    /// A driver may wait for ever on purpose. So a deadlock counts only under pauses, and if the command can succeed.
-    fn is_deadlocked(&self) -> bool {
-        let has_pauses = self.runner.cluster.activity.has_preempted.load(Relaxed);
-        has_pauses && lock(&self.runner.state).succeeded.contains(&self.name) && guest::is_deadlocked(self.pid())
+        Ok(finished)
     }
 
     async fn wait(&mut self) -> io::Result<ExitStatus> {
@@ -240,39 +197,6 @@ impl Started<'_> {
                 None => sleep((self.begun.elapsed() / 16).min(POLL)).await,
             }
         }
-    }
-
-    /// Returns why a command that did not succeed has not failed by itself.
-    fn excuse(&self, status: ExitStatus, refused: Option<Refusal>) -> Option<String> {
-        let Started { runner, place, node, before, .. } = self;
-        if is_killed(status)
-            && (threads::was_killed(self.child.id(), self.begun) || runner.harm(place, node).main != before.main)
-        {
-            return Some(format!("it was killed with {node}"));
-        }
-        let (now, disk) = (runner.harm(place, node), runner.cluster.disk(node).filter(|_| place.is_on_node));
-        if now.terminations > before.terminations {
-            Some(format!("it was asked to end with {node} ({status})"))
-        } else if let Some(failure) = disk.and_then(|disk| disk.own_failure(node)) {
-            Some(format!("it ended ({status}) after {failure}"))
-        } else if now.disk_errors != before.disk_errors {
-            Some(format!("it ended after an error of its disk ({status})"))
-        } else if now.is_damaged || before.is_damaged {
-            Some(format!("it ended with a damaged file ({status})"))
-        } else if let Some(Refusal { call, .. }) = refused {
-            lock(&runner.state).refused.insert(self.name.clone());
-            Some(format!("it ended ({status}) after {}", refusal(call)))
-        } else {
-            None
-        }
-    }
-
-    /// Returns why the command could not start, if it could not.
-    fn mistake(&self, status: ExitStatus, output: &str) -> Option<String> {
-        // A crash state may lack a program. The run that repeats the crash decides whether that is a mistake.
-        let starts = self.runner.cluster.failed_starts().filter(|_| !lock(&self.runner.state).is_walking)?;
-        let mistake = starts.note_end(&self.launch, status, output)?;
-        Some(mistake.to_string())
     }
 
     /// Returns the end of the output, and the lines that explain a failure. Removes the file.
@@ -303,6 +227,6 @@ impl Started<'_> {
     }
 }
 
-fn is_killed(status: ExitStatus) -> bool {
+pub(super) fn is_killed(status: ExitStatus) -> bool {
     status.signal() == Some(Signal::SIGKILL as i32)
 }

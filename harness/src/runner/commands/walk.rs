@@ -1,7 +1,7 @@
 //! The walk of a run on one machine: after the usual checks, it puts one crash state after the other on the disk, with the
 //! notes of that moment, and runs the checks again. A search repeats each failure in a run of its own, with a real fault.
 
-use super::CommandRunner;
+use super::{CommandRunner, Cut};
 use crate::{
     history::{EventType, ProcessId},
     lock,
@@ -79,7 +79,7 @@ impl<'a> CommandRunner<'a> {
         if needs_driver && !self.drive_briefly(node, clients, process).await? {
             return Ok(true);
         }
-        Ok(self.run_each(&self.with_creation(checks), clients, process, slice::from_ref(node)).await?.is_none())
+        self.run_each(&self.with_creation(checks), clients, process, slice::from_ref(node)).await
     }
 
     /// Runs one command of the workload. Returns whether it has succeeded.
@@ -89,7 +89,7 @@ impl<'a> CommandRunner<'a> {
         let Some(started) = self.start(name, node)? else { return Ok(false) };
         let cut = async {
             sleep(DRIVER_TIME).await;
-            "the walk went on to its next state".to_owned()
+            Cut::Stopped("the walk went on to its next state")
         };
         let end = self.perform(clients, *process, started, Box::pin(cut)).await?.kind;
         *process += u64::from(end == EventType::Info);
@@ -100,6 +100,6 @@ impl<'a> CommandRunner<'a> {
         if let Some(all) = self.cluster.assertions() {
             all.catch_up(false).await;
         }
-        !lock(&self.state).failed.is_empty() || assertions::failure(self.cluster, clients.clock).is_some()
+        lock(&self.state).has_failed || assertions::failure(self.cluster, clients.clock).is_some()
     }
 }

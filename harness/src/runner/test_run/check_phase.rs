@@ -3,6 +3,7 @@
 use super::TestRun;
 use crate::{
     checker::Results,
+    cluster::end::NodeEnd,
     exit::Exit,
     nemesis::{self, PlannedFault},
     net::Traffic,
@@ -55,7 +56,9 @@ impl TestRun<'_> {
     ) -> Result<Facts, RunError> {
         let clock = clients.clock;
         let profile = self.cluster.profile();
-        let exits = self.cluster.unexpected_exits();
+        self.cluster.note_deadlocks();
+        let node_ends = self.cluster.node_ends();
+        let exits = Vec::from_iter(node_ends.iter().filter_map(NodeEnd::crash));
         let traffic = self.traffic(&clients.counts).await;
         let mut troubles = Vec::from_iter(error.map(|it| Trouble::of_harness(Harm::Nothing, it.to_string())));
         troubles.extend(traffic.as_ref().and_then(troubles::of_pipes));
@@ -63,7 +66,7 @@ impl TestRun<'_> {
         troubles.extend(troubles::of_cluster(self.cluster, clock));
         troubles.extend(troubles::refused_connection(self.refusals));
         troubles.extend(troubles::ended_from_outside(&exits, clock));
-        progress.gaps.extend(self.actors.excused());
+        troubles.extend(self.actors.troubles());
 
         self.watchers.phase(Phase::Check);
         let assertions = assertions::collect(self.cluster, self.kind, progress.was_set_up, self.watchers)
@@ -82,9 +85,9 @@ impl TestRun<'_> {
             are_scheduled: self.test.is_cued() || plan != nemesis::plan_for(&**self.system, self.test),
             are_named: nemesis::are_named(self.test, &**self.system),
             leaders: (profile.names_leader || !leaders.0.is_empty()).then_some(leaders),
-            exits,
-            ended_processes: self.cluster.ended_processes(),
-            failed_commands: self.actors.failed_processes(),
+            node_ends,
+            command_ends: self.actors.ends(),
+            failed_start: self.cluster.failed_start_after_fault().map(|time| clock.time(time)),
             assertions,
             raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.gaps).await,
             log_rules: self.system.log_rules(),

@@ -5,7 +5,7 @@ use super::{Connect, launcher::Launcher, node_process::NodeProcess};
 use crate::{
     launch::FailedStarts,
     lock,
-    world::{LastWords, MAIN_PROCESS, NodeCommands, NodeSpec, OwnEnd, SiteNode, UnexpectedExit, WorldError},
+    world::{LastWords, MAIN_PROCESS, NodeCommands, NodeSpec, OwnEnd, ProcessEnd, SiteNode, WorldError},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -154,13 +154,11 @@ impl Member {
         }
     }
 
-    /// Returns each with the ID of its process.
-    pub fn unexpected_exits(&self) -> Vec<(u32, UnexpectedExit)> {
-        let others = self.others();
-        let mut exits: Vec<_> = others.iter().flat_map(|other| other.unexpected_exits()).collect();
-        exits.extend(self.main.unexpected_exits());
-        exits.sort_by_key(|(_, exit)| exit.noticed);
-        exits
+    pub fn ends(&self) -> Vec<ProcessEnd> {
+        let mut ends = Vec::from_iter(self.others().iter().flat_map(|other| other.ends()));
+        ends.extend(self.main.ends());
+        ends.sort_by_key(|end| end.exit.noticed);
+        ends
     }
 
     pub fn outputs(&self) -> Vec<PathBuf> {

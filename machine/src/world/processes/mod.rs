@@ -9,7 +9,7 @@ mod launcher;
 mod member;
 mod node_process;
 
-use super::{Ended, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessState, Site, UnexpectedExit, World, WorldError};
+use super::{Ended, NodeCommands, NodeSpec, OwnEnd, PeerSpec, ProcessEnd, ProcessState, Site, World, WorldError};
 use crate::{
     clock::NodeClock,
     disk::{NodeDisk, refusal},
@@ -409,12 +409,8 @@ impl World for ProcessWorld {
         Box::pin(self.member(node).main.await_own_end(pid, limit))
     }
 
-    fn unexpected_exits(&self) -> Vec<UnexpectedExit> {
-        self.members.iter().flat_map(Member::unexpected_exits).map(|(_, exit)| exit).collect()
-    }
-
-    fn ended_processes(&self) -> BTreeMap<Instant, u32> {
-        self.members.iter().flat_map(Member::unexpected_exits).map(|(pid, exit)| (exit.noticed, pid)).collect()
+    fn process_ends(&self) -> Vec<ProcessEnd> {
+        self.members.iter().flat_map(Member::ends).collect()
     }
 
     fn ended(&self, node: &str) -> WorldError {

@@ -10,8 +10,8 @@ use crate::{
     threads::is_stopped,
     view::Viewer,
     world::{
-        Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessState, StateChange, UnexpectedExit, WorldError,
-        open_output, process::is_crash,
+        Ended, LastWords, NodeSpec, OutputStart, OwnEnd, ProcessEnd, ProcessState, StateChange, UnexpectedExit,
+        WorldError, open_output,
     },
 };
 use nix::{
@@ -66,7 +66,7 @@ struct Process {
     /// The offsets in the two files at which the output of the process begins.
     stdout_from: u64,
     stderr_from: u64,
-    unexpected: Vec<(u32, UnexpectedExit)>,
+    own_ends: Vec<ProcessEnd>,
 }
 
 impl Process {
@@ -108,13 +108,11 @@ impl Asked {
         }
     }
 
-    /// Returns whether one of the reasons explains this end.
-    fn explains(self, status: ExitStatus) -> bool {
-        let is_killed = status.signal() == Some(Signal::SIGKILL as i32);
-        let has_failed = status.code().is_some_and(|code| code != 0);
-        self.to_end && !is_crash(status)
-            || is_killed && (self.killed || self.own_kills > 0)
-            || has_failed && self.own_failures > 0
+    /// Returns whether a process has ended just as it was told to, so that it has not failed.
+    fn is_obeyed(self, status: ExitStatus) -> bool {
+        let is_by = |signal: Signal| status.signal() == Some(signal as i32);
+        self.to_end && (status.success() || is_by(Signal::SIGTERM))
+            || is_by(Signal::SIGKILL) && (self.killed || self.own_kills > 0)
     }
 }
 
@@ -201,8 +199,8 @@ impl NodeProcess {
         self.look().child.as_ref().map(Child::id)
     }
 
-    pub fn unexpected_exits(&self) -> Vec<(u32, UnexpectedExit)> {
-        self.look().unexpected.clone()
+    pub fn ends(&self) -> Vec<ProcessEnd> {
+        self.look().own_ends.clone()
     }
 
     /// Declares that the harness is about to kill the process, if it is alive.
@@ -306,22 +304,28 @@ impl NodeProcess {
                 process.child = None;
                 process.ended.push((pid, status));
                 process.flush();
-                if !process.asked.explains(status) {
-                    self.note_unexpected(&mut process, pid, status);
+                if !process.asked.is_obeyed(status) {
+                    self.note_own_end(&mut process, pid, status);
                 }
             }
         }
         process
     }
 
-    fn note_unexpected(&self, process: &mut Process, pid: u32, status: ExitStatus) {
-        let noticed = Instant::now();
+    fn note_own_end(&self, process: &mut Process, pid: u32, status: ExitStatus) {
         let last_output = self.last_output_of(process);
-        let mistake =
-            process.launch.as_ref().and_then(|launch| self.failed_starts.note_end(launch, status, &last_output));
-        if mistake.is_none() {
-            process.unexpected.push((pid, UnexpectedExit { node: self.node.clone(), status, last_output, noticed }));
+        let Asked { to_end, own_failures, .. } = process.asked;
+        let launch = process.launch.as_ref().filter(|_| !to_end);
+        if launch.and_then(|launch| self.failed_starts.note_end(launch, status, &last_output)).is_some() {
+            return;
         }
+        let exit = UnexpectedExit { node: self.node.clone(), status, last_output, noticed: Instant::now() };
+        process.own_ends.push(ProcessEnd {
+            pid,
+            exit,
+            was_asked_to_end: to_end,
+            was_failure_expected: own_failures > 0,
+        });
     }
 
     fn lock(&self) -> MutexGuard<'_, Process> {
@@ -406,22 +410,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_end_is_explained_by_any_of_the_faults_that_bring_it_and_by_nothing_else() {
-        let (killed, failed, aborted) =
-            (ExitStatus::from_raw(9), ExitStatus::from_raw(255 << 8), ExitStatus::from_raw(6));
-        let explained = |asked: Asked| [killed, failed, aborted].map(|status| asked.explains(status));
+    fn each_end_is_recorded_except_the_one_that_was_asked_for() {
+        let statuses = [9, 15, 0, 255 << 8, 6].map(ExitStatus::from_raw);
+        let obeyed = |asked: Asked| statuses.map(|status| asked.is_obeyed(status));
         let nothing = Asked::default();
-        assert_eq!(explained(nothing), [false; 3]);
-        assert_eq!(explained(Asked { to_end: true, ..nothing }), [true, true, false]);
-        let codes = [0, 1, 143, 101, 139];
-        assert_eq!(codes.map(|code| is_crash(ExitStatus::from_raw(code << 8))), [false, false, false, true, true]);
-        assert_eq!(explained(Asked { killed: true, ..nothing }), [true, false, false]);
-        let mut asked = Asked::by_itself(Some(OwnEnd::Killed));
-        assert_eq!(explained(asked), [true, false, false]);
-        *asked.own(OwnEnd::Failed) += 1;
-        assert_eq!(explained(asked), [true, true, false], "an abort is neither");
-        *asked.own(OwnEnd::Killed) -= 1;
-        assert_eq!(explained(asked), [false, true, false]);
-        assert!(!asked.explains(ExitStatus::from_raw(0)), "a good end is no failure");
+        assert_eq!(obeyed(nothing), [false; 5]);
+        assert_eq!(obeyed(Asked { to_end: true, ..nothing }), [false, true, true, false, false]);
+        assert_eq!(obeyed(Asked { killed: true, ..nothing }), [true, false, false, false, false]);
+        assert_eq!(obeyed(Asked::by_itself(Some(OwnEnd::Killed))), [true, false, false, false, false]);
+        assert_eq!(obeyed(Asked::by_itself(Some(OwnEnd::Failed))), [false; 5]);
     }
 }

@@ -1,0 +1,102 @@
+//! Records the facts about each node that ends by itself or deadlocks. [`crate::verdict`] decides which of them is excused.
+
+use super::Cluster;
+use crate::{
+    system::LogRules,
+    verdict::{EndFacts, Manner, Rule},
+    world::{ProcessEnd, UnexpectedExit},
+};
+use simulator::guest::{self, Deadlock};
+use std::{process::ExitStatus, time::Instant};
+
+#[derive(Clone)]
+pub(crate) struct NodeEnd {
+    pub node: String,
+    pub pid: u32,
+    pub noticed: Instant,
+    /// `None` for a process in a deadlock, which still exists.
+    pub status: Option<ExitStatus>,
+    pub last_output: String,
+    pub facts: EndFacts,
+}
+
+impl NodeEnd {
+    /// Returns the exit, unless a rule excuses it.
+    pub fn crash(&self) -> Option<UnexpectedExit> {
+        if self.facts.excuse().is_some() {
+            return None;
+        }
+        let NodeEnd { node, noticed, status, last_output, .. } = self.clone();
+        Some(UnexpectedExit { node, status: status?, last_output, noticed })
+    }
+}
+
+impl Cluster {
+    pub(super) fn examine_end(&self, end: ProcessEnd, is_changing: bool, is_damaged: bool) -> NodeEnd {
+        let ProcessEnd { pid, exit, was_asked_to_end, was_failure_expected } = end;
+        let UnexpectedExit { node, status, last_output, noticed } = exit;
+        let rules = self.system.log_rules();
+        let is_announced =
+            self.system.has_announced_stop(&node, &last_output) && !has_panicked(status, &last_output, &rules);
+        let conditions = [
+            (Rule::AskedToStop, was_asked_to_end),
+            (Rule::OwnDisk, was_failure_expected && status.code().is_some_and(|code| code != 0)),
+            (Rule::Membership, is_changing),
+            // A system whose files are known has to refuse them in its own way.
+            (Rule::DamagedFile, is_damaged && self.system.data_files().is_none()),
+            (Rule::Announced, is_announced),
+            (Rule::DiskError, self.has_disk_error(&node)),
+        ];
+        let facts = EndFacts::new(Manner::of(status, guest::has_bad_access(pid), &last_output, &rules), conditions);
+        NodeEnd { node, pid, noticed, status: Some(status), last_output, facts }
+    }
+
+    /// Returns the main process of a node if it waits for a lock for ever. A server may have other reasons to wait for ever.
+    pub(super) fn deadlock(&self, node: &str) -> Option<NodeEnd> {
+        let pid = self.pid(node).filter(|pid| guest::deadlock(*pid) == Some(Deadlock::AtLock))?;
+        Some(NodeEnd {
+            node: node.to_owned(),
+            pid,
+            noticed: self.now(),
+            status: None,
+            last_output: self.last_output(node),
+            facts: EndFacts::new(Manner::Deadlock, [(Rule::DiskError, self.has_disk_error(node))]),
+        })
+    }
+
+    fn has_disk_error(&self, node: &str) -> bool {
+        self.disk(node).is_some_and(|disk| disk.last_error().is_some())
+    }
+}
+
+/// The exit code alone does not count: a program may stop on purpose with the code of a panic.
+fn has_panicked(status: ExitStatus, output: &str, rules: &LogRules) -> bool {
+    !status.success() && rules.ends_with_panic(output)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+    use std::os::unix::process::ExitStatusExt;
+
+    #[test]
+    fn an_announcement_excuses_no_signal_of_a_crash_and_no_panic() {
+        let rules: LogRules = serde_json::from_value(json!({"stops": ["evicted"]})).expect("rules");
+        let is_crash = |status, output: &str| {
+            let status = ExitStatus::from_raw(status);
+            let conditions = [(Rule::Announced, !has_panicked(status, output, &rules))];
+            EndFacts::new(Manner::of(status, false, output, &rules), conditions).excuse().is_none()
+        };
+        let traceback = "Traceback (most recent call last):\n  File \"a.py\", line 1, in f\nKeyError: 7";
+        for status in [11, 6, 7, 139 << 8, 134 << 8] {
+            assert!(is_crash(status, "evicted"), "{status}");
+        }
+        assert!(is_crash(1 << 8, &format!("evicted\n{traceback}")) && is_crash(2 << 8, "evicted\npanic: no log"));
+        assert!(is_crash(101 << 8, "thread 'a' panicked at a.rs:1:1:\nno log\nevicted"));
+        for status in [0, 1 << 8, 2 << 8, 15, 9] {
+            assert!(!is_crash(status, "evicted") && !is_crash(status, &format!("{traceback}\nevicted")), "{status}");
+        }
+        assert!(!is_crash(2 << 8, "panic: evicted") && !is_crash(0, &format!("evicted\n{traceback}")));
+    }
+}

@@ -1,0 +1,113 @@
+//! The control run, which decides why a program could not start after a fault. If it cannot start without the faults either,
+//! the set-up has a mistake. Otherwise the system has lost or damaged a file, and the failure counts.
+
+use crate::{
+    checker::Results,
+    exit::{Exit, Failure},
+    nemesis::PlannedFault,
+    runner::{Observer, RunEvent, SetupProgress},
+    shrink::cut::{beginning_before, retained},
+    store::{RunDir, replace_json},
+    test::Test,
+    verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight},
+};
+use std::{
+    fs,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// Without faults, programs start at other times. So the control run goes on for this long after the time of the failure.
+const MARGIN: Duration = Duration::from_secs(5);
+const BEGINNING: &str = "a program may have failed to start after a fault, so the test runs again without faults";
+const PASSED: &str = "all programs started in a control run without faults, so the rule `set-up` excuses none";
+
+type Ended = Result<(Results, RunDir), Failure>;
+
+/// Lets `run` carry out a test, and then its control run if it needs one.
+///
+/// # Errors
+/// Those of `run`, and a mistake in the set-up.
+pub async fn run<F: Future<Output = Ended>>(
+    test: Test,
+    faults: Vec<PlannedFault>,
+    observer: Option<Arc<dyn Observer>>,
+    run: impl Fn(Test, Vec<PlannedFault>, Option<Arc<dyn Observer>>) -> F,
+) -> Ended {
+    let tell = |event| observer.iter().for_each(|observer| observer.observe(&event));
+    let until_verdict = observer.clone().map(|observer| Arc::new(UntilVerdict(observer)) as Arc<dyn Observer>);
+    let (mut results, folder) = run(test.clone(), faults.clone(), until_verdict).await?;
+    let mut evidence = Evidence::read(&folder, &results);
+    if let Some(since) = evidence.failed_start {
+        tell(RunEvent::Warning(BEGINNING.to_owned()));
+        let (control, faults) = plan(test, &faults, since, &folder);
+        let out = control.out.clone();
+        let ended = run(control, faults, None).await;
+        add(ended.map(|(results, folder)| Evidence::read(&folder, &results)), since, &mut evidence);
+        let _absent = fs::remove_dir_all(out);
+        evidence.conclude(&mut results);
+        replace_json(&folder.evidence(), &evidence).map_err(Failure::trouble)?;
+        replace_json(&folder.results(), &results).map_err(Failure::trouble)?;
+        if Exit::of(&results) == Exit::BadInput {
+            return Err(Failure::bad_input(results.reason));
+        }
+    }
+    tell(RunEvent::Finished { results: Box::new(results.clone()), directory: folder.path().to_owned() });
+    Ok((results, folder))
+}
+
+/// The control run keeps upgrades, actions and changes of members, because only they start their programs.
+fn plan(test: Test, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -> (Test, Vec<PlannedFault>) {
+    let length = Duration::from_nanos(failure_ns) + MARGIN;
+    let kept = retained(faults, |position| faults[position].kind.needs.starts_programs());
+    let control = Test {
+        time_limit_ms: test.time_limit_ms.min(length.as_millis() as u64),
+        end_after_faults_ms: None,
+        fail_fast: false,
+        walk: None,
+        out: folder.path().join("control"),
+        ..test
+    };
+    (control, beginning_before(&kept, length))
+}
+
+/// Adds the outcome of a control run to the evidence of its test. One that has failed or was interrupted accuses no program.
+fn add(control: Result<Evidence, Failure>, since: u64, evidence: &mut Evidence) {
+    let obstacle = match control {
+        Ok(control) if control.is_interrupted => {
+            evidence.is_interrupted = true;
+            Some((TroubleKind::Harness, "it was interrupted".to_owned()))
+        }
+        Ok(control) => control.troubles.into_iter().map(|trouble| (trouble.kind, trouble.sentence)).max(),
+        Err(Failure { exit: Exit::BadInput, text }) => Some((TroubleKind::SetUp, text)),
+        Err(Failure { text, .. }) => Some((TroubleKind::Harness, text)),
+    };
+    let harm = Harm::Programs { node: None, since };
+    match obstacle {
+        Some((TroubleKind::SetUp, mistake)) => evidence.troubles.push(Trouble::new(TroubleKind::SetUp, harm, mistake)),
+        Some((kind, reason)) => {
+            let sentence = format!("a program may have failed to start, and the control run did not say why: {reason}");
+            evidence.troubles.push(Trouble::new(kind, harm, sentence));
+        }
+        None => evidence.gaps.push(Gap::new(GapKind::Operations, Weight::Warning, PASSED)),
+    }
+}
+
+/// Passes on all events but the verdict, which a control run may change.
+struct UntilVerdict(Arc<dyn Observer>);
+
+impl Observer for UntilVerdict {
+    fn observe(&self, event: &RunEvent) {
+        if !matches!(event, RunEvent::Finished { .. }) {
+            self.0.observe(event);
+        }
+    }
+
+    fn observe_setup(&self, progress: &SetupProgress) {
+        self.0.observe_setup(progress);
+    }
+
+    fn set_time(&self, now: Instant) {
+        self.0.set_time(now);
+    }
+}

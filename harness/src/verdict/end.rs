@@ -1,0 +1,116 @@
+//! The record of a program that has failed, and the one decision whether that is excused.
+
+use super::{Evidence, Gap, Manner, PROCESSES, Rule};
+use crate::{checker::Results, test::Commands};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A node that has ended by itself, or a command that has not succeeded.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct End {
+    pub node: Option<String>,
+    /// `None` for a process of the node itself.
+    pub command: Option<String>,
+    pub process: u32,
+    /// In ns since the start of the workload.
+    pub time: u64,
+    /// The exit status in words, or why there is none.
+    pub status: String,
+    #[serde(flatten)]
+    pub facts: EndFacts,
+}
+
+/// All that decides whether an end is excused.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EndFacts {
+    pub manner: Manner,
+    /// The rules whose conditions held.
+    pub conditions: BTreeSet<Rule>,
+}
+
+impl EndFacts {
+    pub(crate) fn new(manner: Manner, conditions: impl IntoIterator<Item = (Rule, bool)>) -> EndFacts {
+        let conditions = conditions.into_iter().filter(|(_, holds)| *holds).map(|(rule, _)| rule).collect();
+        EndFacts { manner, conditions }
+    }
+
+    /// Returns the rule that excuses the end. The runner asks this during the run, too, to restart a node and to write the
+    /// history.
+    pub fn excuse(&self) -> Option<Rule> {
+        self.conditions.iter().copied().find(|rule| rule.allows(self.manner))
+    }
+
+    /// Returns why an end counts although the condition of a rule held.
+    pub(crate) fn objection(&self) -> Option<String> {
+        let rule = self.conditions.last().filter(|_| self.excuse().is_none())?;
+        Some(format!("{}, but the rule `{rule}` excuses no {}", rule.condition(), self.manner.noun()))
+    }
+}
+
+impl End {
+    fn checker(&self) -> &'static str {
+        if self.command.is_some() { Commands::NAME } else { PROCESSES }
+    }
+}
+
+/// Returns the excused ends by their checker and their rule.
+fn excused(ends: &[End]) -> BTreeMap<(&'static str, Rule), Vec<&End>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for end in ends {
+        if let Some(rule) = end.facts.excuse() {
+            groups.entry((end.checker(), rule)).or_default().push(end);
+        }
+    }
+    groups
+}
+
+impl Evidence {
+    /// Records ends, with a gap for the excuses that a user should look at.
+    pub(crate) fn add_ends(&mut self, ends: Vec<End>) {
+        for ((_, rule), group) in excused(&ends) {
+            let Some(weight) = rule.weight() else { continue };
+            let End { node, command, status, .. } = group[0];
+            let program = if command.is_some() { "command" } else { "node" };
+            let topic = format!("the rule `{rule}` excused a {program} that ended {}", rule.condition());
+            let name = command.as_deref().or(node.as_deref()).unwrap_or_default();
+            let more = if group.len() > 1 { format!(", {} such ends in all", group.len()) } else { String::new() };
+            self.gaps.push(Gap { weight, ..Gap::skipped(topic, &format!(" ({name}: {status}{more})")) });
+        }
+        self.ends.extend(ends);
+    }
+
+    /// Returns the end of a checker's summary, which names the rules that it has used.
+    pub(crate) fn excuses_of(&self, checker: &str) -> String {
+        let own = excused(&self.ends).into_iter().filter(|((name, _), _)| *name == checker);
+        own.map(|((_, rule), group)| format!("; the rule `{rule}` excused {}", group.len())).collect()
+    }
+
+    pub(super) fn count_excuses(&self, results: &mut Results) {
+        for ((checker, rule), group) in excused(&self.ends) {
+            if let Some(result) = results.checkers.get_mut(checker) {
+                result.counts.insert(format!("excused by {rule}"), group.len() as u64);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_fault_excuses_a_bad_access_or_a_deadlock() {
+        let of_faults = Rule::ALL.map(|rule| (rule, rule <= Rule::DiskError));
+        for manner in [Manner::BadAccess, Manner::Deadlock, Manner::Hang] {
+            assert_eq!(EndFacts::new(manner, of_faults).excuse(), None);
+        }
+    }
+
+    #[test]
+    fn a_limit_of_whitewater_is_the_excuse_only_if_no_fault_is() {
+        let excuse = |manner| EndFacts::new(manner, [(Rule::Whitewater, true), (Rule::DiskError, true)]).excuse();
+        assert_eq!([Manner::Abort, Manner::BadAccess].map(excuse), [Some(Rule::DiskError), Some(Rule::Whitewater)]);
+    }
+}
