@@ -218,10 +218,9 @@ impl Sink for FaultLog<'_> {
         self.watchers.tell(&RunEvent::FaultHealed(fault.clone()));
     }
 
+    /// A run that ends early skips hundreds of faults at once, so they reach the file only with its next change.
     fn skipped(&self, fault: &Fault) {
-        let mut faults = lock(&self.faults);
-        faults.known.insert(fault.id, fault.clone());
-        self.save(&faults.known);
+        lock(&self.faults).known.insert(fault.id, fault.clone());
     }
 
     fn core_chosen(&self, core: &[String]) {
@@ -385,6 +384,8 @@ mod tests {
         log.healed(&fault(0, Some(2)));
         log.skipped(&Fault { started: None, ..fault(1, None) });
         assert!(log.in_force().is_empty());
+        assert_eq!(outcomes(&run), [Some(fault(0, Some(2))), None], "a skipped fault causes no write");
+        log.revise(&log.known());
         assert_eq!(outcomes(&run), [Some(fault(0, Some(2))), Some(Fault { started: None, ..fault(1, None) })]);
         let mut said = Vec::new();
         let read = read_events(&run.history(), |_, event| {
