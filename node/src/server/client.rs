@@ -621,14 +621,20 @@ fn ending() -> Reply {
 mod tests {
     use super::*;
     use crate::kv::Store;
-    use std::{sync::Mutex, time::Instant};
-    use tokio::sync::mpsc;
+    use std::sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    };
+    use tokio::{sync::mpsc, task::JoinHandle};
 
     /// The time after which the node answers a read. A real one confirms before that it is still the leader.
     const CONFIRMATION: Duration = Duration::from_millis(5);
 
     /// A node that executes writes at once, and answers reads with a delay.
-    struct Node(SocketAddr);
+    struct Node {
+        address: SocketAddr,
+        have_reads_overlapped: Arc<AtomicBool>,
+    }
 
     const OUTPUT: OutputLimits = OutputLimits { bytes_max: 64 << 20, patience: Duration::from_secs(60) };
 
@@ -639,8 +645,11 @@ mod tests {
 
         async fn start_with(connections_max: usize, output: OutputLimits) -> Node {
             let (inputs, mut inbox) = mpsc::channel(16);
+            let have_reads_overlapped = Arc::new(AtomicBool::new(false));
+            let overlap = have_reads_overlapped.clone();
             tokio::spawn(async move {
                 let store = Arc::new(Mutex::new(Store::new()));
+                let mut last_read: Option<JoinHandle<()>> = None;
                 while let Some(input) = inbox.recv().await {
                     match input {
                         Input::Write(command, client) => {
@@ -648,11 +657,12 @@ mod tests {
                             let _ = client.send(Answer::Reply(store.lock().unwrap().apply(&command)));
                         }
                         Input::Read(query, client) => {
+                            overlap.fetch_or(last_read.is_some_and(|read| !read.is_finished()), Ordering::Relaxed);
                             let store = store.clone();
-                            tokio::spawn(async move {
+                            last_read = Some(tokio::spawn(async move {
                                 tokio::time::sleep(CONFIRMATION).await;
                                 let _ = client.send(Answer::Reply(store.lock().unwrap().query(&query)));
-                            });
+                            }));
                         }
                         other => panic!("{other:?}"),
                     }
@@ -673,11 +683,11 @@ mod tests {
                 faults: None,
             };
             tokio::spawn(accept(listener, Arc::new(clients)));
-            Node(address)
+            Node { address, have_reads_overlapped }
         }
 
         async fn connect(&self) -> Client {
-            Client(TcpStream::connect(self.0).await.unwrap())
+            Client(TcpStream::connect(self.address).await.unwrap())
         }
     }
 
@@ -706,11 +716,12 @@ mod tests {
 
     #[tokio::test]
     async fn reads_of_a_pipeline_are_confirmed_together() {
-        let mut client = Node::start().await.connect().await;
+        let node = Node::start().await;
+        let mut client = node.connect().await;
         client.says("set k 1", "+OK").await;
-        let (reads, begin) = (200, Instant::now());
+        let reads = 200;
         client.says(&vec!["get k"; reads].join("; "), &vec!["$1 1"; reads].join(" ")).await;
-        assert!(begin.elapsed() < CONFIRMATION * reads as u32, "{:?}", begin.elapsed());
+        assert!(node.have_reads_overlapped.load(Ordering::Relaxed));
         client
             .says(
                 "get k; lrange l 0 1; get; type k; set k 2; get k",

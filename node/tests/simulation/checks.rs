@@ -142,7 +142,8 @@ impl History {
             let told = (view.last(), view.term, view.role);
             return Err(format!("{id} says that it is at {told:?}, and is at {:?}", (last, term, role)));
         }
-        if view.in_force() != &(raft.configuration_index(), raft.configuration().clone()) {
+        let (index, configuration) = view.in_force();
+        if *index != raft.configuration_index() || configuration != raft.configuration() {
             return Err(format!("{id} has {} in force, not {:?}", raft.configuration(), view.in_force()));
         }
         Ok(())
@@ -152,8 +153,11 @@ impl History {
     /// a later term are skipped, because their logs may have changed since.
     pub fn check_matches(&self, id: NodeId, nodes: &BTreeMap<NodeId, Node>) -> Check {
         let raft = nodes[&id].raft.as_ref().expect("it is alive");
+        if !self.has_rules || raft.role() != Role::Leader {
+            return Ok(());
+        }
         for (peer, Node { disk, .. }) in nodes {
-            let Some(index) = raft.matched(*peer).filter(|_| self.has_rules) else { continue };
+            let Some(index) = raft.matched(*peer) else { continue };
             let Some(term) = raft.log().term(index) else { continue };
             let last = EntryId { index, term };
             if disk.hard_state.term <= raft.term() && !disk.holds(last) {
