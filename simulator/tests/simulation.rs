@@ -35,7 +35,8 @@ fn python(seed: Option<u64>, arguments: &[&str]) -> [String; 2] {
 fn skip(reason: &str) {
     assert!(env::var_os(MUST_SIMULATE).is_none(), "{MUST_SIMULATE} is set, but {reason}");
     let test = thread::current().name().unwrap_or_default().to_owned();
-    writeln!(io::stderr(), "NOT COMPARED: {test}: {reason}").expect("the standard error is open");
+    let line = format!("\nSKIPPED {test}: {reason}\n");
+    io::stderr().write_all(line.as_bytes()).expect("the standard error is open");
 }
 
 /// Returns whether this machine has all that the tests need. The simulator has no part in that answer.

@@ -1,6 +1,6 @@
 //! Tests that benchmarks run, print their results, and leave no files or processes behind.
 
-use super::{processes_of, stderr, stdout, whitewater};
+use super::{notices::retried, processes_of, stderr, stdout, whitewater};
 use nix::{
     sys::signal::{Signal, kill},
     unistd::Pid,
@@ -19,13 +19,16 @@ fn bench(arguments: &str, data: &Path) -> Output {
 /// Returns the report of a benchmark in which each of the `rounds` has more than ten operations. On a busy machine, that
 /// needs longer rounds.
 fn measured(arguments: &str, data: &Path, rounds: fn(&Value) -> Vec<&Value>) -> Value {
-    let reports = ["500ms", "3s", "15s"].into_iter().map(|duration| {
+    for duration in ["500ms", "3s", "15s"] {
         let output = bench(&format!("{arguments} --duration {duration} --format json"), data);
         assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-        serde_json::from_str(&stdout(&output)).expect("standard output is JSON")
-    });
-    let is_enough = |report: &Value| rounds(report).iter().all(|round| round["operations"].as_u64() > Some(10));
-    { reports }.find(is_enough).expect("more than ten operations in each round")
+        let report = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");
+        if rounds(&report).iter().all(|round| round["operations"].as_u64() > Some(10)) {
+            return report;
+        }
+        retried(&format!("a round of {duration} had at most ten operations"));
+    }
+    panic!("no duration was enough");
 }
 
 fn left_in(folder: &Path) -> Vec<String> {
@@ -35,7 +38,7 @@ fn left_in(folder: &Path) -> Vec<String> {
 
 #[test]
 fn puts_and_gets_are_measured_at_each_number_of_clients() {
-    let data = crate::folder();
+    let data = crate::folder_in_memory();
     let report = measured("--clients 1,8 --keys 500 --rounds 2 --seed 5", data.path(), |report| {
         report["rows"].as_array().unwrap().iter().flat_map(|row| row["rounds"].as_array().unwrap()).collect()
     });
@@ -82,7 +85,7 @@ fn delays_are_put_on_a_minority_and_on_all() {
 
 #[test]
 fn an_interrupted_measurement_leaves_nothing_behind() {
-    let data = crate::folder();
+    let data = crate::folder_in_memory();
     let mut command = whitewater();
     command.args(["bench", "--clients", "4", "--duration", "60s", "--data"]).arg(data.path());
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
@@ -148,7 +151,7 @@ fn a_sandbox_is_compared_with_a_kernel_bridge_and_its_disks_with_the_disk_below(
 
 #[test]
 fn crashed_leaders_are_replaced_and_the_curves_drawn() {
-    let data = crate::folder();
+    let data = crate::folder_in_memory();
     let picture = crate::folder();
     let path = picture.path().join("election.png");
     let options = format!("election --nodes 3 --trials 3 --spread 100ms..200ms,150ms..300ms --out {}", path.display());
@@ -166,7 +169,7 @@ fn crashed_leaders_are_replaced_and_the_curves_drawn() {
 
 #[test]
 fn killed_follower_comes_back_with_all_that_it_had() {
-    let data = crate::folder();
+    let data = crate::folder_in_memory();
     let output = bench("restart --keys 3000 --rounds 2 --format json", data.path());
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
     let report: Value = serde_json::from_str(&stdout(&output)).expect("standard output is JSON");

@@ -1,6 +1,6 @@
 //! Tests the served disk and the general clock faults with the seeded bugs: only the clients can notice them here.
 
-use super::{latest, results, run, stderr, stdout};
+use super::{latest, retry::run_until_found, run, stderr, stdout};
 use std::fs;
 
 const POWER: &str = r#"
@@ -22,9 +22,7 @@ fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str
     let output = run(&format!("{test} --seed 1"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    let is_found =
-        |seed| run(&format!("{test} --bug {bug} --seed {seed}"), out.path()).status.code() == Some(exit_code);
-    assert!((1..=8).any(is_found), "{bug}: {}", results(&latest(out.path()))["reason"]);
+    run_until_found(&format!("{test} --bug {bug}"), out.path(), exit_code, 8);
 }
 
 #[test]

@@ -1,41 +1,49 @@
 //! Tests that each checker finds a violation in a cluster with a suitable bug. The tests in `node/tests/simulation`
-//! find most bugs without real processes.
+//! find most bugs without processes.
 
-use super::{results, run, stderr, stdout};
+use super::{latest, needs_simulator, results, schedule, simulate, stdout};
 
-/// Tests clusters with this bug, with one seed after the other, until the checker finds a violation.
-fn accuses(checker: &str, bug: &str, options: &str) {
-    const RUNS_MAX: u64 = 20;
-    for seed in 1..=RUNS_MAX {
-        let out = crate::folder();
-        let output = run(&format!("test --bug {bug} {options} --rate 500 --seed {seed}"), out.path());
-        let code = output.status.code();
-        assert!(matches!(code, Some(0..=4)), "{bug}, seed {seed}: {}\n{}", stdout(&output), stderr(&output));
-        let found = results(&super::latest(out.path()))["checkers"][checker].clone();
-        if found["verdict"] == "invalid" {
-            assert_eq!(code, Some(1), "{bug}, seed {seed}: {}", stdout(&output));
-            assert!(found["violations"][0]["summary"].is_string(), "{found}");
-            return;
-        }
-    }
-    panic!("{checker} did not find {bug} in {RUNS_MAX} runs");
+const LEADER_CUT_OFF: &str = "{ nemesis = 'partition', shape = 'leader', start = '200ms', duration = '1200ms' }";
+
+/// Demands that the checker finds a violation in a cluster with this bug.
+fn accuses(checker: &str, bug: &str, faults: &str, options: &str) {
+    needs_simulator!();
+    let out = crate::folder();
+    let schedule = schedule(faults, out.path());
+    let test = format!("test --bug {bug} --nodes 3 {schedule} --time-limit 1500ms {options} --seed 1");
+    let output = simulate(&test, out.path(), 1);
+    let found = &results(&latest(out.path()))["checkers"][checker];
+    assert_eq!(found["verdict"], "invalid", "{}", stdout(&output));
+    assert!(found["violations"][0]["summary"].is_string(), "{found}");
 }
 
 #[test]
 fn raft_safety() {
-    accuses("raft-safety", "vote-not-persisted", "--nemesis kill --nemesis-interval 700ms --time-limit 6s --fail-fast");
+    let kill = "{ nemesis = 'kill', target = 'all', start = '200ms', duration = '500ms' }";
+    accuses("raft-safety", "vote-not-persisted", kill, "--rate 50");
 }
 
 #[test]
 fn linearizability() {
-    let options = "--nemesis partition --nemesis-interval 700ms --concurrency 30 --time-limit 6s --fail-fast";
-    accuses("linearizability", "stale-read", options);
+    accuses("linearizability", "stale-read,no-quorum-check", LEADER_CUT_OFF, "--concurrency 30");
 }
 
 #[test]
 fn exactly_once() {
-    let options = "--workload session --nemesis kill --nemesis-interval 700ms --time-limit 3s";
-    accuses("exactly-once", "no-deduplication", options);
+    accuses("exactly-once", "no-deduplication", LEADER_CUT_OFF, "--workload session");
+}
+
+#[test]
+fn lock() {
+    // The new leader has to find the locks free, and most of them are free only at the start.
+    let cut = "{ nemesis = 'partition', shape = 'leader', start = 0, duration = '1400ms' }";
+    accuses("mutual-exclusion", "ack-before-quorum", cut, "--workload lock --concurrency 30 --rate 300");
+}
+
+#[test]
+fn rw_register() {
+    // A key shows its lost write only if it is read before the next write. More clients have more keys.
+    accuses("transactions", "ack-before-quorum", LEADER_CUT_OFF, "--workload rw-register --concurrency 60 --rate 300");
 }
 
 /// Defines tests in which a leader that was cut off acknowledges writes that its successor does not have.
@@ -43,8 +51,7 @@ macro_rules! lost_writes {
     ($($test:ident $workload:literal $checker:literal;)*) => {
         $(#[test]
         fn $test() {
-            let options = "--nemesis partition --nemesis-interval 1s --time-limit 3s --workload";
-            accuses($checker, "ack-before-quorum", &format!("{options} {}", $workload));
+            accuses($checker, "ack-before-quorum", LEADER_CUT_OFF, concat!("--workload ", $workload));
         })*
     };
 }
@@ -52,9 +59,7 @@ macro_rules! lost_writes {
 lost_writes! {
     set "set" "set-full";
     append "append" "transactions";
-    rw_register "rw-register" "transactions";
     queue "queue" "fifo-queue";
     unique_ids "unique-ids" "unique-ids";
     bank "bank" "bank";
-    lock "lock" "mutual-exclusion";
 }

@@ -141,7 +141,7 @@ fn scrape(address: SocketAddr) -> Option<String> {
 
 #[test]
 fn every_node_has_metrics() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let mut nodes = Node::founders(3, folder.path(), "");
     let addresses: Vec<SocketAddr> = nodes.iter().map(|_| free_address()).collect();
     for (node, address) in nodes.iter_mut().zip(&addresses) {

@@ -15,7 +15,7 @@ fn with_restarted(answer: &str) -> SmallSystem {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_node_that_never_becomes_ready_again_is_named() {
-    let said = with_restarted("time.sleep(3600)").test(OPTIONS, 3);
+    let said = with_restarted("time.sleep(3600)").simulate(OPTIONS, 3);
     assert!(said.contains("node n3 did not come back within 3s"), "{said}");
 }
 
@@ -23,19 +23,19 @@ fn a_node_that_never_becomes_ready_again_is_named() {
 #[ignore = "needs a sandbox and Python"]
 fn the_final_reads_ask_every_node_for_every_key() {
     let lacks_k2 = r#"lambda request: {"value": None} if request["key"] == "k2" else usual(request)"#;
-    let said = with_restarted(lacks_k2).test(OPTIONS, 1);
+    let said = with_restarted(lacks_k2).simulate(OPTIONS, 1);
     assert!(said.contains("read nil from `k2`"), "{said}");
 }
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_node_that_refuses_is_named_only_if_it_has_served() {
-    let said = with_restarted(r#"lambda request: error(11, "broken")"#).test(OPTIONS, 0);
+    let said = with_restarted(r#"lambda request: error(11, "broken")"#).simulate(OPTIONS, 0);
     let verdict = said.rsplit("VALID").next().expect("a verdict");
     assert!(verdict.contains("node n3 served before, and refused all final reads: error 11: broken"), "{said}");
 
     let followers = r#"serve(in_memory() if NAME == "n1" else lambda request: error(11, "not the leader"))"#;
-    let said = SmallSystem::new(followers).faults(&[KILL_N3]).test(OPTIONS, 0);
+    let said = SmallSystem::new(followers).faults(&[KILL_N3]).simulate(OPTIONS, 0);
     assert!(!said.contains("final read"), "{said}");
 }
 
@@ -52,9 +52,9 @@ fn data_that_cannot_be_read_again_fails_and_a_read_that_fails_once_does_not() {
         SmallSystem::new(&server).faults(&[r#"nemesis = "kill", target = "all", start = "1s", duration = "1s""#])
     };
     let options = "--schedule faults.toml --time-limit 1500ms --recovery 3s";
-    let said = system("True").test(options, 3);
+    let said = system("True").simulate(options, 3);
     assert!(said.contains("acknowledged data could not be read again: no node answered for k1: error 13"), "{said}");
-    system("tried.count('k1') < 4").test(options, 0);
+    system("tried.count('k1') < 4").simulate(options, 0);
 }
 
 #[test]
@@ -62,12 +62,12 @@ fn data_that_cannot_be_read_again_fails_and_a_read_that_fails_once_does_not() {
 fn a_kind_of_operation_that_never_succeeds_proves_nothing() {
     let server = "usual = in_memory()\nserve(lambda it: error(12, 'syntax') if it['type'] == 'cas' else usual(it))";
     let system = SmallSystem::new(server);
-    let said = system.test("--nemesis none --time-limit 3s --rate 200", 4);
+    let said = system.simulate("--nemesis none --time-limit 3s --rate 200", 4);
     assert!(system.run("check latest", 4).contains("no `cas` succeeded"));
     let (_, verdict) = said.rsplit_once("PROVED NOTHING").expect("a verdict");
     assert!(verdict.contains("no `cas` succeeded") && verdict.contains("error 12: syntax"), "{said}");
     // The first operation is no `cas`, because no value is known yet.
-    let said = system.test("--nemesis none --time-limit 500ms --rate 0.1 --concurrency 1", 4);
+    let said = system.simulate("--nemesis none --time-limit 500ms --rate 0.1 --concurrency 1", 4);
     assert!(said.contains("no `cas` was tried") && system.run("check latest", 4).contains("was tried"), "{said}");
 }
 
@@ -77,7 +77,7 @@ fn the_verdict_names_a_node_whose_power_failure_had_nothing_to_lose() {
     let power = r#"nemesis = "power", kind = "whole", target = "all", sync = 1, start = "500ms", duration = "100ms""#;
     let system =
         SmallSystem::new("serve(through_n1(on_disk()) if NAME == 'n1' else through_n1(None))").faults(&[power]);
-    let said = system.test("--nodes 2 --schedule faults.toml --time-limit 4s", 0);
+    let said = system.simulate("--nodes 2 --schedule faults.toml --time-limit 4s", 0);
     let verdict = said.rsplit("VALID").next().expect("a verdict");
     assert!(verdict.contains("n2 stored nothing in the data folder") && !verdict.contains("n1"), "{said}");
 }
@@ -100,7 +100,7 @@ serve(through_n1(answer))"#;
         r#"nemesis = "kill", nodes = ["n3"], start = "2500ms", duration = "2s""#,
     ];
     let explained = |system: SmallSystem| {
-        system.test("--nodes 3 --workload set --schedule faults.toml --time-limit 3s --rate 30", 1);
+        system.simulate("--nodes 3 --workload set --schedule faults.toml --time-limit 3s --rate 30", 1);
         system.run("explain latest", 0)
     };
     let said = explained(SmallSystem::new(server).faults(&faults));

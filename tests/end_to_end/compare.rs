@@ -44,7 +44,7 @@ fn a_slower_program_fails_against_its_baseline_and_only_warns_against_earlier_ru
 
 #[test]
 fn runs_of_older_versions_are_measured_from_their_histories() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let output = run("test --nemesis kill --nodes 3 --time-limit 3s --nemesis-interval 1s --seed 1", out.path());
     assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
     let recorded = latest(out.path());

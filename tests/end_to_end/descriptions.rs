@@ -60,20 +60,19 @@ serve(answer)";
         ["n1", "n2", "n3"].map(|node| system.read(&format!("runs/latest/nodes/{node}/stdout")).lines().count())
     };
     let system = with_proxy(turning);
-    let said = system.test("--nodes 2 --nemesis kill --role db --time-limit 4s --nemesis-interval 1s", 0);
+    let said = system.simulate("--nodes 2 --nemesis kill --role db --time-limit 4s --nemesis-interval 1s", 0);
     assert!(said.contains("3 nodes (db n1 n2, proxy n3)"), "{said}");
     assert!(matches!(starts(&system), [first, second, 1] if first + second > 3), "{:?}", starts(&system));
 
     // Two of three nodes are healthy, but the only proxy is not.
     let system = system.faults(&[r#"nemesis = "kill", role = "proxy", start = "500ms", duration = "3s""#]);
-    system.test("--nodes 2 --schedule faults.toml --time-limit 5s", 0);
+    system.simulate("--nodes 2 --schedule faults.toml --time-limit 5s", 0);
     assert_eq!(starts(&system), [1, 1, 2]);
 
     // One database is enough, says the file, but this proxy knows only the first.
     let stubborn = with_proxy("serve(lambda request: ask(HOSTS[0], request))");
     let stubborn = stubborn.faults(&[r#"nemesis = "kill", nodes = ["n1"], start = "500ms", duration = "4s""#]);
-    // An overloaded machine would leave a real run without a verdict.
-    let said = stubborn.test("--deterministic --nodes 2 --schedule faults.toml --time-limit 6s", 3);
+    let said = stubborn.simulate("--nodes 2 --schedule faults.toml --time-limit 6s", 3);
     assert!(said.contains("although n2, n3 were alive"), "{said}");
 }
 
@@ -157,14 +156,14 @@ fn actions_run_at_the_leader_that_the_client_names_and_one_that_fails_is_reporte
         "[actions]\nmark = { command = ['sh', '-c', 'echo {name} >> marked'], target = 'leader' }\n\
          broken = ['sh', '-c', 'echo not now >&2; false']",
     );
-    let said = system.test("--nodes 3 --nemesis action --time-limit 4s --nemesis-interval 700ms", 0);
+    let said = system.simulate("--nodes 3 --nemesis action --time-limit 4s --nemesis-interval 700ms", 0);
     assert!(said.contains("- the action broken was not tested") && said.contains("not now"), "{said}");
     let marked = system.read("marked");
     assert!(marked.lines().count() > 1 && marked.lines().all(|node| node == "n2"), "{marked}");
     assert!(system.read("runs/latest/clients.stderr").contains("c0 at n1: starting\n"));
 
     let system = system.faults(&[r#"nemesis = "action", name = "marc", start = 0, duration = 1"#]);
-    let said = system.test("--schedule faults.toml", 254);
+    let said = system.simulate("--schedule faults.toml", 254);
     assert!(said.contains("no action is named `marc`; did you mean `mark`?"), "{said}");
 }
 
@@ -221,7 +220,7 @@ def watch";
         "nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'",
         "nemesis = 'disk', kind = 'fail-sync', syncs = 1, nodes = ['n1'], start = '2500ms', duration = '500ms'",
     ]);
-    system.test("--deterministic --nodes 3 --rate 10 --schedule faults.toml --time-limit 8s --seed 1", 0);
+    system.simulate("--nodes 3 --rate 10 --schedule faults.toml --time-limit 8s --seed 1", 0);
     let starts = system.read("runs/latest/nodes/n1/stdout");
     assert!(starts.lines().last().is_some_and(|it| it.starts_with("joins") && it.contains("state")), "{starts}");
 }
@@ -242,7 +241,7 @@ def watch";
         let system = system
             .replace("system.toml", ": >", removal)
             .faults(&["nemesis = 'membership', kind = 'shrink', nodes = ['n1'], start = '300ms', duration = '1s'"]);
-        let said = system.test("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
+        let said = system.simulate("--nodes 3 --rate 20 --schedule faults.toml --time-limit 5s", 0);
         assert!(said.contains("the rule `membership` excused a node"), "{said}");
         let starts = system.read("runs/latest/nodes/n1/stdout");
         assert_eq!(starts.lines().last(), Some("joins 3 ['id']"), "{starts}");
@@ -256,7 +255,7 @@ fn the_verdict_names_a_change_of_the_members_that_was_given_up() {
     let system = with_members("pass")
         .replace("system.toml", ": >", "echo refused >&2; exit 1; : >")
         .faults(&["nemesis = 'membership', kind = 'grow', target = 'one', start = '300ms', duration = '1s'"]);
-    let said = system.test("--deterministic --nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 0);
+    let said = system.simulate("--nodes 3 --rate 10 --schedule faults.toml --time-limit 4s --seed 1", 0);
     assert!(said.contains("a change of the members was given up") && said.contains("refused"), "{said}");
 }
 
@@ -264,7 +263,7 @@ fn the_verdict_names_a_change_of_the_members_that_was_given_up() {
 #[ignore = "needs a sandbox and Python"]
 fn a_node_that_has_crashed_is_not_called_alive() {
     let server = "threading.Timer(2, lambda: os._exit(1)).start()\nserve(on_disk())";
-    let said = SmallSystem::new(server).test("--deterministic --nemesis none --rate 10 --time-limit 20s", 1);
+    let said = SmallSystem::new(server).simulate("--nemesis none --rate 10 --time-limit 20s", 1);
     assert!(said.contains("n1 ended by itself") && !said.contains("alive") && !said.contains("announced"), "{said}");
 }
 
@@ -272,11 +271,11 @@ fn a_node_that_has_crashed_is_not_called_alive() {
 #[ignore = "needs a sandbox and Python"]
 fn lines_of_a_log_are_shown_or_are_violations_as_the_file_says() {
     let system = SmallSystem::new(&format!("threading.Thread(target=lambda: {{}}['lost key']).start()\n{STORE}"));
-    assert!(system.test(BRIEF, 0).contains("n1 printed `Traceback (most recent call last):`"));
+    assert!(system.simulate(BRIEF, 0).contains("n1 printed `Traceback (most recent call last):`"));
     let system = system.tables("[logs]\nviolations = ['KeyError: *lost']\ncrashes = 'allow'\nallowed = ['nothing']");
-    let said = system.test(BRIEF, 1);
+    let said = system.simulate(BRIEF, 1);
     assert!(said.contains("n1 printed `KeyError: 'lost key'`") && !said.contains("Traceback"), "{said}");
-    system.replace("system.toml", "'nothing'", "'lost key'").test(BRIEF, 0);
+    system.replace("system.toml", "'nothing'", "'lost key'").simulate(BRIEF, 0);
 }
 
 #[test]
@@ -291,9 +290,9 @@ time.sleep(2.5) if is_restarted() else threading.Timer(1.5, stop).start()
 serve(on_disk())";
     let system =
         |pattern| SmallSystem::new(server).node("fail_over = '2s'").tables(&format!("[logs]\nstops = ['{pattern}']"));
-    let said = system("lease * exiting").test("--nemesis none --time-limit 6s", 0);
+    let said = system("lease * exiting").simulate("--nemesis none --time-limit 6s", 0);
     assert!(said.contains("as it had announced"), "{said}");
-    system("disk * exiting").test("--nemesis none --time-limit 3s --recovery 1s", 1);
+    system("disk * exiting").simulate("--nemesis none --time-limit 3s --recovery 1s", 1);
 }
 
 #[test]
@@ -340,8 +339,8 @@ serve(answer)"
             "'open', 'transfer', 'balances'",
         )
     };
-    assert!(bank(0).test(&format!("--workload bank {BRIEF}"), 0).contains("adds up to 1000000"));
-    bank(1).test(&format!("--workload bank {BRIEF}"), 1);
+    assert!(bank(0).simulate(&format!("--workload bank {BRIEF}"), 0).contains("adds up to 1000000"));
+    bank(1).simulate(&format!("--workload bank {BRIEF}"), 1);
 }
 
 #[test]

@@ -22,6 +22,7 @@ use nix::{
 };
 use std::{
     fs::DirEntry,
+    io::{BufRead, BufReader},
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
@@ -41,6 +42,7 @@ fn start(time_limit: &str, out: &Path) -> Child {
     // SAFETY: the default action has no handler, and setting it is async-signal-safe.
     unsafe { command.pre_exec(|| Ok(nix::sys::signal::signal(Signal::SIGHUP, SigHandler::SigDfl).map(drop)?)) };
     command.args(["test", "--nemesis", "partition,kill,pause", "--nemesis-interval", "1s", "--time-limit", time_limit]);
+    command.args(["--nodes", "3", "--rate", "150", "--seed", "1"]);
     command.arg("--out").arg(out).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program starts")
 }
 
@@ -63,7 +65,7 @@ pub fn signal(child: &Child, signal: Signal) {
 
 #[test]
 fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let mut child = start("5s", out.path());
     // Even a busy machine writes so many lines long before the test ends by itself.
     wait_for("a history", || history_lines(out.path()) > 50);
@@ -82,9 +84,8 @@ fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
     assert!(latest(out.path()).join("report.html").is_file());
     // The run can also be replayed, although it has no verdict.
     let killed = latest(out.path());
-    let output = whitewater().arg("replay").arg(&killed).output().unwrap();
-    // A busy machine may serve too little between the faults, whose times a replay keeps.
-    assert!(matches!(output.status.code(), Some(0 | 2 | 4)), "{}", stderr(&output));
+    let output = super::run(&format!("replay {}", killed.display()), out.path());
+    super::assert_exit(&output, 0);
     assert!(stderr(&output).contains("linearizability: all "), "{}", stderr(&output));
     assert!(stdout(&output).contains("there is no recorded verdict to compare with: "), "{}", stdout(&output));
     let output = whitewater().arg("shrink").arg(&killed).output().unwrap();
@@ -95,11 +96,11 @@ fn a_killed_harness_leaves_no_node_behind_and_a_readable_history() {
 #[test]
 fn an_interrupted_test_heals_judges_and_reports() {
     let start = |interruption| {
-        let out = crate::folder();
-        (interruption, start("60s", out.path()), out)
+        let out = crate::folder_in_memory();
+        (interruption, start("5m", out.path()), out)
     };
     for (interruption, child, out) in [Signal::SIGINT, Signal::SIGHUP].map(start) {
-        wait_for("a history", || history_lines(out.path()) > 500);
+        wait_for("a history", || history_lines(out.path()) > 200);
         signal(&child, interruption);
         let output = child.wait_with_output().unwrap();
         assert_eq!(output.status.code(), Some(130), "{interruption}: {}", stderr(&output));
@@ -112,7 +113,7 @@ fn an_interrupted_test_heals_judges_and_reports() {
 
 #[test]
 fn a_test_under_nohup_outlives_its_terminal() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let mut command = Command::new("sh");
     command.args([
         "-c",
@@ -123,16 +124,20 @@ fn a_test_under_nohup_outlives_its_terminal() {
         "--nemesis",
         "none",
     ]);
-    command.args(["--time-limit", "3s", "--out"]).arg(out.path()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .args(["--nodes", "1", "--rate", "100", "--time-limit", "3s", "--out"])
+        .arg(out.path())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
     let mut child = command.spawn().unwrap();
-    wait_for("a history", || history_lines(out.path()) > 100);
+    wait_for("a history", || history_lines(out.path()) > 0);
     signal(&child, Signal::SIGHUP);
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }
 
 #[test]
 fn a_report_that_is_being_drawn_can_be_interrupted() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     std::fs::write(folder.path().join("test.json"), "{}").unwrap();
     // Nothing is ever written to this pipe, so rendering the report never ends.
     let history = folder.path().join("history.jsonl");
@@ -148,11 +153,13 @@ fn a_report_that_is_being_drawn_can_be_interrupted() {
 
 #[test]
 fn a_second_interrupt_ends_at_once() {
-    let out = crate::folder();
-    let mut child = start("60s", out.path());
+    let out = crate::folder_in_memory();
+    let mut child = start("5m", out.path());
     wait_for("a history", || history_lines(out.path()) > 100);
     signal(&child, Signal::SIGINT);
-    std::thread::sleep(Duration::from_millis(50));
+    // Two signals that are pending together count as one.
+    let mut progress = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(progress.any(|line| line.unwrap().contains("once more ends at once")));
     // The program may have ended already, which is no error.
     let _ = kill(Pid::from_raw(child.id() as i32), Signal::SIGINT);
     assert_eq!(child.wait().unwrap().code(), Some(130));
@@ -227,14 +234,10 @@ impl Observer for PanickingObserver {
     }
 }
 
-/// Returns the plan of a short test, as the program creates it.
+/// Returns the plan of a test that its generator ends.
 fn short_test() -> Test {
-    let out = crate::folder();
-    let output = super::run("test --nemesis none --time-limit 1s --rate 100", out.path());
-    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
-    let test = serde_json::from_slice(&std::fs::read(latest(out.path()).join("test.json")).unwrap()).unwrap();
-    // The generator ends the workload.
-    Test { time_limit_ms: 120_000, rate: None, nodes: 1, ..test }
+    let program = env!("CARGO_BIN_EXE_whitewater").into();
+    Test { time_limit_ms: 120_000, rate: None, nodes: 1, nemesis: Vec::new(), program, ..Test::example() }
 }
 
 /// Runs a test in this process.
@@ -258,7 +261,7 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
     for (panics, operations) in
         [(Panics::InGenerator, 0), (Panics::InCompletion, 20), (Panics::InFinalOperations, 50), (Panics::Never, 50)]
     {
-        let out = crate::folder();
+        let out = crate::folder_in_memory();
         let test = Test { out: out.path().to_owned(), ..test.clone() };
         let judged = run_here(test, panics, vec![Arc::new(PanickingObserver)]).expect("there is a verdict");
         wait_for("the end of every node", || processes_of(out.path()).is_empty());
@@ -280,7 +283,7 @@ fn a_panic_inside_leaves_no_node_behind_and_what_was_recorded_is_judged() {
 
 #[test]
 fn a_node_that_cannot_start_ends_the_test_with_the_reason() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let test = Test { out: out.path().to_owned(), program: "/bin/false".into(), ..short_test() };
     let error = run_here(test, Panics::Never, vec![]).expect_err("nobody can be tested");
     assert!(error.contains(": ended (exit status: 1)"), "{error}");
@@ -300,7 +303,7 @@ impl Observer for InTheWay {
 
 #[test]
 fn a_verdict_that_cannot_be_saved_is_told_all_the_same() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let test = Test { out: out.path().to_owned(), ..short_test() };
     let judged = run_here(test, Panics::Never, vec![Arc::new(InTheWay(out.path().to_owned()))]).expect("a verdict");
     assert_eq!((judged.verdict, judged.exit_code), (Verdict::Valid, 255));

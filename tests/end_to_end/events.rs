@@ -1,6 +1,6 @@
 //! Faults that wait for events of nodes.
 
-use super::{ALL_FAULTS, bad_input::refused, latest, results, run, small_system::SmallSystem, stderr, stdout};
+use super::{ALL_FAULTS, bad_input::refused, latest, needs_simulator, results, simulate, small_system::SmallSystem};
 use std::fs;
 
 /// A store that also takes a file through all steps, again and again. Each start notes what the last one has left.
@@ -46,6 +46,7 @@ fn a_kill_comes_exactly_before_or_after_a_file_operation() {
 
 #[test]
 fn faults_follow_a_new_leader_a_start_and_a_line_in_each_round() {
+    needs_simulator!();
     let folder = crate::folder();
     let schedule = folder.path().join("schedule.toml");
     let text = "version = 1
@@ -57,9 +58,11 @@ fn faults_follow_a_new_leader_a_start_and_a_line_in_each_round() {
           { nemesis = 'clients', nodes = ['n1'], episode = 'old', start = 0, duration = '50ms', when = ['fault 1 has begun', 'n1 has logged `recovered name=*`'] },
         ]";
     fs::write(&schedule, text).expect("a file");
-    let output =
-        run(&format!("test --nodes 3 --rate 50 {ALL_FAULTS} --schedule {}", schedule.display()), folder.path());
-    assert!(matches!(output.status.code(), Some(0 | 4)), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(
+        &format!("test --nodes 3 --rate 50 {ALL_FAULTS} --seed 1 --schedule {}", schedule.display()),
+        folder.path(),
+        0,
+    );
     let faults = results(&latest(folder.path()))["faults"].take();
     // The plan is in the order of the earliest starts.
     for round in faults.as_array().expect("a list").chunks(4) {

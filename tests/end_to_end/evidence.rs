@@ -1,7 +1,7 @@
 //! What a program has reported counts, however it writes. Neither a mistake in the set-up nor a limit of Whitewater is a
 //! violation.
 
-use super::{commands::machine, latest, small_system::SmallSystem, stderr, stdout};
+use super::{commands::machine, latest, notices::skipped, small_system::SmallSystem, stderr, stdout};
 use std::{fs, process::Command};
 
 const WORLDS: [&str; 2] = ["", "--deterministic"];
@@ -44,9 +44,8 @@ fn a_program_that_reopens_its_output_erases_no_line() {
 #[test]
 #[ignore = "needs a sandbox and FUSE"]
 fn a_program_of_another_user_is_heard() {
-    // Only root can become another user.
     if !Command::new("setpriv").args(["--reuid", "65534", "true"]).output().is_ok_and(|it| it.status.success()) {
-        return;
+        return skipped("only root can become another user");
     }
     for file in ["$ANTITHESIS_OUTPUT_DIR/sdk.jsonl", "$ANTITHESIS_SDK_LOCAL_OUTPUT"] {
         let script = format!("echo $0 >>{file}; echo FATAL error >/dev/stderr; echo is up; exec sleep 999");

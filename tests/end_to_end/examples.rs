@@ -1,12 +1,12 @@
 //! The examples that `init` writes.
 
-use super::{bad_input::refused, latest, results, run, stderr, stdout, whitewater};
+use super::{assert_exit, bad_input::refused, latest, results, run, stdout, whitewater};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
-    process::{Command, Output},
+    process::Command,
 };
 
 /// Runs `init` in a folder, and returns what it prints.
@@ -23,11 +23,6 @@ fn init_postgres(folder: &Path) -> PathBuf {
     let text = fs::read_to_string(&system).expect("the example");
     fs::write(&system, text.replace("[node]\n", "[node]\nstart_limit = '3m'\n")).expect("a file");
     system
-}
-
-#[track_caller]
-fn assert_exit(output: &Output, code: i32) {
-    assert_eq!(output.status.code(), Some(code), "{}{}", stdout(output), stderr(output));
 }
 
 fn names_in(folder: &Path) -> BTreeSet<String> {

@@ -1,14 +1,14 @@
 //! Tests that a run with a violation is explained, on the terminal and in its report.
 
-use super::{latest, results, run_to_violation, small_system::SmallSystem, stderr, stdout, whitewater};
+use super::{latest, needs_simulator, results, simulate, small_system::SmallSystem, stderr, stdout, whitewater};
 use serde_json::Value;
 
 #[test]
 fn a_violation_is_explained_by_the_fault_that_hit_its_node() {
+    needs_simulator!();
     let out = crate::folder();
     let options = "test --bug ack-before-fsync --nemesis kill --time-limit 5s --nemesis-interval 600ms --fail-fast";
-    let output = run_to_violation(&format!("{options} --seed 2"), out.path());
-    assert_eq!(output.status.code(), Some(1), "this bug shows in each kill");
+    simulate(&format!("{options} --seed 2"), out.path(), 1);
     let recorded = latest(out.path());
     let explain = |options: &[&str]| {
         let output = whitewater().arg("explain").arg(&recorded).args(options).output().unwrap();

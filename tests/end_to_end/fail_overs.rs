@@ -51,11 +51,11 @@ fn system(first: &str, answer: &str) -> SmallSystem {
 #[ignore = "needs a sandbox and Python"]
 fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
     let system = system("n2", "in_memory()").node(LEADER);
-    let said = system.test("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
+    let said = system.simulate("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
     assert!(said.contains("leader changed") && !said.contains("--nemesis-interval"), "{said}");
     assert!(system.run("replay latest --targets anew", 1).contains("came back in 1 of 1 runs"));
 
-    let said = system.test("--nodes 3 --nemesis pause --nemesis-interval 800ms --time-limit 3s", 0);
+    let said = system.simulate("--nodes 3 --nemesis pause --nemesis-interval 800ms --time-limit 3s", 0);
     let verdict = said.rsplit("VALID").next().expect("a verdict");
     assert!(verdict.contains("there was no failover") && verdict.contains("raise --nemesis-interval"), "{said}");
     assert!(said.split("not seen").nth(1).is_some_and(|rest| rest.contains("leader changed")), "{said}");
@@ -66,13 +66,13 @@ fn a_loss_that_needs_a_fail_over_is_found_with_default_times() {
 fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
     let system = system("n1", "shared").node(LEADER);
     // In a real run, a slow restart would outlast the lease, and so bring a failover even in the short test.
-    let said = system.test("--nodes 3 --nemesis kill --time-limit 7s --deterministic", 0);
+    let said = system.simulate("--nodes 3 --nemesis kill --time-limit 7s", 0);
     assert!(!said.contains("no failover"), "{said}");
     let first = &system.results()["faults"][0];
     let length = first["healed"].as_f64().expect("an end") - first["started"].as_f64().expect("a start");
     assert!(first["target"] == "leader" && length > 1.5e9, "{first}");
 
-    let said = system.test("--nodes 3 --nemesis kill --time-limit 1s --deterministic", 4);
+    let said = system.simulate("--nodes 3 --nemesis kill --time-limit 1s", 4);
     assert!(said.contains("there was no failover") && said.contains("raise --time-limit"), "{said}");
 }
 
@@ -80,7 +80,7 @@ fn a_correct_system_passes_its_fail_overs_unless_there_is_no_time_for_one() {
 #[ignore = "needs a sandbox and Python"]
 fn without_a_known_leader_each_node_is_hit_in_turn() {
     let system = system("n3", "in_memory()");
-    system.test("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
+    system.simulate("--nodes 3 --nemesis pause --workload set --fail-fast", 1);
     let results = system.results();
     let hit: Vec<_> = (0..3).map(|number| &results["faults"][number]["nodes"][0]).collect();
     assert_eq!(hit, ["n1", "n2", "n3"]);
@@ -101,8 +101,8 @@ def answer(request):
 serve(answer if NAME == "n1" else lambda request: error(11, "not the leader"))"#;
     let system = SmallSystem::new(server).node("fail_over = \"3s\"");
     for concurrency in [2, 3] {
-        let options = format!("--nodes 3 --concurrency {concurrency} --nemesis none --time-limit 8s --deterministic");
-        let said = system.test(&options, 0);
+        let options = format!("--nodes 3 --concurrency {concurrency} --nemesis none --time-limit 8s");
+        let said = system.simulate(&options, 0);
         let results = system.results();
         let windows = results["availability"]["windows"].as_array().expect("windows");
         assert!(windows[10..].iter().any(|window| window["ok"].as_u64() > Some(0)), "{said}");
@@ -121,7 +121,7 @@ def answer(request):
 serve(answer)"#;
     let system = SmallSystem::new(server).node("fail_over = \"1s\"");
     let system = system.replace("client.py", "import sys\n", "import sys\nimport time\n\ntime.sleep(2)\n");
-    system.test("--concurrency 1 --nemesis none --time-limit 6s", 0);
+    system.simulate("--concurrency 1 --nemesis none --time-limit 6s", 0);
     let history = fs::read_to_string(system.folder().join("runs/latest/history.jsonl")).expect("a history");
     let time = |line: &str| serde_json::from_str::<serde_json::Value>(line).expect("JSON")["time"].as_u64();
     let times: Vec<u64> = history.lines().filter_map(time).collect();

@@ -1,6 +1,6 @@
 //! Tests that a node starts as on a machine of its own.
 
-use super::{small_system::SmallSystem, stdout};
+use super::{notices::skipped, small_system::SmallSystem, stdout};
 use nix::unistd::getuid;
 use std::{fs, os::unix::fs::chown, process::Command};
 
@@ -92,10 +92,11 @@ fn root_uses_the_folder_of_another_user_and_its_nodes_can_become_that_user() {
     let server = "os.chown(DATA, 1000, 1000)\nos.setgroups([])\nos.setgid(1000)\nos.setuid(1000)\nserve(on_disk())";
     let system = SmallSystem::new(server)
         .faults(&[r#"nemesis = "power", kind = "whole", nodes = ["n1"], start = "1s", duration = "300ms""#]);
-    if getuid().is_root() {
-        chown(system.folder(), Some(1000), Some(1000)).unwrap();
-        system.test("--schedule faults.toml --time-limit 4s", 0);
+    if !getuid().is_root() {
+        return skipped("only root can become another user");
     }
+    chown(system.folder(), Some(1000), Some(1000)).unwrap();
+    system.test("--schedule faults.toml --time-limit 4s", 0);
 }
 
 #[test]

@@ -1,13 +1,13 @@
 //! Tests of faults that the nodes inject themselves. Each kind must take effect and be healed, and a correct node must
 //! pass the test.
 
-use super::{ALL_FAULTS, latest, results, run, stderr, stdout};
+use super::{ALL_FAULTS, latest, needs_simulator, results, simulate};
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 
 /// Runs a test with these faults, and checks that it is valid and that each fault took effect. Faults without a start
 /// follow each other. Returns the outcome of each fault.
-fn carry_out(faults: &[Value], options: &str, out: &Path) -> Vec<Value> {
+fn carry_out(faults: &[Value], out: &Path) -> Vec<Value> {
     let file = out.join("schedule.json");
     let scheduled: Vec<Value> = (0..)
         .zip(faults)
@@ -26,8 +26,7 @@ fn carry_out(faults: &[Value], options: &str, out: &Path) -> Vec<Value> {
         })
         .collect();
     fs::write(&file, json!({"version": 1, "faults": scheduled}).to_string()).unwrap();
-    let output = run(&format!("test --schedule {} {ALL_FAULTS} --rate 500 --seed 3 {options}", file.display()), out);
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(&format!("test --schedule {} {ALL_FAULTS} --rate 60 --seed 3", file.display()), out, 0);
     let run = latest(out);
     assert_eq!(results(&run)["verdict"], "valid");
     let written: Value = serde_json::from_str(&fs::read_to_string(run.join("schedule.json")).unwrap()).unwrap();
@@ -46,6 +45,7 @@ fn number(outcome: &Value, name: &str) -> u64 {
 
 #[test]
 fn clocks_jump_drift_strobe_and_freeze() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
@@ -55,11 +55,10 @@ fn clocks_jump_drift_strobe_and_freeze() {
             json!({"nemesis": "clock", "kind": "strobe", "target": "one", "by": "200ms", "period": "10ms"}),
             json!({"nemesis": "clock", "kind": "freeze", "target": "leader"}),
         ],
-        "",
         out.path(),
     );
     // A clock that runs three times as fast, or that stands still, strays as long as the fault lasts. That can be short,
-    // because the fault waits for a leader, and nodes learn of it later. On a busy machine, half of the time may be lost.
+    // because the fault waits for a leader, and nodes learn of it later.
     let stray_ms = |fault: usize, rate: u64| {
         let [started, healed] = ["started", "healed"].map(|time| outcomes[fault][time].as_u64().unwrap());
         (healed - started) * rate / 1_000_000 / 2
@@ -71,6 +70,7 @@ fn clocks_jump_drift_strobe_and_freeze() {
 
 #[test]
 fn power_fails_and_takes_all_the_end_or_a_part() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
@@ -78,7 +78,6 @@ fn power_fails_and_takes_all_the_end_or_a_part() {
             json!({"nemesis": "power", "kind": "torn", "target": "minority", "sync": 3}),
             json!({"nemesis": "power", "kind": "subset", "target": "all", "sync": 1}),
         ],
-        "",
         out.path(),
     );
     for (outcome, failures) in outcomes.iter().zip([1, 2, 5]) {
@@ -93,6 +92,7 @@ fn power_fails_and_takes_all_the_end_or_a_part() {
 
 #[test]
 fn nodes_crash_at_the_step_that_is_named() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
@@ -100,7 +100,6 @@ fn nodes_crash_at_the_step_that_is_named() {
             json!({"nemesis": "crash", "target": "leader", "point": "before-apply", "passing": 3}),
             json!({"nemesis": "crash", "target": "all", "point": "after-append-sync", "passing": 1}),
         ],
-        "",
         out.path(),
     );
     assert_eq!(number(&outcomes[0], "crashes"), 2, "{:#}", outcomes[0]);
@@ -111,6 +110,7 @@ fn nodes_crash_at_the_step_that_is_named() {
 
 #[test]
 fn disks_are_slow_fail_and_are_full() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
@@ -119,7 +119,6 @@ fn disks_are_slow_fail_and_are_full() {
             json!({"nemesis": "disk", "kind": "full", "target": "minority", "refuses": "every-write"}),
             json!({"nemesis": "disk", "kind": "full", "target": "leader", "refuses": "every-write"}),
         ],
-        "",
         out.path(),
     );
     assert!(number(&outcomes[0], "syncs_delayed") > 2);
@@ -130,13 +129,13 @@ fn disks_are_slow_fail_and_are_full() {
 
 #[test]
 fn what_a_slow_disk_did_is_known_even_if_its_node_is_killed_before_it_is_mended() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "slow-sync", "nodes": ["n1"], "delay": "100ms", "duration": "2500ms"}),
             json!({"nemesis": "kill", "nodes": ["n1"], "start": "1800ms"}),
         ],
-        "",
         out.path(),
     );
     assert!(number(&outcomes[0], "syncs_delayed") > 0, "{:#}", outcomes[0]);
@@ -146,6 +145,7 @@ fn what_a_slow_disk_did_is_known_even_if_its_node_is_killed_before_it_is_mended(
 
 #[test]
 fn of_two_faults_that_end_a_node_either_may_come_first() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("schedule.json");
     let at_once = |fault: &str, kind: &str, start: &str| json!({"nemesis": fault, "kind": kind, "nodes": ["n2"], "start": start, "duration": "1s"});
@@ -154,17 +154,18 @@ fn of_two_faults_that_end_a_node_either_may_come_first() {
         at_once("disk", "fail-sync", "500ms"),
         at_once("disk", "fail-sync", "2s"),
         at_once("power", "whole", "2s"),
+        // Each nemesis has to take effect once, whichever came first above.
+        at_once("power", "whole", "3500ms"),
+        at_once("disk", "fail-sync", "5s"),
     ];
     fs::write(&file, json!({"version": 1, "faults": faults}).to_string()).unwrap();
-    let output =
-        super::run_once(&format!("test --schedule {} --time-limit 3500ms --seed 3", file.display()), out.path());
-    // It depends on chance whether both faults take effect. But the end of the node must never count as unexpected.
-    assert!([Some(0), Some(4)].contains(&output.status.code()), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(&format!("test --schedule {} --nodes 3 {ALL_FAULTS} --rate 60 --seed 3", file.display()), out.path(), 0);
     assert_eq!(results(&latest(out.path()))["checkers"]["processes"]["verdict"], "valid");
 }
 
 #[test]
 fn data_that_is_damaged_or_gone_is_refused_until_it_is_put_back() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
@@ -174,7 +175,6 @@ fn data_that_is_damaged_or_gone_is_refused_until_it_is_put_back() {
             json!({"nemesis": "disk", "kind": "truncate", "target": "minority", "file": "header"}),
             json!({"nemesis": "disk", "kind": "truncate", "target": "one", "file": "identity"}),
         ],
-        "",
         out.path(),
     );
     for (outcome, refused) in outcomes.iter().zip([2, 2, 1, 2, 1]) {
@@ -185,13 +185,13 @@ fn data_that_is_damaged_or_gone_is_refused_until_it_is_put_back() {
 
 #[test]
 fn a_node_that_needs_longer_than_the_fault_lasts_to_refuse_its_data_gets_it_back_all_the_same() {
+    needs_simulator!();
     let out = crate::folder();
     let outcomes = carry_out(
         &[
             json!({"nemesis": "disk", "kind": "bit-flip", "target": "one", "file": "identity", "duration": "1ms"}),
             json!({"nemesis": "disk", "kind": "truncate", "target": "minority", "file": "header", "duration": "1ms"}),
         ],
-        "",
         out.path(),
     );
     for (outcome, refused) in outcomes.iter().zip([1, 2]) {

@@ -28,7 +28,7 @@ fn full_disk(kib: u32) -> String {
 
 #[test]
 fn a_full_disk_ends_the_test_with_the_reason_and_a_readable_history() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let test = "test --nemesis kill --time-limit 60s --rate 2000 --nodes 3 --seed 1 --out";
     let output = limited(&full_disk(400), test, out.path());
     assert_eq!(output.status.code(), Some(255), "{}", stderr(&output));
@@ -55,8 +55,8 @@ fn a_full_disk_ends_the_test_with_the_reason_and_a_readable_history() {
 
 #[test]
 fn too_few_open_files_are_no_failure_of_the_system() {
-    let out = crate::folder();
-    let test = "test --nemesis none --time-limit 2s --nodes 3 --concurrency 300 --out";
+    let out = crate::folder_in_memory();
+    let test = "test --nemesis none --time-limit 2s --nodes 1 --concurrency 300 --out";
     let output = limited("ulimit -n 100", test, out.path());
     assert_eq!(output.status.code(), Some(255), "{}\n{}", stdout(&output), stderr(&output));
     let said = "NOT JUDGED Whitewater or the machine failed - this machine refused the harness a connection: Too many open files (os error 24); allow more";
@@ -82,7 +82,7 @@ fn the_doctor_names_what_is_missing_and_how_to_allow_it() {
 
 #[test]
 fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let program = out.path().join("whitewater");
     // A process that another test is starting would inherit a descriptor for writing, and exec would fail with ETXTBSY.
     assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_whitewater")).arg(&program).status().unwrap().success());
@@ -105,7 +105,7 @@ fn a_program_that_is_replaced_while_it_runs_goes_on_as_it_was() {
 
 #[test]
 fn a_run_whose_folder_is_deleted_says_so() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let mut command = whitewater();
     command.args(["test", "--nemesis", "kill", "--nemesis-interval", "1s", "--time-limit", "60s", "--out"]);
     let child = command.arg(out.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -132,9 +132,11 @@ fn a_result_that_cannot_be_written_is_trouble_unless_nobody_wants_more_of_it() {
         assert_eq!((output.status.code(), stderr(&output)), (Some(0), String::new()), "{arguments:?}");
     }
     // Progress messages may be lost without changing the result.
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let mut command = whitewater();
-    command.args(["test", "--nemesis", "none", "--time-limit", "1s", "--out"]).arg(out.path());
+    command
+        .args(["test", "--nemesis", "none", "--nodes", "1", "--rate", "100", "--time-limit", "2s", "--out"])
+        .arg(out.path());
     let output = command.stderr(full()).output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
 }

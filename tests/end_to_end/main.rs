@@ -1,4 +1,4 @@
-//! End-to-end tests of the program, with real clusters, faults and exit codes.
+//! End-to-end tests of the program, with real and simulated clusters, faults and exit codes.
 
 mod acceptance;
 mod aftermath;
@@ -55,6 +55,7 @@ mod matrix;
 mod membership;
 mod network;
 mod nodes;
+mod notices;
 mod own_system;
 mod processes;
 mod promises;
@@ -66,6 +67,7 @@ mod raft_messages;
 mod reboots;
 #[cfg(target_arch = "x86_64")]
 mod restarts;
+mod retry;
 mod rolling;
 mod runs;
 mod rust_library;
@@ -76,6 +78,7 @@ mod serve;
 mod shrink;
 #[cfg(target_arch = "x86_64")]
 mod simulated_calls;
+mod simulation;
 mod small_system;
 mod snapshots;
 mod starts;
@@ -86,16 +89,16 @@ mod tutorial;
 mod up;
 mod workloads;
 
-use folder::{Folder, folder};
+use folder::{Folder, folder, folder_in_memory};
+use retry::run;
+use simulation::{needs_simulator, simulate};
 use std::{
     env,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
 
-/// After this exit code, a run may be repeated. No run that accuses a correct system gets a second try.
 const PROVED_NOTHING: i32 = 4;
-const REPETITIONS_MAX: usize = 2;
 /// The options of a test that lasts as long as the faults of its schedule do, however slow the machine is.
 const ALL_FAULTS: &str = "--time-limit 2m --end-after-faults 500ms";
 
@@ -119,62 +122,16 @@ fn run_once(arguments: &str, out: &Path) -> Output {
     command.output().expect("the program starts")
 }
 
-/// As [`run_once`], but repeats a test that proved nothing or met an overloaded machine, each time more slowly. On a busy machine, clients may get no
-/// answer between two faults.
-fn run(arguments: &str, out: &Path) -> Output {
-    run_until(arguments, out, |_| true)
+/// Writes a schedule into a folder, and returns the option that names it. The faults are inline tables of TOML.
+fn schedule(faults: &str, folder: &Path) -> String {
+    let file = folder.join("faults.toml");
+    std::fs::write(&file, format!("version = 1\nfaults = [{faults}]")).expect("a file");
+    format!("--schedule {}", file.display())
 }
 
-/// As [`run`] for a node with a seeded bug, which a short run on a busy machine may not show.
-fn run_to_violation(arguments: &str, out: &Path) -> Output {
-    run_until(arguments, out, |_| false)
-}
-
-/// As [`run`], and also repeats a valid test as long as its results have less evidence than `is_enough` demands.
-fn run_until(arguments: &str, out: &Path, is_enough: impl Fn(&serde_json::Value) -> bool) -> Output {
-    let entries = || Vec::from_iter(std::fs::read_dir(out).into_iter().flatten().flatten().map(|entry| entry.path()));
-    let (older, mut arguments) = (entries(), arguments.to_owned());
-    for _ in 0..REPETITIONS_MAX {
-        let output = run_once(&arguments, out);
-        let is_vain = match output.status.code() {
-            Some(0) => {
-                arguments.starts_with("test ") && out.join("latest").exists() && !is_enough(&results(&latest(out)))
-            }
-            _ => was_hindered(&output),
-        };
-        if !is_vain {
-            return output;
-        }
-        for folder in entries().into_iter().filter(|entry| !older.contains(entry) && !entry.is_symlink()) {
-            std::fs::remove_dir_all(folder).expect("the run can be removed");
-        }
-        arguments = slower(&arguments, output.status.code() == Some(2));
-    }
-    run_once(&arguments, out)
-}
-
-/// Returns whether a run has proved nothing, or has no verdict because the machine was overloaded.
-fn was_hindered(output: &Output) -> bool {
-    match output.status.code() {
-        Some(2) => (stdout(output) + &stderr(output)).contains("overloaded"),
-        code => code == Some(PROVED_NOTHING),
-    }
-}
-
-/// Returns the arguments with three times the time limit, and three times the time between faults. An
-/// overloaded machine needs longer election timeouts, too.
-fn slower(arguments: &str, is_overloaded: bool) -> String {
-    let mut words: Vec<String> = arguments.split_whitespace().map(str::to_owned).collect();
-    for place in 1..words.len() {
-        if ["--time-limit", "--nemesis-interval"].contains(&words[place - 1].as_str()) {
-            let harness::span::Span(time) = words[place].parse().expect("a duration");
-            words[place] = format!("{}ms", 3 * time.as_millis());
-        }
-    }
-    if is_overloaded && arguments.starts_with("test") && !arguments.contains("--election-timeout") {
-        words.push("--election-timeout 600ms..1200ms".to_owned());
-    }
-    words.join(" ")
+#[track_caller]
+fn assert_exit(output: &Output, code: i32) {
+    assert_eq!(output.status.code(), Some(code), "{}\n{}", stdout(output), stderr(output));
 }
 
 fn stdout(output: &Output) -> String {

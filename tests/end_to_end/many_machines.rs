@@ -20,9 +20,9 @@ fn between<'a>(example: &'a str, start: &str, end: &str) -> &'a str {
 
 #[test]
 fn three_engines_test_a_slice_each_and_the_results_are_merged() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let here = |command: &mut Command| command.current_dir(folder.path()).env_remove("CARGO").output().unwrap();
-    let tests = "--workload register,counter,set --nemesis none --nodes 3 --time-limit 2s --rate 100";
+    let tests = "--workload register,counter,set --nemesis none --nodes 1 --time-limit 2s --rate 100";
     let output = here(whitewater().args(["plan", "--slices", "3"]).args(tests.split(' ')));
     assert_eq!(stdout(&output).lines().count(), 3, "{}", stderr(&output));
     fs::write(folder.path().join("plan.txt"), &output.stdout).unwrap();

@@ -1,14 +1,14 @@
 //! Tests of `test-all`: it runs several tests, prints one table, and returns the worst exit code.
 
-use super::{bad_input::refused, run, stderr, stdout, whitewater};
+use super::{bad_input::refused, needs_simulator, run, simulate, stderr, stdout, whitewater};
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, path::Path};
 
 #[test]
 fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let options = "test-all --workload register,counter --nemesis none,kill+pause --nodes 3 --time-limit 2s \
-                   --nemesis-interval 600ms --seed 3 --jobs 2";
+                   --nemesis-interval 600ms --rate 100 --seed 3 --jobs 2";
     let output = run(&format!("{options} --format json"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let tests: Vec<Value> = serde_json::from_str(&stdout(&output)).expect("JSON");
@@ -37,11 +37,11 @@ fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
 
 #[test]
 fn a_violation_decides_and_its_run_is_kept() {
+    needs_simulator!();
     let out = crate::folder();
     let options = "test-all --workload register --nemesis partition+kill --nodes 4 --bug half-quorum --time-limit 4s \
-                   --nemesis-interval 1s --seed 1";
-    let output = run(options, out.path());
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+                   --nemesis-interval 1s --rate 50 --seed 1";
+    let output = simulate(options, out.path(), 1);
     let table = stdout(&output);
     assert!(table.contains("0 of 1") && table.contains("--bug half-quorum"), "{table}");
     let is_narrow = |line: &str| line.chars().count() <= 80 || line.contains('/') || line.contains(" --seed ");

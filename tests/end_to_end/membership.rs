@@ -30,7 +30,7 @@ fn voters(names: &[&str]) -> Vec<(String, String)> {
 
 #[test]
 fn members_join_and_leave_while_a_client_counts() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let mut nodes = Node::founders(3, folder.path(), "--snapshot-bytes 64KiB");
     let peers: Vec<String> = nodes.iter().map(Node::as_peer).collect();
     let mut fourth = Node::new(4, folder.path());
@@ -105,7 +105,7 @@ fn change_members(nodes: &[Node], work: impl Fn()) {
 
 #[test]
 fn a_member_that_was_away_follows_a_leader_that_it_never_heard_of() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let mut nodes = Node::founders(3, folder.path(), "");
     let peers: Vec<String> = nodes.iter().map(Node::as_peer).collect();
     let mut fourth = Node::new(4, folder.path());

@@ -1,6 +1,6 @@
 //! Tests that each network fault takes effect, and that its evidence shows this.
 
-use super::{latest, results, run, stderr, stdout};
+use super::{assert_exit, latest, needs_simulator, results, run, stdout};
 use serde_json::Value;
 use std::fs;
 
@@ -81,13 +81,14 @@ duration = "600ms"
 
 #[test]
 fn every_fault_of_the_network_is_felt_and_every_corrupted_message_is_rejected() {
-    assert_felt("proxies");
+    needs_simulator!();
+    assert_felt("--network proxies --deterministic");
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
 fn every_fault_of_the_network_is_felt_in_the_sandbox_too() {
-    assert_felt("sandbox");
+    assert_felt("--network sandbox --rate 500");
 }
 
 #[test]
@@ -104,13 +105,13 @@ fn corruptions_that_overlap_are_accounted_for() {
     assert_eq!(results(&latest(out.path()))["checkers"]["network"]["verdict"], "valid", "{}", stdout(&output));
 }
 
-fn assert_felt(network: &str) {
+fn assert_felt(world: &str) {
     let out = crate::folder();
     let file = out.path().join("network.toml");
     fs::write(&file, TOML).unwrap();
-    let options = format!("--network {network} --schedule {} --time-limit 8s --rate 500 --seed 3", file.display());
+    let options = format!("{world} --schedule {} --time-limit 8s --seed 3", file.display());
     let output = run(&format!("test {options}"), out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    assert_exit(&output, 0);
     let text = fs::read_to_string(latest(out.path()).join("schedule.json")).unwrap();
     let schedule: Value = serde_json::from_str(&text).unwrap();
     let faults = schedule["faults"].as_array().unwrap();

@@ -145,7 +145,7 @@ fn server() {
 }
 
 fn run(nemesis: &[&str], notebook: Notebook) -> Result<Results, RunError> {
-    run_in(crate::folder().path(), nemesis, notebook).map(|(results, _)| results)
+    run_in(crate::folder_in_memory().path(), nemesis, notebook).map(|(results, _)| results)
 }
 
 fn run_in(out: &Path, nemesis: &[&str], notebook: Notebook) -> Result<(Results, RunDir), RunError> {
@@ -192,7 +192,7 @@ fn a_profile_names_the_nodes_and_the_keys_and_says_what_is_demanded() {
         ..Conventions::default()
     };
     let notebook = Notebook { is_mortal: true, conventions: Some(conventions), ..Notebook::default() };
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let (results, run) = run_in(out.path(), &[], notebook).expect("results");
     assert!(results.reason.contains("node desk ended by itself"), "{}", results.reason);
     assert!(!results.checkers.contains_key("availability"));

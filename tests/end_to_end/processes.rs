@@ -78,7 +78,7 @@ duration = "100ms"
 
 #[test]
 fn nodes_are_upgraded_one_by_one_and_keep_the_new_program() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let [program, starts] = ["new", "starts"].map(|name| out.path().join(name));
     // The third argument is the name of the node.
     let script =

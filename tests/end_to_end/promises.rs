@@ -29,7 +29,7 @@ fn assert_says(said: &str, parts: &[&str]) {
 fn a_store_that_converges_is_eventual_and_not_linearizable() {
     let store = gossip("replica()");
     for workload in ["register", "counter", "set"] {
-        let said = store.test(&format!("{EVENTUAL} --workload {workload}"), 0);
+        let said = store.simulate(&format!("{EVENTUAL} --workload {workload}"), 0);
         assert_says(&said, &["as eventual", "allowed: keys not linearizable"]);
     }
     assert_says(&store.run("check latest", 0), &["as eventual"]);
@@ -42,7 +42,7 @@ fn a_store_that_converges_is_eventual_and_not_linearizable() {
 #[ignore = "needs a sandbox and Python"]
 fn a_replica_that_misses_an_update_for_good_is_not_eventual() {
     let store = gossip(r#"replica(misses_one=NAME == "n2")"#);
-    assert_says(&store.test(&format!("{EVENTUAL} --workload set"), 1), &["Lost Element"]);
+    assert_says(&store.simulate(&format!("{EVENTUAL} --workload set"), 1), &["Lost Element"]);
     assert_says(&store.run("check latest", 1), &["the last read at n2 does not show it"]);
 }
 
@@ -50,7 +50,7 @@ fn a_replica_that_misses_an_update_for_good_is_not_eventual() {
 #[ignore = "needs a sandbox and Python"]
 fn a_node_that_answers_nothing_does_not_agree() {
     let store = gossip(r#"(lambda request: error(11, "closed")) if NAME == "n2" else replica()"#);
-    assert_says(&store.test(&format!("{EVENTUAL} --workload set"), 3), &["node n2 is not known to agree"]);
+    assert_says(&store.simulate(&format!("{EVENTUAL} --workload set"), 3), &["node n2 is not known to agree"]);
 }
 
 fn broker(wait: &str) -> SmallSystem {
@@ -63,7 +63,7 @@ const AT_LEAST_ONCE: &str = "--workload queue --consistency at-least-once --neme
 #[ignore = "needs a sandbox and Python"]
 fn a_queue_that_delivers_again_and_late_is_at_least_once_and_not_fifo() {
     let broker = broker("4");
-    let said = broker.test(&format!("{AT_LEAST_ONCE} --recovery 20s"), 0);
+    let said = broker.simulate(&format!("{AT_LEAST_ONCE} --recovery 20s"), 0);
     assert_says(&said, &["acknowledged elements came out", "allowed: duplicates"]);
     assert!(!said.contains("was stopped"), "{said}");
     broker.run("check latest", 0);
@@ -74,7 +74,7 @@ fn a_queue_that_delivers_again_and_late_is_at_least_once_and_not_fifo() {
 #[ignore = "needs a sandbox and Python"]
 fn a_queue_that_drops_a_message_is_not_at_least_once() {
     let broker = broker("3600");
-    assert_says(&broker.test(&format!("{AT_LEAST_ONCE} --recovery 2s"), 1), &["element 5 was put into"]);
+    assert_says(&broker.simulate(&format!("{AT_LEAST_ONCE} --recovery 2s"), 1), &["element 5 was put into"]);
     assert_says(&broker.run("explain latest", 0), &["Lost Element"]);
     assert_says(&broker.run("replay latest", 1), &["as at-least-once", "element 5 was put into"]);
 }
@@ -84,10 +84,10 @@ fn a_queue_that_drops_a_message_is_not_at_least_once() {
 fn a_store_that_lags_is_sequential_if_clients_read_their_own_writes() {
     let store = |answer| system(include_str!("promises/lagging.py"), answer, r#""read", "write", "cas""#);
     let options = "--consistency sequential --nodes 3 --concurrency 6 --rate 150 --nemesis none --fail-fast";
-    let said = store("replica(True)").test(&format!("{options} --time-limit 3s"), 0);
+    let said = store("replica(True)").simulate(&format!("{options} --time-limit 3s"), 0);
     assert_says(&said, &["allowed: keys not linearizable"]);
     assert!(!said.contains("was stopped"), "{said}");
-    let said = store("replica(False)").test(&format!("{options} --time-limit 10s"), 1);
+    let said = store("replica(False)").simulate(&format!("{options} --time-limit 10s"), 1);
     assert_says(&said, &["was stopped", "Sequential Consistency"]);
 }
 
@@ -96,12 +96,12 @@ fn a_store_that_lags_is_sequential_if_clients_read_their_own_writes() {
 fn a_commit_may_become_visible_late_and_may_be_lost_only_if_the_settings_say_so() {
     let store = |delay| system(include_str!("promises/lists.py"), &format!("lists({delay})"), r#""txn""#);
     let options = "--workload append --consistency serializable --nemesis none --time-limit 3s";
-    assert_says(&store(2).test(&format!("{options} --recovery 20s"), 0), &["the final reads lack none of"]);
+    assert_says(&store(2).simulate(&format!("{options} --recovery 20s"), 0), &["the final reads lack none of"]);
     let store = store(3600);
-    assert_says(&store.test(&format!("{options} --recovery 2s"), 1), &["Lost Commit"]);
+    assert_says(&store.simulate(&format!("{options} --recovery 2s"), 1), &["Lost Commit"]);
     assert_says(&store.run("check latest", 1), &["acknowledged commits are lost"]);
     store.run("check runs/latest/history.jsonl --model list-append --consistency serializable", 0);
-    let said = store.test(&format!("{options} --may-lose-commits"), 0);
+    let said = store.simulate(&format!("{options} --may-lose-commits"), 0);
     assert_says(&said, &["VALID as serializable", "- the final reads lack"]);
 }
 
@@ -111,5 +111,5 @@ fn a_store_that_keeps_no_commit_proves_nothing_even_if_it_may_lose_them() {
     let store = system("", r#"lambda request: {"txn": request["txn"]}"#, r#""txn""#);
     let options =
         "--workload rw-register --consistency read-uncommitted --may-lose-commits --nemesis none --time-limit 1s";
-    assert_says(&store.test(options, 4), &["no write was ever seen by another operation"]);
+    assert_says(&store.simulate(options, 4), &["no write was ever seen by another operation"]);
 }

@@ -78,7 +78,7 @@ fn restart(nodes: &mut [Node], at: usize, program: Option<&str>) {
 }
 
 fn founded(program: Option<&str>, options: &str) -> (crate::Folder, Vec<Node>) {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let mut nodes = Node::founders(3, folder.path(), options);
     for node in &mut nodes {
         node.set_program(program);

@@ -1,16 +1,12 @@
 //! Tests that the correct node passes under every fault, and that each run leaves all its files.
 
-use super::{latest, processes_of, results, run, stderr, stdout};
+use super::{latest, needs_simulator, processes_of, results, run, simulate, stderr, stdout};
 
 #[test]
 fn the_main_job_ends_valid_with_a_report() {
-    let out = crate::folder();
-    let is_enough = |results: &serde_json::Value| {
-        results["checkers"]["linearizability"]["counts"]["operations"].as_u64() > Some(500)
-            && results["checkers"]["raft-safety"]["counts"]["entries"].as_u64() > Some(100)
-    };
+    let out = crate::folder_in_memory();
     let options = "test --nemesis partition --time-limit 6s --nemesis-interval 2s --seed 11";
-    let output = super::run_until(options, out.path(), is_enough);
+    let output = run(options, out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stderr(&output).starts_with("seed 11"), "the seed is printed first: {}", stderr(&output));
     assert!(stdout(&output).contains("VALID"));
@@ -20,7 +16,9 @@ fn the_main_job_ends_valid_with_a_report() {
     for checker in ["linearizability", "raft-safety", "availability", "record", "processes"] {
         assert_eq!(results["checkers"][checker]["verdict"], "valid", "{checker}");
     }
-    assert!(is_enough(&results), "{}", results["checkers"]);
+    for (checker, count) in [("linearizability", "operations"), ("raft-safety", "entries")] {
+        assert!(results["checkers"][checker]["counts"][count].as_u64() > Some(0), "{}", results["checkers"]);
+    }
     let dropped = |fault: &serde_json::Value| fault["evidence"]["numbers"]["messages_dropped"].as_u64().unwrap_or(0);
     let faults = results["faults"].as_array().unwrap();
     assert!(faults.iter().any(|fault| fault["evidence"]["effect"] == "installed" && dropped(fault) > 0), "{faults:?}");
@@ -34,8 +32,8 @@ fn the_main_job_ends_valid_with_a_report() {
 
 #[test]
 fn all_faults_together_find_nothing_in_the_correct_node() {
-    let out = crate::folder();
-    let options = "test --nemesis partition,kill,pause --rate 500 --time-limit 8s --nemesis-interval 2s --seed 21";
+    let out = crate::folder_in_memory();
+    let options = "test --nemesis partition,kill,pause --time-limit 8s --nemesis-interval 2s --seed 21";
     let output = run(options, out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let results = results(&latest(out.path()));
@@ -50,20 +48,26 @@ fn all_faults_together_find_nothing_in_the_correct_node() {
 
 #[test]
 fn reads_by_lease_and_through_the_log_are_linearizable() {
+    needs_simulator!();
     for reads in ["lease", "log"] {
         let out = crate::folder();
-        let options = "test --nemesis partition,pause --time-limit 4s --nemesis-interval 1s --seed 31 --reads";
-        let output = run(&format!("{options} {reads}"), out.path());
-        assert_eq!(output.status.code(), Some(0), "{reads}: {}\n{}", stdout(&output), stderr(&output));
+        let options =
+            "test --nemesis partition,pause --time-limit 4s --nemesis-interval 1s --rate 80 --seed 31 --reads";
+        simulate(&format!("{options} {reads}"), out.path(), 0);
         assert!(results(&latest(out.path()))["checkers"]["linearizability"]["verdict"] == "valid", "{reads}");
     }
 }
 
 #[test]
-fn a_recorded_history_is_judged_again_to_the_same_verdict() {
-    let out = crate::folder();
-    let output = run("test --nemesis none --time-limit 2s", out.path());
+fn a_recorded_history_is_judged_again_to_the_same_verdict_and_a_valid_run_cannot_be_shrunk() {
+    let out = crate::folder_in_memory();
+    let output = run("test --nemesis none --nodes 1 --time-limit 2s", out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    let output = run(&format!("shrink {}", latest(out.path()).display()), out.path());
+    super::assert_exit(&output, 254);
+    assert!(stderr(&output).contains("shows no violation"), "{}", stderr(&output));
+    assert_eq!(std::fs::read_dir(out.path()).unwrap().count(), 2, "the run and `latest`");
+
     let history = latest(out.path()).join("history.jsonl");
     let check = |path: &std::path::Path| super::whitewater().arg("check").arg(path).output().unwrap();
     assert_eq!(check(&history).status.code(), Some(0));
@@ -112,31 +116,35 @@ fn a_recorded_history_is_judged_again_to_the_same_verdict() {
 
 #[test]
 fn a_fault_that_cannot_take_effect_proves_nothing() {
+    needs_simulator!();
     let out = crate::folder();
-    let output = super::run_once("test --nodes 1 --nemesis partition --time-limit 1s", out.path());
-    assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
+    let output = simulate("test --nodes 1 --nemesis partition --time-limit 1s --seed 1", out.path(), 4);
     assert!(stdout(&output).contains("partition took effect"), "{}", stdout(&output));
     assert!(!stdout(&output).contains("VALID"), "it is not called valid: {}", stdout(&output));
 }
 
 #[test]
 fn a_run_that_is_to_fail_fast_ends_as_soon_as_a_violation_is_seen_and_no_other_does() {
+    needs_simulator!();
     let out = crate::folder();
     let early = |results: &serde_json::Value| {
         let warnings = results["warnings"].as_array().cloned().unwrap_or_default();
         warnings.iter().any(|warning| warning.as_str().unwrap_or_default().contains("because of a violation: "))
     };
-    let output = run(
-        "test --bug ack-before-quorum --nemesis partition --rate 500 --fail-fast --time-limit 2m --seed 1",
+    let output = simulate(
+        "test --bug ack-before-quorum --nemesis partition --fail-fast --time-limit 2m --seed 1",
         out.path(),
+        1,
     );
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     let found = results(&latest(out.path()));
     assert!(early(&found), "{}", found["warnings"]);
     assert_eq!(found["verdict"], "invalid", "all of it was judged again");
     assert!(stdout(&output).contains("--fail-fast"), "the same is done again: {}", stdout(&output));
 
-    let output = run("test --nemesis partition --fail-fast --time-limit 3s --seed 1", out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(!early(&results(&latest(out.path()))), "nothing was seen, and the workload went on to its end");
+    simulate("test --nemesis partition --fail-fast --nodes 3 --time-limit 6s --seed 1", out.path(), 0);
+    let valid = results(&latest(out.path()));
+    assert!(!early(&valid), "nothing was seen, and the workload went on to its end");
+    let checkers = &valid["checkers"];
+    assert!(checkers["linearizability"]["counts"]["operations"].as_u64() > Some(500), "{checkers}");
+    assert!(checkers["raft-safety"]["counts"]["entries"].as_u64() > Some(100), "{checkers}");
 }

@@ -14,7 +14,7 @@ fn a_rust_test_in_a_sandbox_passes_if_the_verdict_is_valid() {
 
 #[test]
 fn a_rust_test_fails_with_the_violation_and_the_path_of_the_report() {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let out = out.path().display();
     // The traces show this bug at the first commit, whatever the timing.
     let options = format!("--bug ack-before-quorum --fail-fast --seed 3 --out {out}");

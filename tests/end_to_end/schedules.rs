@@ -1,12 +1,11 @@
 //! Tests that a schedule can be read and executed, and that the schedule that a run leaves can be executed again.
 
-use super::{ALL_FAULTS, PROVED_NOTHING, REPETITIONS_MAX, latest, results, run, stderr, stdout, whitewater};
+use super::{ALL_FAULTS, assert_exit, latest, needs_simulator, results, run, simulate, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
-    process::Output,
 };
 
 /// Returns the faults in the schedule of a run.
@@ -51,13 +50,13 @@ duration = "500ms"
 
 #[test]
 fn a_schedule_in_toml_is_carried_out_and_what_it_leaves_is_a_schedule_too() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("by-hand.toml");
     fs::write(&file, TOML).unwrap();
     let test = |file: &Path| {
-        let options = format!("test --schedule {} {ALL_FAULTS} --seed 3", file.display());
-        let output = run(&options, out.path());
-        assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+        let options = format!("test --schedule {} {ALL_FAULTS} --rate 30 --seed 3", file.display());
+        simulate(&options, out.path(), 0);
         latest(out.path())
     };
     let first = test(&file);
@@ -82,6 +81,7 @@ fn a_schedule_in_toml_is_carried_out_and_what_it_leaves_is_a_schedule_too() {
 
 #[test]
 fn steps_wait_for_each_other_and_for_what_happens_in_the_nodes() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("steps.toml");
     let steps = r#"
@@ -109,9 +109,8 @@ start = "100ms"
 duration = "300ms"
 "#;
     fs::write(&file, steps).unwrap();
-    let options = format!("test --schedule {} {ALL_FAULTS} --rate 500 --snapshot-bytes 1KiB --seed 3", file.display());
-    let output = run(&options, out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    let options = format!("test --schedule {} {ALL_FAULTS} --nodes 3 --snapshot-bytes 1KiB --seed 3", file.display());
+    simulate(&options, out.path(), 0);
     let run = latest(out.path());
     let faults = faults(&run);
     let by = |nemesis: &str, start: &str| {
@@ -135,13 +134,17 @@ duration = "300ms"
 
 #[test]
 fn the_outcome_of_a_fault_that_never_begins_has_the_reason() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("late.toml");
     let late = "nemesis = 'kill', target = 'one', when = 'fault 1 has begun', start = '1950ms', duration = '100ms'";
     let first = "nemesis = 'clients', target = 'one', start = '200ms', duration = '10ms'";
     fs::write(&file, format!("version = 1\nfaults = [{{ {first} }}, {{ {late} }}]")).unwrap();
-    let output = super::run_once(&format!("test --schedule {} --nodes 1 --time-limit 2s", file.display()), out.path());
-    assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(
+        &format!("test --schedule {} --nodes 1 --time-limit 2s --rate 50 --seed 1", file.display()),
+        out.path(),
+        4,
+    );
     assert_eq!(
         faults(&latest(out.path()))[1]["outcome"]["evidence"]["note"],
         "the workload ended before the fault began"
@@ -150,24 +153,23 @@ fn the_outcome_of_a_fault_that_never_begins_has_the_reason() {
 
 #[test]
 fn the_same_seed_gives_the_same_faults() {
+    needs_simulator!();
     let out = crate::folder();
-    let test = || {
+    // Another rate gives the second simulation another timing.
+    let test = |rate: u32| {
         // The links of a shape depend on the nodes that are dead at that moment, so this test has no kills.
         let options = "test --nemesis partition,pause --time-limit 3s --nemesis-interval 600ms --seed 5";
-        let output = super::run_once(options, out.path());
-        assert!(matches!(output.status.code(), Some(0 | 2..=4)), "{}", stderr(&output));
+        simulate(&format!("{options} --rate {rate}"), out.path(), 0);
         faults(&latest(out.path()))
     };
-    let (first, second) = (test(), test());
+    let (first, second) = (test(40), test(50));
     assert!(first.iter().map(planned).eq(second.iter().map(planned)), "{first:#?}\n{second:#?}");
     for field in ["id", "nemesis", "planned"] {
         assert_eq!(fields(&first, field), fields(&second, field), "{field}");
     }
-    // These shapes do not depend on the current leader. On a busy machine, the workload may end before a late fault begins.
-    let is_comparable = |fault: &Value| {
-        ["halves", "one", "bridge", "majorities-ring"].iter().any(|shape| fault["shape"] == *shape)
-            && !fault["outcome"]["started"].is_null()
-    };
+    // These shapes do not depend on the current leader.
+    let is_comparable =
+        |fault: &Value| ["halves", "one", "bridge", "majorities-ring"].iter().any(|shape| fault["shape"] == *shape);
     let pairs =
         Vec::from_iter(first.iter().zip(&second).filter(|(one, other)| is_comparable(one) && is_comparable(other)));
     assert!(!pairs.is_empty());
@@ -179,14 +181,18 @@ fn the_same_seed_gives_the_same_faults() {
 #[test]
 #[ignore = "needs a minute"]
 fn the_same_seed_gives_the_same_faults_of_all_nemeses() {
+    needs_simulator!();
     let out = crate::folder();
-    let test = || {
-        // This test does not check whether the cluster recovers from so many faults within three seconds.
-        let output = super::run_once("test --nemesis all --time-limit 3s --nemesis-interval 2s --seed 6", out.path());
-        assert!(matches!(output.status.code(), Some(0 | 2..=4)), "{}\n{}", stdout(&output), stderr(&output));
+    // Another rate gives the second simulation another timing.
+    let test = |rate: u32| {
+        simulate(
+            &format!("test --nemesis all --time-limit 3s --nemesis-interval 2s --rate {rate} --seed 6"),
+            out.path(),
+            0,
+        );
         faults(&latest(out.path()))
     };
-    let (first, second) = (test(), test());
+    let (first, second) = (test(40), test(50));
     assert!(first.iter().map(planned).eq(second.iter().map(planned)), "{first:#?}\n{second:#?}");
     // The `kind` of an outcome says `one` in place of `leader` if no node leads at that moment.
     for field in ["id", "nemesis", "parameters", "planned"] {
@@ -205,13 +211,10 @@ fn newest(out: &Path) -> PathBuf {
 #[test]
 #[ignore = "needs a minute"]
 fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
-    let out = crate::folder();
-    let options = "test --bug ack-before-fsync --nemesis kill --time-limit 4s --nemesis-interval 1s --seed 2";
-    assert_eq!(
-        super::run_to_violation(options, out.path()).status.code(),
-        Some(1),
-        "each of ten seeds showed this bug"
-    );
+    let out = crate::folder_in_memory();
+    // Only the replay of a real run names its targets. This bug shows at each restart of a node that has voted.
+    let options = "test --bug vote-not-persisted --nemesis kill --time-limit 4s --nemesis-interval 1s --seed 2";
+    assert_exit(&run(options, out.path()), 1);
     let recorded = latest(out.path());
 
     let output = run(&format!("replay {} --times 2", recorded.display()), out.path());
@@ -220,7 +223,7 @@ fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
     assert!(said.contains("1 of 2: ") && said.contains("2 of 2: "), "{said}");
     let last = said.trim_end().lines().last().unwrap();
     assert!(last.starts_with("the recorded verdict, invalid (raft-safety: "), "{last}");
-    assert!(["came back in 1 of 2 runs", "came back in 2 of 2 runs"].iter().any(|end| last.ends_with(end)), "{last}");
+    assert!(last.ends_with("came back in 2 of 2 runs"), "{last}");
 
     // Each replay has a folder of its own, which the output names. The faults hit the recorded nodes by name, whatever
     // their roles are.
@@ -238,15 +241,13 @@ fn a_run_with_a_seeded_bug_is_replayed_and_its_verdict_comes_back() {
 
 #[test]
 fn roles_are_resolved_anew_where_that_is_asked_for() {
+    needs_simulator!();
     let out = crate::folder();
-    let output = run("test --nemesis partition --time-limit 4s --nemesis-interval 1s --seed 4", out.path());
+    simulate("test --nemesis partition --time-limit 4s --nemesis-interval 1s --rate 30 --seed 4", out.path(), 0);
     let recorded = latest(out.path());
     // Without `--out`, the folder of the replay is beside that of the recorded run.
-    let replay = || whitewater().arg("replay").arg(&recorded).args(["--targets", "anew"]).output().unwrap();
-    // A busy machine may serve too little between the faults, whose times a replay keeps.
-    let is_decided = |output: &Output| !matches!(output.status.code(), Some(2 | PROVED_NOTHING));
-    let replay = (0..REPETITIONS_MAX).map(|_| replay()).find(is_decided).unwrap_or_else(replay);
-    assert_eq!(replay.status.code(), output.status.code(), "{}\n{}", stdout(&replay), stderr(&replay));
+    let replay = whitewater().arg("replay").arg(&recorded).args(["--targets", "anew"]).output().unwrap();
+    assert_exit(&replay, 0);
     assert!(stdout(&replay).trim_end().ends_with("came back in 1 of 1 runs"), "{}", stdout(&replay));
     let replayed = newest(out.path());
     assert_ne!(replayed, recorded);
@@ -267,11 +268,11 @@ faults = [
 
 #[test]
 fn members_are_changed_and_brought_back_while_clients_work() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("changes.toml");
     fs::write(&file, CHANGES).unwrap();
-    let output = run(&format!("test --nodes 3 --schedule {} {ALL_FAULTS}", file.display()), out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(&format!("test --nodes 3 --schedule {} {ALL_FAULTS} --rate 50 --seed 1", file.display()), out.path(), 0);
     let left = latest(out.path());
     let faults = faults(&left);
     let effects = faults.iter().map(|fault| fault["outcome"]["evidence"]["effect"].clone());
@@ -284,6 +285,7 @@ fn members_are_changed_and_brought_back_while_clients_work() {
 
 #[test]
 fn faults_that_change_nothing_prove_nothing() {
+    needs_simulator!();
     let out = crate::folder();
     let file = out.path().join("nothing.toml");
     let faults = [
@@ -299,8 +301,7 @@ fn faults_that_change_nothing_prove_nothing() {
     let all: Vec<String> = faults.iter().map(fault).collect();
     fs::write(&file, format!("version = 1\nfaults = [{}]", all.join(", "))).unwrap();
     let output =
-        super::run_once(&format!("test --schedule {} --nodes 3 --time-limit 2s --seed 1", file.display()), out.path());
-    assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
+        simulate(&format!("test --schedule {} --nodes 3 --time-limit 2s --seed 1", file.display()), out.path(), 4);
     let said = stdout(&output);
     let (_, verdict) = said.rsplit_once("PROVED NOTHING").expect("a verdict");
     assert!(verdict.contains("no fault of nemesis"), "{said}");
@@ -312,13 +313,11 @@ fn faults_that_change_nothing_prove_nothing() {
 
 #[test]
 fn a_nemesis_that_is_named_is_tested_only_if_somebody_is_served_meanwhile() {
+    needs_simulator!();
     let out = crate::folder();
     // Two nodes that do not reach each other cannot serve.
-    let output = super::run_once(
-        "test --nodes 2 --nemesis partition --nemesis-interval 3s --time-limit 4s --seed 1",
-        out.path(),
-    );
-    assert_eq!(output.status.code(), Some(4), "{}\n{}", stdout(&output), stderr(&output));
+    let output =
+        simulate("test --nodes 2 --nemesis partition --nemesis-interval 3s --time-limit 4s --seed 1", out.path(), 4);
     assert!(
         stdout(&output).contains("no operation succeeded during a fault of nemesis partition"),
         "{}",
@@ -328,7 +327,7 @@ fn a_nemesis_that_is_named_is_tested_only_if_somebody_is_served_meanwhile() {
 
 #[test]
 fn the_only_node_is_tested_by_kills_if_its_data_survives() {
+    needs_simulator!();
     let out = crate::folder();
-    let output = run("test --nodes 1 --nemesis kill --nemesis-interval 3s --time-limit 4s --seed 1", out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    simulate("test --nodes 1 --nemesis kill --nemesis-interval 3s --time-limit 4s --seed 1", out.path(), 0);
 }

@@ -1,6 +1,9 @@
 //! `whitewater search`.
 
-use super::{PROVED_NOTHING, bad_input::refused, small_system::SmallSystem, stderr, stdout, whitewater};
+use super::{
+    PROVED_NOTHING, assert_exit, bad_input::refused, notices::retried, small_system::SmallSystem, stderr, stdout,
+    whitewater,
+};
 use serde_json::Value;
 use std::{
     fs,
@@ -23,17 +26,21 @@ pub fn single(server: &str) -> SmallSystem {
 
 /// Searches with growing budgets until one is enough for this machine, and returns the summary, which must be valid.
 fn valid_search(system: &SmallSystem, options: &str) -> String {
-    let search =
-        |budget| system.command(&format!("{options} --real --budget {budget}")).output().expect("the program starts");
-    let mut outputs = ["20s", "1m", "3m"].into_iter().map(search);
-    let output = outputs.find(|output| output.status.code() != Some(PROVED_NOTHING)).expect("a budget is enough");
-    assert_eq!(output.status.code(), Some(0), "{}{}", stderr(&output), stdout(&output));
-    stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ")
+    for budget in ["20s", "1m", "3m"] {
+        let output =
+            system.command(&format!("{options} --real --budget {budget}")).output().expect("the program starts");
+        if output.status.code() != Some(PROVED_NOTHING) {
+            assert_exit(&output, 0);
+            return stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
+        }
+        retried(&format!("`{options}` proved nothing in {budget}"));
+    }
+    panic!("no budget was enough");
 }
 
 #[test]
 fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_again() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let run = |words: &str, code: i32| {
         let output =
             whitewater().current_dir(folder.path()).args(words.split(' ')).output().expect("the program starts");
@@ -154,7 +161,11 @@ serve(compacting)",
         system.run(&format!("search --system system.toml {options} --fail-fast"), 1);
         let saved = fs::read_to_string(system.folder().join(format!("{seed}/search/findings/1/test.toml")));
         let saved = saved.expect("a file");
-        saved.contains("has deleted `log`") || saved.contains("is about to rename `log`")
+        let waits = saved.contains("has deleted `log`") || saved.contains("is about to rename `log`");
+        if !waits {
+            retried("a kill at a random time has found the loss first");
+        }
+        waits
     };
     let seed = (1..=3).find(waits).expect("a saved test waits for the moment");
     system.run(&format!("test --schedule {seed}/search/findings/1/test.toml"), 1);

@@ -49,7 +49,7 @@ impl Drop for Server {
 
 #[test]
 fn a_running_test_is_shown_and_then_its_report() {
-    let folder = crate::folder();
+    let folder = crate::folder_in_memory();
     let out = folder.path().join("runs");
     fs::create_dir(&out).unwrap();
     let server = Server::start(&out);

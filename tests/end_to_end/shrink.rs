@@ -1,23 +1,20 @@
 //! Tests that a run with a violation can be shrunk, and that the recipes find their bugs.
 
-use super::{latest, run, stderr, stdout, whitewater};
+use super::{assert_exit, latest, needs_simulator, run, simulate, stderr, stdout, whitewater};
 use serde_json::Value;
 use std::fs;
 
 #[test]
 #[ignore = "needs a minute"]
 fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation() {
+    needs_simulator!();
     let out = crate::folder();
     let options =
         "test --nodes 3 --bug ack-before-fsync --nemesis kill,pause --time-limit 5s --nemesis-interval 600ms --seed 2";
-    assert_eq!(
-        super::run_to_violation(options, out.path()).status.code(),
-        Some(1),
-        "this bug shows whenever a node dies"
-    );
+    simulate(options, out.path(), 1);
     let recorded = latest(out.path());
 
-    let output = run(&format!("shrink {} --budget 45s --format json", recorded.display()), out.path());
+    let output = run(&format!("shrink {} --budget 10m --format json", recorded.display()), out.path());
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     let shrunk: Value = serde_json::from_str(&stdout(&output)).expect("the result is JSON");
     let folder = out.path().join(format!("{}-shrunk", recorded.file_name().unwrap().display()));
@@ -34,24 +31,12 @@ fn a_run_with_many_faults_is_shrunk_to_few_and_the_command_shows_the_violation()
     let arguments: Vec<&str> = command.split_whitespace().skip_while(|word| *word != "test").collect();
     assert!(arguments.contains(&folder.join("schedule.toml").to_str().unwrap()), "{command}");
     let wanted = (shrunk["symptom"]["checker"].as_str().unwrap(), shrunk["symptom"]["property"].as_str().unwrap());
-    let shows = || {
-        let output = whitewater().args(&arguments).arg("--out").arg(out.path()).arg("--format").arg("json").output();
-        let results: Value = serde_json::from_str(&stdout(&output.unwrap())).expect("results");
-        let violations = results["checkers"][wanted.0]["violations"].as_array().cloned().unwrap_or_default();
-        violations.iter().any(|violation| violation["property"] == wanted.1)
-    };
-    assert!((0..20).any(|_| shows()), "{command} never shows {wanted:?}");
-}
-
-#[test]
-fn a_valid_run_cannot_be_shrunk() {
-    let out = crate::folder();
-    assert_eq!(run("test --nemesis none --time-limit 1s --seed 1", out.path()).status.code(), Some(0));
-    let recorded = latest(out.path());
-    let output = run(&format!("shrink {}", recorded.display()), out.path());
-    assert_eq!(output.status.code(), Some(254), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(stderr(&output).contains("shows no violation"), "{}", stderr(&output));
-    assert_eq!(fs::read_dir(out.path()).unwrap().count(), 2, "the run and `latest`");
+    let output =
+        whitewater().args(&arguments).arg("--out").arg(out.path()).args(["--format", "json"]).output().unwrap();
+    assert_exit(&output, 1);
+    let results: Value = serde_json::from_str(&stdout(&output)).expect("results");
+    let violations = results["checkers"][wanted.0]["violations"].as_array().expect("violations");
+    assert!(violations.iter().any(|violation| violation["property"] == wanted.1), "{command} does not show {wanted:?}");
 }
 
 #[test]

@@ -16,14 +16,14 @@ const OPTIONS: &str = "--nemesis none --time-limit 3s";
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_node_gets_three_times_its_fail_over_to_start() {
-    SmallSystem::new("time.sleep(21)\nserve(in_memory())").node("fail_over = \"15s\"").test(OPTIONS, 0);
+    SmallSystem::new("time.sleep(21)\nserve(in_memory())").node("fail_over = \"15s\"").simulate(OPTIONS, 0);
 }
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_wrong_port_is_named() {
     let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
-    let said = system.replace("system.toml", "tcp:7000", "tcp:7001").test(OPTIONS, 255);
+    let said = system.replace("system.toml", "tcp:7000", "tcp:7001").simulate(OPTIONS, 255);
     assert!(said.contains("`ready` is tcp:7001") && said.contains("raise `fail_over`"), "{said}");
 }
 
@@ -32,7 +32,7 @@ fn a_wrong_port_is_named() {
 fn a_leader_that_is_no_node_is_quoted() {
     let system =
         SmallSystem::new("serve(in_memory())").node("fail_over = \"2s\"\nleader = [\"echo\", \"{host}:7000\"]");
-    let said = system.test(OPTIONS, 254);
+    let said = system.simulate(OPTIONS, 254);
     assert!(said.contains("the command `leader` printed `10.") && said.contains("one of n1"), "{said}");
 }
 
@@ -42,7 +42,7 @@ fn a_client_that_never_answers_is_started_only_until_the_limit() {
     let system = SmallSystem::new("serve(in_memory())").node("fail_over = \"1s\"");
     let system = system.replace("client.py", "import sys\n", "import sys\n\nopen('starts', 'a').write('x')\n");
     let system = system.replace("client.py", ", flush=True", ", file=sys.stderr");
-    assert!(system.test(OPTIONS, 3).contains("the client program gave no answer to `init`"));
+    assert!(system.simulate(OPTIONS, 3).contains("the client program gave no answer to `init`"));
     assert_eq!(std::fs::read_to_string(system.folder().join("starts")).expect("a file"), "x");
 }
 
@@ -54,7 +54,7 @@ fn the_final_reads_start_a_new_program_and_so_miss_what_only_the_old_one_has() {
         SmallSystem::new("serve(in_memory())").replace("client.py", "body.update(ask(request))", never_commits);
     let store = "import sys\n\nsys.argv += ['', '']\nfrom store import execute\n\nuncommitted = {}\n";
     let system = system.replace("client.py", "import sys\n", store);
-    system.test("--workload set --nemesis none --concurrency 1 --time-limit 1s", 1);
+    system.simulate("--workload set --nemesis none --concurrency 1 --time-limit 1s", 1);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests of systems that others wrote. Their programs have to be installed.
 
-use super::{bad_input::refused, latest, results, run, stderr, stdout, whitewater};
+use super::{bad_input::refused, latest, results, retry::run_until_found, run, stderr, stdout, whitewater};
 use harness::store::read_history;
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -40,8 +40,7 @@ fn etcd_and_its_messages_are_valid_under_actions_and_it_sends_a_snapshot_to_a_ne
 
 /// Demands that one of a few runs shows a known weakness. Whether one does depends on the timing.
 fn finds_a_violation(options: &str, out: &Path) {
-    let is_violated = |seed| run(&format!("test {options} --fail-fast --seed {seed}"), out).status.code() == Some(1);
-    assert!((1..=4).any(is_violated), "{options}: {}", results(&latest(out))["reason"]);
+    run_until_found(&format!("test {options} --fail-fast"), out, 1, 4);
 }
 
 /// Returns the nodes that answered reads of the last key after the last write.

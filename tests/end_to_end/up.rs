@@ -32,7 +32,7 @@ fn faults_hit_a_cluster_in_a_sandbox() {
 }
 
 fn inject_by_hand(network: &str) {
-    let out = crate::folder();
+    let out = crate::folder_in_memory();
     let folder = out.path().join("up");
     let mut command = whitewater();
     command.args(["up", "--nodes", "3", "--network", network, "--out"]).arg(out.path());

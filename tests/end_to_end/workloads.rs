@@ -1,14 +1,18 @@
 //! Tests of the workloads with the correct node.
 
-use super::{latest, results, run, stderr, stdout, whitewater};
+use super::{latest, needs_simulator, results, schedule, simulate, stderr, stdout, whitewater};
+
+const KILLS: &str = "
+    { nemesis = 'kill', target = 'leader', start = '300ms', duration = '700ms' },
+    { nemesis = 'kill', target = 'all', start = '1200ms', duration = '100ms' }";
 
 /// Checks that a run is valid, and that its history is also valid when it is checked with this model.
 fn is_valid(workload: &str, checker: &str, model: Option<&str>) {
+    needs_simulator!();
     let out = crate::folder();
-    let options =
-        format!("test --workload {workload} --nemesis kill --time-limit 3s --nemesis-interval 800ms --seed 41");
-    let output = run(&options, out.path());
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    let kills = schedule(KILLS, out.path());
+    let options = format!("test --workload {workload} --nodes 3 {kills} --time-limit 2s --rate 100 --seed 41");
+    simulate(&options, out.path(), 0);
     let results = results(&latest(out.path()));
     assert_eq!(results["checkers"][checker]["verdict"], "valid");
     let served = results["stats"]["operations"].as_object().unwrap().values().filter_map(|f| f["ok"].as_u64());
@@ -43,13 +47,10 @@ valid! {
 
 #[test]
 fn reads_of_followers_are_stale_behind_a_partition_which_breaks_no_promise() {
+    needs_simulator!();
     let out = crate::folder();
     let options = "test --workload stale-read --nemesis partition --time-limit 5s --nemesis-interval 2s --seed 42";
-    let output = super::run_until(options, out.path(), |results| {
-        let count = |checker: &str, name: &str| results["checkers"][checker]["counts"][name].as_u64();
-        count("session-guarantees", "operations") > Some(100) && count("staleness", "stale_reads") > Some(0)
-    });
-    assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
+    simulate(options, out.path(), 0);
     let results = results(&latest(out.path()));
     let [guarantees, staleness] = ["session-guarantees", "staleness"].map(|name| &results["checkers"][name]);
     assert_eq!(guarantees["verdict"], "valid", "{guarantees}");

@@ -64,13 +64,16 @@ extern "C" fn answer_cpuid(_: i32, signal: &siginfo_t, context: &mut ucontext_t)
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::io::{self, Write};
 
     #[test]
     fn the_simulator_itself_can_run_cpuid_while_it_is_trapped() {
         let ask = || [0, 7].map(|leaf| __cpuid_count(std::hint::black_box(leaf), 0));
         let real = ask();
         if !trap_cpuid(true) {
-            eprintln!("NOT COMPARED: this CPU cannot trap cpuid");
+            // libtest hides what `eprintln!` prints in a test that passes.
+            let line = "\nSKIPPED the_simulator_itself_can_run_cpuid_while_it_is_trapped: this CPU cannot trap cpuid\n";
+            return io::stderr().write_all(line.as_bytes()).expect("the standard error is open");
         }
         let trapped = ask();
         trap_cpuid(false);

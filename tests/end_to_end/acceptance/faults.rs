@@ -22,9 +22,9 @@ async fn read_from_a_leader_of_old(reads: &'static str) -> Option<Reply> {
     let group = Group::with(3, |test| test.reads = Some(reads.into())).await;
     let all = group.all();
     group.write(&all, "k", "old").await;
+    // A leader without a lease answers a read after a round of heartbeats, which gives it one.
+    assert_eq!(group.read(&all, "k").await.as_deref(), Some("old"));
     let leader = group.leader(&all).await;
-    // A lease begins with the first answered heartbeat, so wait for one.
-    tokio::time::sleep(Duration::from_millis(200)).await;
     group.fault(&leader, "CLOCK FREEZE").await;
     group.disconnect(&[&leader]);
     group.write(&group.without(&[&leader]), "k", "new").await;

@@ -19,7 +19,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant, SystemTime},
 };
-use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The greatest time to wait for any event. In a working cluster, every event happens much earlier.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -28,20 +27,16 @@ const REQUEST: Duration = Duration::from_millis(1500);
 /// The timeout of a request that no node can answer.
 const VAIN_REQUEST: Duration = Duration::from_millis(300);
 
-/// Limits the number of clusters that run at the same time, because more would compete for the processors.
-static MACHINE: Semaphore = Semaphore::const_new(3);
-
 /// A cluster of nodes named `n1`, `n2`, …
 pub struct Group {
     cluster: Arc<Cluster>,
     endpoints: Arc<[Endpoint]>,
     run: RunDir,
     _folder: crate::Folder,
-    _permit: SemaphorePermit<'static>,
 }
 
 /// Returns the plan of a test with this cluster.
-pub fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> Test {
+fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> Test {
     Test {
         nodes,
         concurrency: 1,
@@ -54,11 +49,6 @@ pub fn test(nodes: usize, snapshot_bytes: u64, out: &Path) -> Test {
         program: env!("CARGO_BIN_EXE_whitewater").into(),
         ..Test::example()
     }
-}
-
-/// Waits until another cluster may be started.
-pub async fn permit() -> SemaphorePermit<'static> {
-    MACHINE.acquire().await.expect("it is never closed")
 }
 
 impl Group {
@@ -74,15 +64,14 @@ impl Group {
 
     /// Starts the nodes of a test whose settings `change` modifies.
     pub async fn with(nodes: usize, change: impl FnOnce(&mut Test)) -> Group {
-        let permit = permit().await;
-        let folder = crate::folder();
+        let folder = crate::folder_in_memory();
         let mut test = test(nodes, 1 << 30, folder.path());
         change(&mut test);
         let run = RunDir::create(&test, SystemTime::now()).unwrap();
         let cluster = Cluster::start(Arc::new(RaftSystem), &test, &run).await.unwrap();
         let endpoint = |name: &String| Endpoint { name: name.clone(), address: cluster.client_address(name) };
         let endpoints = cluster.nodes().iter().map(endpoint).collect();
-        Group { cluster: Arc::new(cluster), endpoints, run, _folder: folder, _permit: permit }
+        Group { cluster: Arc::new(cluster), endpoints, run, _folder: folder }
     }
 
     /// Returns the names of all nodes.

@@ -1,12 +1,14 @@
 //! Small described systems, each of which shows one rule of a verdict. A server is a few lines on top of `store.py`.
 
-use super::{PROVED_NOTHING, REPETITIONS_MAX, latest, results, stderr, stdout, was_hindered, whitewater};
-use serde_json::Value;
-use std::{
-    fs,
-    path::Path,
-    process::{Command, Output},
+use super::{
+    PROVED_NOTHING, latest,
+    notices::retried,
+    results,
+    retry::{RETRIES_MAX, reason_to_retry},
+    stderr, stdout, whitewater,
 };
+use serde_json::Value;
+use std::{fs, path::Path, process::Command};
 
 const DESCRIPTION: &str = r#"
 [client]
@@ -69,8 +71,14 @@ impl SmallSystem {
     #[track_caller]
     pub fn run(&self, arguments: &str, code: i32) -> String {
         let run = || self.command(arguments).output().expect("the program starts");
-        let is_vain = |output: &Output| output.status.code() != Some(code) && was_hindered(output);
-        let output = (0..REPETITIONS_MAX).map(|_| run()).find(|output| !is_vain(output)).unwrap_or_else(run);
+        let mut output = run();
+        for _ in 0..RETRIES_MAX {
+            match reason_to_retry(arguments, &output, &self.folder().join("runs")) {
+                Some(reason) if output.status.code() != Some(code) => retried(&reason),
+                _ => break,
+            }
+            output = run();
+        }
         let said = stderr(&output) + &stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{said}");
         said.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -88,6 +96,7 @@ impl SmallSystem {
                 return;
             }
             assert_eq!(output.status.code(), Some(PROVED_NOTHING), "{said}");
+            retried(&format!("`{arguments}` proved nothing in {budget}"));
         }
         panic!("no budget was enough: {said}");
     }
@@ -97,6 +106,12 @@ impl SmallSystem {
     pub fn test(&self, options: &str, code: i32) -> String {
         let defaults: Vec<_> = DEFAULTS.into_iter().filter(|[name, _]| !options.contains(name)).flatten().collect();
         self.run(&format!("test --system system.toml {options} {}", defaults.join(" ")), code)
+    }
+
+    /// Runs `test` once, on virtual time.
+    #[track_caller]
+    pub fn simulate(&self, options: &str, code: i32) -> String {
+        self.test(&format!("{options} --deterministic"), code)
     }
 
     /// Returns the results of the last test.
