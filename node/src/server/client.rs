@@ -623,9 +623,9 @@ mod tests {
     use crate::kv::Store;
     use std::sync::{
         Mutex,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicUsize, Ordering},
     };
-    use tokio::{sync::mpsc, task::JoinHandle};
+    use tokio::sync::mpsc;
 
     /// The time after which the node answers a read. A real one confirms before that it is still the leader.
     const CONFIRMATION: Duration = Duration::from_millis(5);
@@ -633,7 +633,7 @@ mod tests {
     /// A node that executes writes at once, and answers reads with a delay.
     struct Node {
         address: SocketAddr,
-        have_reads_overlapped: Arc<AtomicBool>,
+        confirmations: Arc<AtomicUsize>,
     }
 
     const OUTPUT: OutputLimits = OutputLimits { bytes_max: 64 << 20, patience: Duration::from_secs(60) };
@@ -645,11 +645,10 @@ mod tests {
 
         async fn start_with(connections_max: usize, output: OutputLimits) -> Node {
             let (inputs, mut inbox) = mpsc::channel(16);
-            let have_reads_overlapped = Arc::new(AtomicBool::new(false));
-            let overlap = have_reads_overlapped.clone();
+            let confirmations = Arc::new(AtomicUsize::new(0));
+            let counter = confirmations.clone();
             tokio::spawn(async move {
                 let store = Arc::new(Mutex::new(Store::new()));
-                let mut last_read: Option<JoinHandle<()>> = None;
                 while let Some(input) = inbox.recv().await {
                     match input {
                         Input::Write(command, client) => {
@@ -657,12 +656,12 @@ mod tests {
                             let _ = client.send(Answer::Reply(store.lock().unwrap().apply(&command)));
                         }
                         Input::Read(query, client) => {
-                            overlap.fetch_or(last_read.is_some_and(|read| !read.is_finished()), Ordering::Relaxed);
+                            counter.fetch_add(1, Ordering::Relaxed);
                             let store = store.clone();
-                            last_read = Some(tokio::spawn(async move {
+                            tokio::spawn(async move {
                                 tokio::time::sleep(CONFIRMATION).await;
                                 let _ = client.send(Answer::Reply(store.lock().unwrap().query(&query)));
-                            }));
+                            });
                         }
                         other => panic!("{other:?}"),
                     }
@@ -683,7 +682,7 @@ mod tests {
                 faults: None,
             };
             tokio::spawn(accept(listener, Arc::new(clients)));
-            Node { address, have_reads_overlapped }
+            Node { address, confirmations }
         }
 
         async fn connect(&self) -> Client {
@@ -721,7 +720,8 @@ mod tests {
         client.says("set k 1", "+OK").await;
         let reads = 200;
         client.says(&vec!["get k"; reads].join("; "), &vec!["$1 1"; reads].join(" ")).await;
-        assert!(node.have_reads_overlapped.load(Ordering::Relaxed));
+        let confirmations = node.confirmations.load(Ordering::Relaxed);
+        assert!(confirmations < reads / 10, "{confirmations}");
         client
             .says(
                 "get k; lrange l 0 1; get; type k; set k 2; get k",
