@@ -57,6 +57,7 @@ pub(crate) enum Request {
     EndPreemption { number: u64 },
     Deadlock { pid: u32 },
     HasBadAccess { pid: u32 },
+    ShowAs { watch: RawFd, inode: u64, numbers: FileNumbers, changed_ns: i64 },
 }
 
 /// The requests whose result is a new descriptor.
@@ -191,6 +192,14 @@ pub fn unflushed(file: &File) -> io::Result<Unflushed> {
     Request::Unflushed { file: file.as_raw_fd() }.send().map(|position| Unflushed::ALL[position as usize])
 }
 
+/// The numbers by which programs recognise a file.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct FileNumbers {
+    pub device: u64,
+    pub inode: u64,
+}
+
 /// The place at which the threads of a process and of its descendants wait for each other for ever.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -314,6 +323,13 @@ impl Watch {
     #[doc(hidden)]
     pub fn ask_for_stacks(&self) -> io::Result<()> {
         Request::AskForStacks { watch: self.0.as_raw_fd() }.send().map(drop)
+    }
+
+    /// Lets a copy of a file have the numbers and the `ctime` of its original. The inode number of each other file on this
+    /// file system is raised by the greatest one that was given. The first process still sees the real inode numbers.
+    #[doc(hidden)]
+    pub fn show_as(&self, inode: u64, numbers: FileNumbers, changed_ns: i64) -> io::Result<()> {
+        Request::ShowAs { watch: self.0.as_raw_fd(), inode, numbers, changed_ns }.send().map(drop)
     }
 
     /// Ends the watch after the notices of all changes so far.

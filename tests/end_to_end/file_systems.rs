@@ -129,7 +129,7 @@ fn a_power_failure_proves_nothing_if_the_data_is_elsewhere() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn files_keep_their_metadata_when_a_power_failure_brings_them_back() {
-    let list = "stat -c '%N %a %u %g %h %y' kept kept/* gone/* replaced";
+    let list = "{ stat -c '%N %a %u %g %h %y %d %i' kept kept/* gone/* replaced; stat -c %z kept/*; ls -i kept; }";
     let create = format!(
         r#"set -e
         for folder in kept gone; do
@@ -141,7 +141,9 @@ fn files_keep_their_metadata_when_a_power_failure_brings_them_back() {
         sync; {list} >"$WHITEWATER_NOTES/before""#
     );
     let remove = r#"mkdir "$WHITEWATER_NOTES/once" || exit 0; rm -r gone; echo >new; mv new replaced"#;
-    let check = format!(r#"{list} | diff "$WHITEWATER_NOTES/before" -"#);
+    let check = format!(
+        r#"{list} | diff "$WHITEWATER_NOTES/before" - && touch 1 2 3 4 5 && ! stat -c %i * | sort | uniq -d | grep ."#
+    );
     machine("", &[("first_a", &create), ("serial_driver_a", remove), ("eventually_a", &check)])
         .faults(&["nemesis = 'power', start = '1s', duration = '200ms', nodes = ['n1'], kind = 'whole', sync = 0"])
         .test("--deterministic --seed 1 --schedule faults.toml --time-limit 2s --rate 10", 0);

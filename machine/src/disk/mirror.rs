@@ -6,7 +6,8 @@
 use super::{
     CallResult, FileCall, FileSystem, RecordedCall, SeenCall,
     demand::Demand,
-    lock, metadata,
+    lock,
+    metadata::{self, Numbering},
     names::ROOT,
     recorder::Attempt,
     volume::{Metadata, Volume, durability::Sync, held::first_part},
@@ -52,6 +53,7 @@ struct Server {
     shared: Arc<Shared>,
     /// The volume's number for each inode.
     files: BTreeMap<u64, u64>,
+    numbering: Numbering,
     path: PathBuf,
     /// The syncs that have begun, by their ticket.
     syncs: BTreeMap<u32, Sync>,
@@ -71,6 +73,7 @@ impl Mirror {
             Arc::new(Shared { volume: Arc::clone(volume), watch: Watch::begin(path)?, reached: Mutex::default() });
         let mut server = Server {
             shared: Arc::clone(&shared),
+            numbering: Numbering::restore(volume, path, &files, &shared.watch)?,
             files,
             path: path.to_owned(),
             syncs: BTreeMap::new(),
@@ -352,8 +355,9 @@ impl Server {
         let volume = &self.shared.volume;
         match *change {
             Change::Make { ref name, file, mode, ref target } => {
-                let (metadata, (directory, name)) =
-                    (Metadata::new(mode, getuid().as_raw(), getgid().as_raw()), self.name(name));
+                let (directory, name) = self.name(name);
+                let mut metadata = Metadata::new(mode, getuid().as_raw(), getgid().as_raw());
+                metadata.shown = Some(self.numbering.of(file));
                 let made = match metadata.file_type() {
                     _ if name.is_empty() => volume.make_unnamed(directory, metadata)?,
                     libc::S_IFLNK => volume.make_link(directory, name, metadata, OsStr::from_bytes(target).as_ref())?,

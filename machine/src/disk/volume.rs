@@ -27,6 +27,7 @@ use super::{
 };
 use crate::{own_failure::FirstError, power::Boots};
 use nix::{errno::Errno, libc, unistd::Whence};
+use simulator::guest::FileNumbers;
 use std::{
     collections::BTreeMap,
     ffi::{OsStr, OsString},
@@ -125,6 +126,8 @@ pub(super) struct Metadata {
     pub accessed: SystemTime,
     pub modified: SystemTime,
     pub changed: SystemTime,
+    /// The numbers that the programs of a simulation have seen.
+    pub shown: Option<FileNumbers>,
 }
 
 impl Metadata {
@@ -143,6 +146,7 @@ impl Metadata {
             accessed: now,
             modified: now,
             changed: now,
+            shown: None,
         }
     }
 

@@ -6,7 +6,7 @@
 use super::error;
 use crate::{
     digest,
-    kernel::{Descriptor, Kernel, Reply, Stop},
+    kernel::{Descriptor, Inode, Kernel, Reply, Stop},
     linux::Pointer,
 };
 use nix::libc::*;
@@ -47,7 +47,10 @@ impl Kernel {
             return Err(Stop::Pass);
         }
         let start = directory.stream_position()?;
-        let entries = entries_from(directory, start)?;
+        let mut entries = entries_from(directory, start)?;
+        for entry in &mut entries {
+            entry.inode = self.number_to_show(Inode { device: status.dev(), number: entry.inode });
+        }
         let mut bytes = Vec::new();
         let mut next = start;
         // A position cannot lie between two names that have the same hash.
@@ -62,7 +65,9 @@ impl Kernel {
         if bytes.is_empty() && !entries.is_empty() {
             return error(EINVAL);
         }
-        directory.seek(SeekFrom::Start(next)).map_err(|_| Stop::Unsupported("on this file system"))?;
+        (&self.file(file).duplicate)
+            .seek(SeekFrom::Start(next))
+            .map_err(|_| Stop::Unsupported("on this file system"))?;
         self.memory.write_array(buffer, &bytes)?;
         Ok(bytes.len() as i64)
     }

@@ -73,6 +73,10 @@ impl Kernel {
             Request::ReportMapsEarly { watch } => self.change_watch(watch, |disk| disk.reports_maps_early = true)?,
             Request::AskBeforeWrites { watch } => self.change_watch(watch, |disk| disk.asks_before_writes = true)?,
             Request::AskForStacks { watch } => self.change_watch(watch, |disk| disk.asks_for_stacks = true)?,
+            Request::ShowAs { watch, inode, numbers, changed_ns } => {
+                let (_, Kind::Watch(device)) = self.find(Descriptor(watch))? else { return error(EINVAL) };
+                self.show_as(Inode { device, number: inode }, numbers, changed_ns);
+            }
             Request::ChangeSeed { seed } => self.change_seed(seed),
             Request::EndWatch { watch } => self.change_watch(watch, |disk| disk.has_ended = true)?,
             Request::GrownAt { file, length } => {

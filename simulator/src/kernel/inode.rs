@@ -1,7 +1,7 @@
 //! The numbers, times and extended attributes of files as programs see them, and the files of the machine that are inputs of the run.
 
 use super::Kernel;
-use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, input::hash_of};
+use crate::{Clock, TIME_ONLY, clock::SECOND, fingerprint::mix, guest::FileNumbers, input::hash_of};
 use bytes::Bytes;
 use nix::{
     libc::{S_IFDIR, S_IFMT, S_IFREG, S_IROTH, stat},
@@ -73,6 +73,15 @@ struct Unwatched {
     group: u32,
 }
 
+/// The inode numbers that programs see on a file system that continues an earlier one.
+#[derive(Default)]
+struct Renumbering {
+    /// By their real numbers.
+    of_copies: FxHashMap<u64, u64>,
+    /// It is added to the real numbers of all other files.
+    offset: u64,
+}
+
 pub struct Inodes {
     /// The real time of the start. Files that were changed before belong to the machine.
     start: RealTime,
@@ -83,6 +92,8 @@ pub struct Inodes {
     /// The numbers that programs see, in the order of their first use.
     numbers: FxHashMap<Inode, u64>,
     numbered: u64,
+    /// By their devices.
+    renumberings: FxHashMap<u64, Renumbering>,
     times: FxHashMap<Inode, Times>,
     /// The values that a program has seen last.
     seen: FxHashMap<Inode, Unwatched>,
@@ -115,6 +126,7 @@ impl Inodes {
             proc: fs::metadata("/proc")?.dev(),
             numbers: FxHashMap::default(),
             numbered: 1,
+            renumberings: FxHashMap::default(),
             times: FxHashMap::default(),
             seen: FxHashMap::default(),
             attributes: FxHashMap::default(),
@@ -131,6 +143,7 @@ impl Inodes {
     /// Forgets a file system, whose number the real kernel may give to another one.
     pub fn forget_device(&mut self, device: u64) {
         self.numbers.remove(&Inode::of_device(device));
+        self.renumberings.remove(&device);
         self.times.retain(|inode, _| inode.device != device);
         self.seen.retain(|inode, _| inode.device != device);
         self.attributes.retain(|inode, _| inode.device != device);
@@ -193,6 +206,26 @@ impl Kernel {
             status.st_nlink = 1;
         } else if self.inodes.shared.contains(&device) {
             status.st_ino = self.inodes.number(inode);
+        } else {
+            status.st_ino = self.number_to_show(inode);
+        }
+    }
+
+    /// See [`crate::guest::Watch::show_as`].
+    pub fn show_as(&mut self, copy: Inode, original: FileNumbers, changed: i64) {
+        self.inodes.numbers.insert(Inode::of_device(copy.device), original.device);
+        let renumbering = self.inodes.renumberings.entry(copy.device).or_default();
+        renumbering.of_copies.insert(copy.number, original.inode);
+        renumbering.offset = renumbering.offset.max(original.inode);
+        self.times(copy).changed = changed;
+    }
+
+    pub fn number_to_show(&self, Inode { device, number }: Inode) -> u64 {
+        match self.inodes.renumberings.get(&device) {
+            Some(all) if self.threads[&self.current].pid != self.first => {
+                all.of_copies.get(&number).copied().unwrap_or(number + all.offset)
+            }
+            _ => number,
         }
     }
 
