@@ -211,6 +211,8 @@ fn a_missing_module_is_a_mistake_in_the_set_up_and_a_handled_call_excuses_nothin
     let options = "--deterministic --nemesis none --time-limit 1s --rate 2";
     let python = |code: &str| machine("", &[IDLE, ("eventually_a", &format!("exec python3 -S -c '{code}'"))]);
     python("import no_such_module").test(options, 254);
-    python("import os; os.pidfd_open(os.getpid())").test(options, 255);
+    let needy = python("import os; os.pidfd_open(os.getpid())");
+    needy.test(options, 255);
+    needy.replace("c/eventually_a", "exec ", "").test(options, 255);
     python("import os\ntry: os.pidfd_open(os.getpid())\nexcept OSError: pass\nassert 1 == 2").test(options, 1);
 }

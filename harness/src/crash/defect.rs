@@ -25,6 +25,10 @@ const PANICS: &[&str] = &[
     "index out of bounds: the len is *",
     "range * index * out of range for slice of length *",
     "slice index starts at * but ends at *",
+    "*byte index * is out of bounds of *",
+    "* index (is *) should be <* len (is *)",
+    "Out of bounds access",
+    "mid > len",
     "null pointer dereference occurred",
     "misaligned pointer dereference: *",
     "attempt to divide by zero",
@@ -46,6 +50,8 @@ const NATIVE: &[&str] = &[
     "AddressSanitizer: attempting *free*",
     "AddressSanitizer: negative-size-param*",
     "MemorySanitizer: use-of-*",
+    // The checked containers of libstdc++
+    "*operator[]*: Assertion '__* <* failed.",
     // glibc
     "free(): *",
     "malloc(): *corrupt*",
@@ -58,6 +64,13 @@ const NATIVE: &[&str] = &[
     "stack smashing detected *",
     "buffer overflow detected *",
 ];
+/// A program goes on after a report of UndefinedBehaviorSanitizer, unless it was built to stop there.
+const UNDEFINED: &[&str] = &[
+    "* null pointer of type *",
+    "index * out of bounds for type *",
+    "* with insufficient space for an object of type *",
+    "division by zero",
+];
 const GO_DEADLOCK: &str = "fatal error: all goroutines are asleep*";
 /// The JVM names the signal in a line of its own, and then aborts.
 const JVM_SIGNAL: &str = "#  SIG* at pc=*";
@@ -68,13 +81,11 @@ const OF_PARENTS: [&str; 3] =
 impl Report {
     /// `lines` are those from which the report was read. A program that has caught an exception may still end on purpose.
     pub fn defect(&self, lines: &[String]) -> Option<Defect> {
-        if self.may_be_caught() {
-            return None;
-        }
         let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| matches(pattern, &self.message));
         let is_bad_access = match self.kind {
             Kind::Native => is_among(NATIVE) || lines.iter().any(|line| matches(JVM_SIGNAL, line)),
-            _ => is_among(PANICS),
+            Kind::Panic => is_among(PANICS),
+            Kind::Exception => is_among(UNDEFINED),
         };
         if is_bad_access { Some(Defect::BadAccess) } else { is_among(&[GO_DEADLOCK]).then_some(Defect::Deadlock) }
     }

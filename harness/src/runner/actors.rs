@@ -16,7 +16,7 @@ use crate::{
 use std::{collections::BTreeMap, convert::Infallible, future::pending, io, sync::Arc};
 use tokio::sync::watch::Receiver;
 
-/// The commands that have not succeeded, by the position of their completion in the history.
+/// The commands that have not succeeded, by the position of their invocation in the history.
 pub(super) type CommandEnds = BTreeMap<u64, End>;
 
 /// Chooses between clients and commands. No other part of the runner does.

@@ -8,7 +8,10 @@ use super::{
 };
 use crate::{disk::FileCall, nemesis::is_turn_of_short_write, points::Passing};
 use rand::{RngExt, seq::IndexedRandom};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The number of passings that are kept for a point. Later trials replace them, so that other workloads and faults come up.
 const PASSINGS_MAX: usize = 6;
@@ -73,9 +76,11 @@ impl Aims {
     pub fn choose(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Aimed> {
         let targets = || self.0.iter().filter(|((own, _), _)| own == variant);
         let mut of_files = BTreeMap::<_, u64>::new();
+        let mut calls_with_error = BTreeSet::new();
         let mut commits = BTreeMap::<_, u64>::new();
         for ((_, point), target) in targets() {
             *of_files.entry((point.call, &point.file)).or_default() += target.trials();
+            calls_with_error.extend(target.begun.contains_key(&Way::Error).then_some(point.call));
             let most = commits.entry(&point.file).or_insert(1);
             if [FileCall::Sync, FileCall::Rename].contains(&point.call) {
                 *most = target.calls.max(*most);
@@ -95,7 +100,10 @@ impl Aims {
                     _ => 0,
                 };
                 let alike = of_files[&(point.call, &point.file)] as i64;
-                let rank = (tries, target.trials(), 2 * alike + 3 * position as i64 - head_start, point.call);
+                // A program often handles all errors of one system call alike, so each call has one before any has two.
+                let is_known_call = ways == [Way::Error] && calls_with_error.contains(&point.call);
+                let rank =
+                    (tries, target.trials(), is_known_call, 2 * alike + 3 * position as i64 - head_start, point.call);
                 candidates.extend(ways.contains(&way).then(|| (rank, rng.random::<u32>(), key, way)));
             }
         }
@@ -128,7 +136,7 @@ impl Aims {
 mod tests {
     use super::*;
     use crate::{points::Point, seed, series::Proposal, test::Test};
-    use std::{collections::BTreeSet, rc::Rc};
+    use std::rc::Rc;
 
     fn passing(point: Point, number: u64) -> Passing {
         Passing { point, node: "n1".to_owned(), time: 0, number, since: 0, number_since: 1, can_be_short: false }

@@ -47,7 +47,8 @@ const FURTHER_ERRORS: u32 = 3;
 const PERIOD_OF_ERROR: Duration = Duration::from_millis(450);
 const FIRST_WRITES: u64 = 8;
 
-const RULED_OUT: &str = "the given settings ruled out crash points and scenarios";
+const RULED_OUT: &str =
+    "the given settings ruled out crash points and scenarios, whose trials need their own length and faults";
 const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
 
 impl Passing {
@@ -194,10 +195,15 @@ fn on_one_machine(aimed: &Aimed, kind: &'static FaultKind, kinds: &[&'static Fau
         faults.push(crash);
     }
     if *way == Way::Error && passing.point.call == FileCall::Write && aimed.sequel() == Sequel::Work {
-        for number in 0..FURTHER_ERRORS {
+        for number in 0..FURTHER_ERRORS + u32::from(aimed.can_stop_drivers()) {
             let mut error = PlannedFault::at_once(kind, &passing.node, rng.random(), test);
             let from = latest + PERIOD_OF_ERROR * number;
-            let further = AwaitedCall { from, passing: rng.random_range(1..=FIRST_WRITES), ..call };
+            let mut further = AwaitedCall { from, passing: rng.random_range(1..=FIRST_WRITES), ..call };
+            if number == FURTHER_ERRORS {
+                // The checks follow one last error directly.
+                further.passing = 1;
+                error.stop_drivers();
+            }
             error.await_call(&further, turn + 1 + u64::from(number));
             error.end_ns = (PERIOD_OF_ERROR - MARGIN / 10).as_nanos() as u64;
             error.id = faults.len() as u64;

@@ -20,13 +20,13 @@ pub(super) enum Sequel {
 
 impl Sequel {
     /// One operation often has several writes and syncs of a file, so a crash at the next one may come before its
-    /// acknowledgement. For these calls, the sequel that counts as a try therefore comes last.
+    /// acknowledgement. For these calls, the sequel that counts as a try therefore follows `Checks`.
     fn of(call: FileCall, turn: u64) -> Sequel {
         use Sequel::{Checks, Crash, Work};
         let (order, position) = match call {
             // A write has three errors, too, and each has to meet each sequel.
             FileCall::Write => ([Work, Checks, Crash], turn + turn / 3),
-            FileCall::Sync => ([Work, Checks, Crash], turn),
+            FileCall::Sync => ([Checks, Crash, Work], turn),
             _ => ([Crash, Checks, Work], turn),
         };
         order[position as usize % order.len()]
@@ -39,9 +39,12 @@ impl Aimed {
     }
 
     /// Without commands that check, the drivers do that.
+    pub fn can_stop_drivers(&self) -> bool {
+        self.origin.0.test.commands.as_ref().is_some_and(|all| !all.of(CommandKind::CHECKS).is_empty())
+    }
+
     pub fn stops_drivers(&self) -> bool {
-        let commands = self.origin.0.test.commands.as_ref();
-        self.sequel() != Sequel::Work && commands.is_some_and(|all| !all.of(CommandKind::CHECKS).is_empty())
+        self.sequel() != Sequel::Work && self.can_stop_drivers()
     }
 
     /// Returns the kind of the crash of [`Sequel::Crash`], and the call before which it strikes.

@@ -11,6 +11,7 @@ use super::{
 use crate::{
     checker::assertions,
     exit::Exit,
+    nemesis::{AtCall, FAMILIES},
     series::Slice,
     span::Span,
     store::{read_json, replace_json},
@@ -359,6 +360,15 @@ impl State {
         let points = || self.coverage.points.rows();
         let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
+        let kinds = FAMILIES.iter().flat_map(|family| family.kinds);
+        let mut of_errors = kinds.filter(|kind| kind.traits.at_call == Some(AtCall::Error));
+        let without_error = points().filter(|point| point.errors == 0).count();
+        if without_error > 0 && of_errors.any(|kind| self.coverage.faults.contains_key(&kind.full_name())) {
+            remarks.push(format!(
+                "crash points at which an ignored error may be unseen: {without_error} of {}",
+                points().len()
+            ));
+        }
         let scenarios = &self.coverage.scenarios;
         let untried = Some(scenarios.values().filter(|trials| **trials == 0).count()).filter(|untried| *untried > 0);
         remarks.extend(untried.map(|untried| format!("scenarios without a try: {untried} of {}", scenarios.len())));

@@ -8,10 +8,19 @@ use nix::libc::{SYS_wait4, SYS_waitid};
 const CONTENDED: u32 = 2;
 
 impl Kernel {
+    /// A descendant that waits for a mutex for ever counts alone. Its parent may be a shell with a pipe, or `timeout`.
+    pub fn deadlock(&self, root: Tid) -> Option<Deadlock> {
+        let mut family = self.processes.iter().filter(|(_, process)| process.lineage.contains(&root));
+        match family.any(|(pid, _)| self.deadlock_of_all(*pid) == Some(Deadlock::AtLock)) {
+            true => Some(Deadlock::AtLock),
+            false => self.deadlock_of_all(root),
+        }
+    }
+
     /// Finds out whether each of their threads waits without a timeout, for a child or for a futex that only another one of
     /// them could wake. The signal of a timer would end such a wait. The handler of any other signal might, too, but it may
     /// not unlock a mutex.
-    pub fn deadlock(&self, root: Tid) -> Option<Deadlock> {
+    fn deadlock_of_all(&self, root: Tid) -> Option<Deadlock> {
         let family = Vec::from_iter(self.processes.iter().filter(|(_, process)| process.lineage.contains(&root)));
         let mut at_futexes = Vec::new();
         for (pid, process) in &family {

@@ -261,6 +261,23 @@ impl Kernel {
         self.fail("a process was killed from outside: by another program, or for want of memory".to_owned());
     }
 
+    /// Notes that a process has failed right after it had missed a file or a call. A script may fail for its child's call.
+    fn note_failure_after(&mut self, name: String, lineage: &[Tid]) {
+        let so_far = &mut self.recorder.so_far;
+        match *lineage {
+            [_first, pid] => {
+                so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
+                so_far.failed_after.insert(pid as u32, name);
+            }
+            [.., parent, _] if so_far.missing_calls.contains(&name) => {
+                if let Some(parent) = self.processes.get_mut(&parent) {
+                    parent.missed = Some(Missed { name, used: parent.used, time: self.now });
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Waits until a dying process is gone, so that all its files are closed.
     pub fn reap(&mut self, pid: Tid, code: i32) {
         let threads = self.processes[&pid].threads.clone();
@@ -275,11 +292,8 @@ impl Kernel {
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code);
         let is_recent = |missed: &Missed| process.used - missed.used < LAST_STEPS && self.now - missed.time < LAST_WAIT;
-        if let Some(Missed { name, .. }) =
-            process.missed.filter(|missed| has_failed && process.lineage.len() == 2 && is_recent(missed))
-        {
-            self.recorder.so_far.missing_files.entry(name.clone()).and_modify(|is_fatal| *is_fatal = true);
-            self.recorder.so_far.failed_after.insert(pid as u32, name);
+        if let Some(missed) = process.missed.filter(|missed| has_failed && is_recent(missed)) {
+            self.note_failure_after(missed.name, &process.lineage);
         }
         if code == 0 {
             self.missing_for.values_mut().for_each(|processes| _ = processes.remove(&pid));

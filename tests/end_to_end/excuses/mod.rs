@@ -56,12 +56,13 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
         assert_ends(&server(reaction), 1, objection);
     }
     assert_ends(&driver("null || { seq 9; exit 1; }"), 1, objection);
+    assert_ends(&driver("null || true"), 1, objection);
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_deadlock_after_a_disk_error_counts_even_if_a_kill_follows() {
-    for system in [driver("lock"), driver("semaphore"), server("lock")] {
+    for system in [driver("lock"), driver("lock | cat"), driver("semaphore"), server("lock")] {
         assert_ends(&system.faults(&[FAILED_WRITE, KILL]), 1, "its threads are in a deadlock");
     }
 }

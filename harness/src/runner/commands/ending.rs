@@ -125,7 +125,7 @@ impl<'a> Started<'a> {
         let refused = cluster.disk(self.node).and_then(|disk| disk.take_refusal(pid));
         let mut completion =
             Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
-        if status.success() {
+        if status.success() && !self.hides_bad_access() {
             return Finished { pid, completion, failure: None };
         }
         let mut facts = self.facts(status, cut, &lines);
@@ -138,7 +138,11 @@ impl<'a> Started<'a> {
         if let (Some(Rule::Whitewater), Some(refused)) = (facts.excuse(), refused) {
             lock(&self.runner.state).refusals.insert(format!("{} failed after {}", self.name, refusal(refused.call)));
         }
-        let words = cut.map_or(status.to_string(), |cut| cut.to_string());
+        let words = match cut {
+            Some(cut) => cut.to_string(),
+            None if status.success() => "one of its processes died of a signal such as SIGSEGV".to_owned(),
+            None => status.to_string(),
+        };
         completion.error = Some(match (facts.excuse(), cut) {
             (Some(rule), None) => format!("it ended {} ({status})", rule.condition()),
             _ => words.clone(),
@@ -150,6 +154,13 @@ impl<'a> Started<'a> {
             completion.value = lines.into();
         }
         Finished { pid, completion, failure: Some((words, facts)) }
+    }
+
+    /// Drivers have to expect errors, so many ignore the status of their programs. Without a disk error, a script may crash
+    /// its child on purpose.
+    fn hides_bad_access(&self) -> bool {
+        guest::has_bad_access(self.pid())
+            && self.runner.node_state(self.place, self.node).disk_errors != self.before.disk_errors
     }
 
     fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {

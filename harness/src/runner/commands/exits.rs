@@ -37,7 +37,7 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
     let mut known = BTreeMap::<_, BTreeSet<_>>::new();
     let mut found = Vec::new();
     for operation in failed {
-        let (violation, origin) = accuse(operation, &record.faults, end_of(operation, ends));
+        let (violation, origin) = accuse(operation, &record.faults, ends.get(&operation.call));
         let identities = known.entry(&operation.f).or_default();
         if identities.len() < FAILURES_MAX && identities.insert(origin.identity.clone()) {
             found.push((violation, origin));
@@ -52,10 +52,6 @@ pub fn failures(record: &Record, ends: &CommandEnds) -> Judged {
 
 fn with_outcome(record: &Record, outcome: Outcome) -> impl Iterator<Item = &Operation> {
     record.operations.iter().filter(move |operation| operation.outcome == outcome)
-}
-
-fn end_of<'a>(operation: &Operation, ends: &'a CommandEnds) -> Option<&'a End> {
-    ends.get(&operation.ret?)
 }
 
 /// Returns a sentence for each command that should have ended, and did not. It may only be slow, so it has missed a limit.
@@ -140,7 +136,7 @@ pub fn gaps(commands: &Commands, record: &Record, ends: &CommandEnds) -> Vec<Gap
 fn unfinished(name: &str, starts: &[&Operation], ends: &CommandEnds) -> Option<Gap> {
     let has = |outcome| starts.iter().any(|it| it.outcome == outcome);
     let is_ending = CommandKind::is(name, &[Finally, Eventually]);
-    let stopped = starts.iter().filter(|it| it.outcome == Outcome::Info).filter_map(|it| end_of(it, ends));
+    let stopped = starts.iter().filter(|it| it.outcome == Outcome::Info).filter_map(|it| ends.get(&it.call));
     let mut hung = stopped.filter(|end| matches!(end.facts.manner, Manner::Hang | Manner::Deadlock));
     let hung = hung.next().map(|end| end.status.as_str());
     let error = hung.or(starts.last()?.error.as_deref().filter(|_| !has(Outcome::Fail)))?;

@@ -2,7 +2,7 @@
 //! them. Then it is the first command of the workload, and runs again until it has succeeded.
 
 use super::CommandRunner;
-use crate::{generator::Invocation, lock, runner::Clients, test::CommandKind::First};
+use crate::{history::Process, lock, runner::Clients, test::CommandKind::First};
 use serde_json::Value;
 use std::io;
 
@@ -48,7 +48,7 @@ impl<'a> CommandRunner<'a> {
     /// Enters a command that has run before the workload at the beginning of the history.
     pub(super) fn record_first(&self, clients: &Clients) -> io::Result<()> {
         let Some((name, finished)) = lock(&self.state).first.take() else { return Ok(()) };
-        clients.invoke(0, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, 0, &name, &self.places[&name].nodes[0], finished).map(drop)
+        let invocation = clients.history.invoke(Process::Client(0), &name, Value::Null)?;
+        self.complete(clients, &invocation, &self.places[&name].nodes[0], finished).map(drop)
     }
 }

@@ -21,7 +21,7 @@ use super::{
 use crate::{
     cluster::Cluster,
     future::BoxFuture,
-    generator::{Invocation, Next},
+    generator::Next,
     history::{Event, EventType, Outcome, Process, ProcessId},
     lock,
     points::Recorder,
@@ -120,14 +120,8 @@ impl<'a> CommandRunner<'a> {
         Cut::Timeout(self.rules.timeout)
     }
 
-    fn complete(
-        &self,
-        clients: &Clients,
-        process: ProcessId,
-        name: &str,
-        node: &str,
-        finished: Finished,
-    ) -> io::Result<Event> {
+    fn complete(&self, clients: &Clients, invocation: &Event, node: &str, finished: Finished) -> io::Result<Event> {
+        let name = invocation.f.as_str();
         let Finished { pid, completion, failure } = finished;
         clients.counts.add(completion.outcome);
         let mut state = lock(&self.state);
@@ -141,10 +135,10 @@ impl<'a> CommandRunner<'a> {
             self.points.note_creation(false);
         }
         let node = self.places[name].is_on_node.then(|| node.to_owned());
-        let event = clients.history.complete(Process::Client(process), name, completion, node.clone())?;
+        let event = clients.history.complete(invocation.process, name, completion, node.clone())?;
         if let Some((status, facts)) = failure {
             let end = End { node, command: Some(name.to_owned()), process: pid, time: event.time, status, facts };
-            state.ends.insert(event.index, end);
+            state.ends.insert(invocation.index, end);
         }
         if event.kind == EventType::Fail {
             state.has_failed = true;
@@ -161,9 +155,8 @@ impl<'a> CommandRunner<'a> {
         started: Started<'_>,
         cut: BoxFuture<'_, Cut>,
     ) -> io::Result<Event> {
-        let (name, node) = (started.name.clone(), started.node);
-        clients.invoke(process, &Invocation::new(&name, Value::Null))?;
-        self.complete(clients, process, &name, node, started.end(cut).await?)
+        let invocation = clients.history.invoke(Process::Client(process), &started.name, Value::Null)?;
+        self.complete(clients, &invocation, started.node, started.end(cut).await?)
     }
 
     /// Starts commands until the time `end` or until `stop` is true, and then calls `heal`. The commands that still run
