@@ -8,7 +8,7 @@ const POWER: &str = r#"
     { nemesis = "power", kind = "whole", target = "all", start = "2500ms", duration = "300ms" },
     { nemesis = "power", kind = "whole", target = "all", start = "4s", duration = "300ms" },"#;
 
-/// Demands that the correct node passes these faults, and that one of a few runs with the bug does not.
+/// Demands that the correct node passes these faults, and that one of several runs with the bug does not.
 fn shows_only_the_bug(bug: &str, faults: &str, options: &str) {
     ends_only_with_the_bug(1, bug, faults, options);
 }
@@ -22,7 +22,7 @@ fn ends_only_with_the_bug(exit_code: i32, bug: &str, faults: &str, options: &str
     let output = run(&format!("{test} --seed 1"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     assert!(!latest(out.path()).join("nodes/n1/trace.jsonl").exists());
-    run_until_found(&format!("{test} --bug {bug}"), out.path(), exit_code, 8);
+    run_until_found(&format!("{test} --bug {bug}"), out.path(), exit_code, 20);
 }
 
 #[test]

@@ -110,6 +110,9 @@ fn one_message_from_a_driver_and_from_a_check_is_one_finding() {
     let system = machine("", &[IDLE, ("parallel_driver_write", damaged), ("anytime_read", damaged)]);
     // With `--fail-fast`, or on a busy machine, the search may end before both commands were drawn.
     let mut counts = ["10s", "30s", "2m"].into_iter().map(|budget| {
+        if budget != "10s" {
+            crate::notices::retried("the search drew only one of the commands");
+        }
         let options = format!("--deterministic --seed 1 --jobs 1 --nemesis kill --budget {budget} --out {budget}");
         system.run(&format!("search --system system.toml {options}"), 1);
         let findings = &json(&system.folder().join(budget).join("search/search.json"))["findings"];

@@ -195,8 +195,14 @@ fn one_chosen_call_fails_and_the_program_goes_on() {
     ] {
         assert_eq!(results_of_calls(&fault, "5s", "--deterministic"), expected, "{fault}");
         // On a busy machine, a short fault may end before the driver has begun.
-        let mut real = ["1500ms", "10s", "1m"].into_iter().map(|duration| results_of_calls(&fault, duration, ""));
-        assert!(real.any(|results| results == expected), "{fault}");
+        let is_right = |duration| {
+            let results = results_of_calls(&fault, duration, "");
+            if results != expected {
+                crate::notices::retried(&format!("a fault of {duration} gave {results}"));
+            }
+            results == expected
+        };
+        assert!(["1500ms", "10s", "1m"].into_iter().any(is_right), "{fault}");
     }
 }
 

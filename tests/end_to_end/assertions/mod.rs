@@ -82,6 +82,7 @@ fn a_gap_fails_only_the_gate_and_a_search_can_close_it() {
     let with_budget = |budget| format!("{search} --budget {budget}");
     // A busy machine may not get beyond the first trials.
     if !system.command(&with_budget("30s")).output().expect("the program starts").status.success() {
+        crate::notices::retried("the search did not reach the assertion");
         system.run(&with_budget("3m"), 0);
     }
 }

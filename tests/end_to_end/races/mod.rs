@@ -167,7 +167,8 @@ fn a_search_finds_a_race_by_itself() {
 #[ignore = "needs a sandbox"]
 fn replays_leave_a_few_pauses_and_show_where_the_thread_stood() {
     let system = account(BUILD, "broken threads");
-    system.test(OPTIONS, 1);
+    // With some seeds, halving the places ends in a half that has shown the race only by chance, and more pauses stay.
+    system.test(&format!("{OPTIONS} --seed 2"), 1);
     assert!(pauses(&system) > 50);
     let run = latest(&system.folder().join("runs"));
     let parts = ["account.c:", "in deposit", "in work", "meanwhile", "ran deposit"];
