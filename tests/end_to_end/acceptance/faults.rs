@@ -18,8 +18,14 @@ async fn number(group: &Group, node: &str, of: &str, field: &str) -> i64 {
 
 /// Stops the clock of a leader and cuts it off, and writes to its successor. Returns the reply of the first leader to a
 /// read, if there is one.
-async fn read_from_a_leader_of_old(reads: &'static str) -> Option<Reply> {
-    let group = Group::with(3, |test| test.reads = Some(reads.into())).await;
+async fn read_from_a_leader_of_old(reads: &'static str, patience: Duration) -> Option<Reply> {
+    let group = Group::with(3, |test| {
+        test.reads = Some(reads.into());
+        // A lease is shorter than this timeout, and must not end before the clock is stopped.
+        test.election_timeout_ms_min = 3000;
+        test.election_timeout_ms_max = 4000;
+    })
+    .await;
     let all = group.all();
     group.write(&all, "k", "old").await;
     // A leader without a lease answers a read after a round of heartbeats, which gives it one.
@@ -28,7 +34,7 @@ async fn read_from_a_leader_of_old(reads: &'static str) -> Option<Reply> {
     group.fault(&leader, "CLOCK FREEZE").await;
     group.disconnect(&[&leader]);
     group.write(&group.without(&[&leader]), "k", "new").await;
-    let answer = group.ask(&leader, &["GET", "k"], Duration::from_millis(300)).await;
+    let answer = group.ask(&leader, &["GET", "k"], patience).await;
     group.fault(&leader, "CLOCK RESET").await;
     group.connect(&[&leader]);
     group.agree(&all).await;
@@ -39,12 +45,12 @@ async fn read_from_a_leader_of_old(reads: &'static str) -> Option<Reply> {
 
 #[tokio::test]
 async fn a_lease_is_worth_no_more_than_the_clock() {
-    assert_eq!(read_from_a_leader_of_old("lease").await, Some(Reply::Bulk("old".into())));
+    assert_eq!(read_from_a_leader_of_old("lease", Duration::from_secs(60)).await, Some(Reply::Bulk("old".into())));
 }
 
 #[tokio::test]
 async fn a_leader_that_asks_a_quorum_needs_no_clock() {
-    assert_eq!(read_from_a_leader_of_old("index").await, None);
+    assert_eq!(read_from_a_leader_of_old("index", REQUEST).await, None);
 }
 
 #[tokio::test]
