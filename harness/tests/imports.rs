@@ -488,7 +488,6 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     // A thread, the extension of a folder, a word of a program's output, a button, and an option.
     ("machine/src/clock/node_clock.rs", "clock"),
     ("machine/src/disk/node_disk.rs", "disk"),
-    ("harness/src/system/described/verdict.rs", "corrupt"),
     ("reports/src/html/history.rs", "reset"),
     ("src/cli.rs", "partition"),
     // The label of each line about a node that was started again.

@@ -28,7 +28,8 @@ async fn read_from_a_leader_of_old(reads: &'static str, patience: Duration) -> O
     .await;
     let all = group.all();
     group.write(&all, "k", "old").await;
-    // A leader without a lease answers a read after a round of heartbeats, which gives it one.
+    // A lease begins with an answered heartbeat. One is due after this time, and a read without a lease waits for its answers.
+    tokio::time::sleep(Duration::from_millis(2 * group.cluster().test().heartbeat_ms)).await;
     assert_eq!(group.read(&all, "k").await.as_deref(), Some("old"));
     let leader = group.leader(&all).await;
     group.fault(&leader, "CLOCK FREEZE").await;
