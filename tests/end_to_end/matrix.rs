@@ -7,13 +7,19 @@ use std::{collections::BTreeSet, path::Path};
 #[test]
 fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
     let out = crate::folder_in_memory();
-    let options = "test-all --workload register,counter --nemesis none,kill+pause --nodes 3 --time-limit 2s \
+    // Neither nemesis takes a node away, so operations succeed during their faults without a quick election.
+    let options = "test-all --workload register,counter --nemesis none,duplicate+reorder --nodes 3 --time-limit 2s \
                    --nemesis-interval 600ms --rate 100 --seed 3 --jobs 2";
     let output = run(&format!("{options} --format json"), out.path());
     assert_eq!(output.status.code(), Some(0), "{}\n{}", stdout(&output), stderr(&output));
     let tests: Vec<Value> = serde_json::from_str(&stdout(&output)).expect("JSON");
     let met: Vec<_> = tests.iter().map(|test| (test["workload"].as_str(), test["nemesis"].as_str())).collect();
-    let expected = [("register", "none"), ("register", "kill+pause"), ("counter", "none"), ("counter", "kill+pause")];
+    let expected = [
+        ("register", "none"),
+        ("register", "duplicate+reorder"),
+        ("counter", "none"),
+        ("counter", "duplicate+reorder"),
+    ];
     assert_eq!(met, expected.map(|(workload, nemesis)| (Some(workload), Some(nemesis))));
     for test in &tests {
         assert!(test["operations"].as_u64() > Some(0), "{test}");
@@ -32,7 +38,7 @@ fn each_workload_meets_each_nemesis_and_valid_runs_keep_their_results() {
     assert_eq!((&throughput["pairs"], &throughput["change"]), (&json!(4), &json!("unclear")), "{compared:#}");
     let junit = std::fs::read_to_string(folder.join("junit.xml")).unwrap();
     assert!(junit.contains("tests=\"4\" failures=\"0\" errors=\"0\""), "{junit}");
-    assert!(junit.contains("whitewater.register.kill+pause") && junit.contains("seed 3"), "{junit}");
+    assert!(junit.contains("whitewater.register.duplicate+reorder") && junit.contains("seed 3"), "{junit}");
 }
 
 #[test]
