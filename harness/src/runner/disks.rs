@@ -1,5 +1,5 @@
-//! What the disks of a run mean for its verdict: which stops of nodes followed their errors, when they are to blame themselves, and
-//! which file system a finding assumes.
+//! Adds the records of the disks to the facts of a run: the stops that followed a disk error, the calls that Whitewater
+//! refused, and the file system that a finding assumes.
 
 use super::{Clock, facts::Facts};
 use crate::{

@@ -1,5 +1,5 @@
-//! What follows the error at a crash point. A program that ignores an error often repairs the damage with its next write of
-//! the same file, and a later check then sees nothing. Other mistakes show only if the program goes on.
+//! Chooses how a trial goes on after the error at a crash point. A program that ignores an error often repairs the damage with
+//! its next write of the same file, and a later check then sees nothing. Other mistakes show only if the program goes on.
 
 use super::{aim::Aimed, point_trials::kind_for, points::Way};
 use crate::{

@@ -8,7 +8,7 @@ use std::{
     os::unix::fs::FileExt,
 };
 
-/// What a power failure leaves of a file.
+/// The length and the sectors of a file after a power failure.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Remainder {
     pub length: u64,
