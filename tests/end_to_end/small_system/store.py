@@ -51,7 +51,8 @@ def on_disk(sync=os.fsync, folder=DATA):
 
     def answer(request):
         if request["type"] != "read":
-            os.write(log, b"\n" + json.dumps(request).encode())
+            # A power failure may leave a torn line before this one, and zeros after it.
+            os.write(log, b"\n" + json.dumps(request).encode() + b"\n")
             sync(log)
         return execute(values, request)
 
