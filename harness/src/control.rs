@@ -20,7 +20,7 @@ use std::{
 /// Without faults, programs start at other times. So the control run goes on for this long after the time of the failure.
 const MARGIN: Duration = Duration::from_secs(5);
 const BEGINNING: &str = "a program may have failed to start after a fault, so the test runs again without faults";
-const PASSED: &str = "all programs started in a control run without faults, so the rule `set-up` excuses none";
+const PASSED: &str = "no program failed to start in a control run without faults, so the rule `set-up` excuses none";
 
 type Ended = Result<(Results, RunDir), Failure>;
 

@@ -48,7 +48,8 @@ const INTERRUPTED_RECOVERY_MAX: Duration = Duration::from_secs(3);
 /// history. When `interrupt` becomes true, the workload ends early and the later phases are shortened.
 ///
 /// A violation is a result, not an error. If the harness or the machine fails while clients work, the events recorded
-/// until then are judged, and the results mention the failure.
+/// until then are judged, and the results mention the failure. This function makes no control run, so a program that
+/// reports a missing file after a fault counts as failed.
 ///
 /// # Errors
 /// If the system lacks what the workload or a fault needs, or if the harness or the machine fails before or after the

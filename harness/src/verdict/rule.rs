@@ -27,6 +27,8 @@ pub enum Rule {
     DiskError,
     /// Nothing shows that a command is meant to end.
     Endless,
+    /// A script has gone on after the crash of its child, and there was no disk error. It may have caused that on purpose.
+    ChildCrash,
     /// All nodes were stopped at once after the test, which many systems call an error.
     FinalStop,
     /// A program cannot start, also without faults.
@@ -37,7 +39,7 @@ pub enum Rule {
 
 impl Rule {
     #[cfg(test)]
-    pub(super) const ALL: [Rule; 12] = {
+    pub(super) const ALL: [Rule; 13] = {
         use Rule::*;
         [
             Killed,
@@ -49,6 +51,7 @@ impl Rule {
             Announced,
             DiskError,
             Endless,
+            ChildCrash,
             FinalStop,
             SetUp,
             Whitewater,
@@ -56,12 +59,13 @@ impl Rule {
     };
 
     pub(super) fn allows(self, manner: Manner) -> bool {
-        use Manner::{Abort, Deadlock, Exit, Hang, Panic};
+        use Manner::{Abort, BadAccess, Deadlock, Exit, Hang, Panic};
         match self {
             Rule::Killed | Rule::AskedToStop | Rule::Membership => manner == Exit,
             Rule::OwnDisk | Rule::Announced => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
             Rule::Endless => matches!(manner, Hang | Deadlock),
+            Rule::ChildCrash => manner == BadAccess,
             Rule::FinalStop | Rule::SetUp | Rule::Whitewater => true,
         }
     }
@@ -78,6 +82,7 @@ impl Rule {
             Rule::Announced => "after a line that `stops` lists",
             Rule::DiskError => "after an error of its disk",
             Rule::Endless => "only when it was killed after the faults",
+            Rule::ChildCrash => "after it had ignored a crash",
             Rule::FinalStop => "with a crash when it was stopped after the test",
             Rule::SetUp => "because it cannot start",
             Rule::Whitewater => "after a failure or at a limit of Whitewater",
@@ -89,7 +94,7 @@ impl Rule {
     pub(super) fn weight(self) -> Option<Weight> {
         match self {
             Rule::Membership | Rule::DamagedFile | Rule::Announced | Rule::DiskError => Some(Weight::Warning),
-            Rule::FinalStop => Some(Weight::Remark),
+            Rule::ChildCrash | Rule::FinalStop => Some(Weight::Remark),
             _ => None,
         }
     }

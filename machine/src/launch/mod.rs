@@ -20,7 +20,7 @@ use std::{
     collections::BTreeMap,
     env,
     ffi::OsString,
-    io,
+    fs, io,
     net::IpAddr,
     path::{Path, PathBuf},
     process::{Command, ExitStatus},
@@ -38,7 +38,7 @@ const NOT_FOUND: i32 = 127;
 const MISUSED: i32 = 2;
 
 /// How shells, `env`, loaders and interpreters end if they cannot start a program: the exit code, and words of the last line.
-const REFUSALS: [(i32, &str); 12] = [
+const REFUSALS: [(i32, &str); 15] = [
     (NOT_FOUND, ": not found"),
     (NOT_FOUND, ": command not found"),
     (NOT_FOUND, ": No such file or directory"),
@@ -50,6 +50,9 @@ const REFUSALS: [(i32, &str); 12] = [
     (NOT_EXECUTED, ": bad interpreter"),
     (MISUSED, ": can't open file '"),
     (MISUSED, "sh: 0: cannot open "),
+    (MISUSED, ": .: cannot open "),
+    (1, ": No module named "),
+    (1, "Error: Unable to access jarfile "),
     (1, "' not found (required by "),
 ];
 const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
@@ -61,6 +64,8 @@ const MISSING_MODULES: [&str; 5] = [
     "Can't locate ",
     "Error: Could not find or load main class ",
 ];
+/// The innermost frame of a traceback, if Python's `subprocess` cannot start a program.
+const FAILED_SUBPROCESS: &str = "raise child_exception_type(";
 const AFTER_MODULES: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
 
 /// A program of the user that cannot start.
@@ -165,6 +170,22 @@ impl Launch {
         })
     }
 
+    /// Returns whether a script names a tool that it looks for only where no fault reaches. A control run cannot show that
+    /// if the script calls the tool only after a fault.
+    fn lacks_tool(&self, output: &str) -> bool {
+        let tool = output.trim_end().rsplit(": ").nth(1).filter(|name| !name.contains('/'));
+        let script = self.examine(|| fs::read_to_string(self.folder.join(&self.program)).ok());
+        let (Some(tool), Some(script)) = (tool, script) else { return false };
+        let words = Vec::from_iter(script.split(|letter: char| letter.is_whitespace() || ";|&()`".contains(letter)));
+        let may_look_elsewhere = script.contains("PATH") || [".", "source", "eval"].iter().any(|it| words.contains(it));
+        let is_exposed = |folder: PathBuf| folder.is_relative() || self.is_data_program(&folder.join(tool));
+        words.contains(&tool)
+            && !may_look_elsewhere
+            && !self.is_data_program(&self.program)
+            && !env::split_paths(&self.search_path()).any(is_exposed)
+            && self.examine(|| self.defect(Path::new(tool))).is_some()
+    }
+
     fn own_defect(&self, status: ExitStatus) -> Option<CannotStart> {
         let is_from_shell = status.code().is_some_and(|code| [NOT_EXECUTED, NOT_FOUND, MISUSED].contains(&code));
         // A build may have replaced the file after its start, so most defects count only if the end fits.
@@ -179,7 +200,8 @@ impl Launch {
         // Only a few known lines may follow. After others, the program has gone on without the module.
         let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
         let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
-        if let Some(line) = last.filter(is_missing) {
+        let is_of_subprocess = output.lines().nth_back(1).is_some_and(|line| line.contains(FAILED_SUBPROCESS));
+        if let Some(line) = last.filter(|line| is_of_subprocess || is_missing(line)) {
             return Some(self.mistake(line.to_owned()));
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
@@ -211,10 +233,13 @@ impl Launch {
         program.components().count() > 1 && folders.any(|folder| self.folder.join(program).starts_with(folder))
     }
 
-    fn defect(&self, program: &Path) -> Option<Defect> {
+    fn search_path(&self) -> OsString {
         let usual = || if self.root().is_some() { Some(view::SEARCH_PATH.into()) } else { env::var_os("PATH") };
-        let search_path = self.search_path.clone().or_else(usual).unwrap_or_default();
-        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &search_path))?
+        self.search_path.clone().or_else(usual).unwrap_or_default()
+    }
+
+    fn defect(&self, program: &Path) -> Option<Defect> {
+        (!self.is_data_program(program)).then(|| file::defect(program, &self.folder, &self.search_path()))?
     }
 }
 
@@ -263,7 +288,8 @@ impl FailedStarts {
             return None;
         }
         let mistake = launch.ended(status, output)?;
-        if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() {
+        let lacks_tool = || status.code() == Some(NOT_FOUND) && launch.lacks_tool(output);
+        if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() && !lacks_tool() {
             self.after_fault.get_or_init(|| mistake.time);
             return None;
         }
@@ -339,11 +365,19 @@ mod tests {
 
     #[test]
     fn a_script_that_has_run_is_a_mistake_only_if_it_lacks_a_program() {
-        let is_mistake = |code, line| cause(b"#!/bin/sh\n", 0o755, code, line).is_some();
+        let is_mistake = |code, line: &str| cause(b"#!/bin/sh\n", 0o755, code, line).is_some();
         assert!(is_mistake(NOT_FOUND, "./program: 3: psql: not found"));
         assert!(is_mistake(NOT_FOUND, "./program: line 3: psql: command not found"));
         assert!(!is_mistake(NOT_FOUND, "127 rows were not found"));
         assert!(is_mistake(NOT_FOUND, "db: error while loading shared libraries: libz.so.9: cannot open"));
+        assert!(
+            is_mistake(1, "Error: Unable to access jarfile db.jar") && is_mistake(1, "python3: No module named db")
+        );
+        assert!(is_mistake(MISUSED, "./program: 2: .: cannot open lib.sh: No such file"));
+        let missing = |frame| format!("    {frame}\nFileNotFoundError: [Errno 2] No such file or directory: 'db'\n");
+        assert!(
+            is_mistake(1, &missing("raise child_exception_type(errno_num)")) && !is_mistake(1, &missing("open('db')"))
+        );
         assert!(!is_mistake(1, "key 7: not found") && !is_mistake(NOT_FOUND, "127 rows are lost"));
     }
 

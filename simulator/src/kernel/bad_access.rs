@@ -7,8 +7,6 @@ use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
 use std::{collections::BTreeMap, fs};
 
 const SIGNALS: [i32; 4] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE];
-/// A parent that lives on for longer than this has got over the end of its child, in ns.
-const PARENT_TIME: i64 = 1_000_000_000;
 
 #[derive(Default)]
 pub struct BadAccesses {
@@ -19,8 +17,9 @@ pub struct BadAccesses {
 }
 
 impl Kernel {
-    pub fn has_bad_access(&self, root: Tid) -> bool {
-        self.bad_accesses.ends.get(&root).is_some_and(|time| self.now - time < PARENT_TIME)
+    /// In ns.
+    pub fn since_bad_access(&self, root: Tid) -> Option<i64> {
+        self.bad_accesses.ends.get(&root).map(|time| self.now - time)
     }
 
     /// Notes a signal that the current thread is about to get.

@@ -56,7 +56,16 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
         assert_ends(&server(reaction), 1, objection);
     }
     assert_ends(&driver("null || { seq 9; exit 1; }"), 1, objection);
-    assert_ends(&driver("null || true"), 1, objection);
+    for ignoring in ["null || true", "null || sleep 1.5", "null || sleep 999"] {
+        assert_ends(&driver(ignoring).faults(&[FAILED_WRITE, KILL]), 1, objection);
+    }
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
+    let system = machine("", &[("serial_driver_crash", "sh -c 'kill -SEGV $$' | cat"), CHECK]).faults(&[KILL]);
+    assert_ends(&system, 0, "the rule `child-crash` excused a command");
 }
 
 #[test]
@@ -91,8 +100,14 @@ fn a_control_run_tells_a_mistake_in_the_set_up_from_a_loss_with_the_same_words()
     for line in ["key 7: not found", "app: symbol lookup error: app: undefined symbol: f"] {
         let failure = format!("echo '{line}'; exit 127");
         assert_ends(&with(&failure), 254, "eventually_check cannot start");
-        assert_ends(&with(&format!("test -s libf.so && exit; {failure}")), 1, "all programs started in a control run");
+        assert_ends(
+            &with(&format!("test -s libf.so && exit; {failure}")),
+            1,
+            "no program failed to start in a control run",
+        );
     }
+    assert_ends(&with("test -s libf.so || no-such-fsck"), 254, "no-such-fsck: not found");
+    assert_ends(&with("PATH=$PATH:$PWD; test -s libf.so || no-such-fsck"), 1, "no-such-fsck: not found");
 }
 
 #[test]

@@ -21,6 +21,7 @@ use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
 const DEADLOCK_POLL: Duration = Duration::from_millis(200);
+const CRASHED_CHILD: &str = "one of its processes died of a signal such as SIGSEGV";
 
 /// The reason why the runner kills a command.
 #[derive(Clone, Copy)]
@@ -48,7 +49,7 @@ impl fmt::Display for Cut {
 pub(super) struct Finished {
     pub pid: u32,
     pub completion: Completion,
-    /// The status in words and the facts, unless the command has succeeded.
+    /// The status in words and the facts, unless the command has succeeded without a crash.
     pub failure: Option<(String, EndFacts)>,
 }
 
@@ -125,10 +126,21 @@ impl<'a> Started<'a> {
         let refused = cluster.disk(self.node).and_then(|disk| disk.take_refusal(pid));
         let mut completion =
             Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
-        if status.success() && !self.hides_bad_access() {
+        let has_crashed_child = guest::since_bad_access(pid).is_some();
+        if status.success() && !has_crashed_child {
             return Finished { pid, completion, failure: None };
         }
         let mut facts = self.facts(status, cut, &lines);
+        let hides_crash = has_crashed_child && (status.success() || facts.excuse().is_some());
+        if hides_crash {
+            facts.manner = Manner::BadAccess;
+            if !facts.conditions.contains(&Rule::DiskError) {
+                facts.conditions.insert(Rule::ChildCrash);
+            }
+        }
+        if status.success() && facts.excuse().is_some() {
+            return Finished { pid, completion, failure: Some((CRASHED_CHILD.to_owned(), facts)) };
+        }
         if facts.excuse().is_none() && cut.is_none() && self.is_mistake(status, output) {
             facts.conditions.insert(Rule::SetUp);
         }
@@ -139,8 +151,8 @@ impl<'a> Started<'a> {
             lock(&self.runner.state).refusals.insert(format!("{} failed after {}", self.name, refusal(refused.call)));
         }
         let words = match cut {
+            _ if hides_crash => CRASHED_CHILD.to_owned(),
             Some(cut) => cut.to_string(),
-            None if status.success() => "one of its processes died of a signal such as SIGSEGV".to_owned(),
             None => status.to_string(),
         };
         completion.error = Some(match (facts.excuse(), cut) {
@@ -156,17 +168,10 @@ impl<'a> Started<'a> {
         Finished { pid, completion, failure: Some((words, facts)) }
     }
 
-    /// Drivers have to expect errors, so many ignore the status of their programs. Without a disk error, a script may crash
-    /// its child on purpose.
-    fn hides_bad_access(&self) -> bool {
-        guest::has_bad_access(self.pid())
-            && self.runner.node_state(self.place, self.node).disk_errors != self.before.disk_errors
-    }
-
     fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {
         let Started { runner, name, before, .. } = self;
         let (manner, may_be_endless) = match cut {
-            Some(Cut::Stopped(_)) => return EndFacts::new(Manner::Exit, [(Rule::Killed, true)]),
+            Some(Cut::Stopped(_)) => (Manner::Exit, false),
             Some(Cut::Deadlock(deadlock)) => (Manner::Deadlock, runner.may_wait_for_ever(name, deadlock)),
             Some(Cut::Recovery(_)) => (Manner::Hang, true),
             Some(Cut::Timeout(_)) => (Manner::Hang, !has_timeout(name) && !self.has_to_end()()),
@@ -178,6 +183,7 @@ impl<'a> Started<'a> {
         let now = runner.node_state(self.place, self.node);
         let was_killed = || threads::was_killed(self.pid(), self.begun) || now.main != before.main;
         let conditions = [
+            (Rule::Killed, matches!(cut, Some(Cut::Stopped(_)))),
             (Rule::Killed, cut.is_none() && is_killed(status) && was_killed()),
             (Rule::NodeStopped, now.terminations > before.terminations),
             (Rule::DamagedFile, now.is_damaged || before.is_damaged),

@@ -10,7 +10,7 @@ use crate::{
         CommandKind::{self, Eventually, Finally},
         Commands,
     },
-    verdict::{End, Gap, GapKind, Identity, Judged, Manner, Origin, Weight},
+    verdict::{End, Gap, GapKind, Identity, Judged, Manner, Origin, Rule, Weight},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -137,7 +137,9 @@ fn unfinished(name: &str, starts: &[&Operation], ends: &CommandEnds) -> Option<G
     let has = |outcome| starts.iter().any(|it| it.outcome == outcome);
     let is_ending = CommandKind::is(name, &[Finally, Eventually]);
     let stopped = starts.iter().filter(|it| it.outcome == Outcome::Info).filter_map(|it| ends.get(&it.call));
-    let mut hung = stopped.filter(|end| matches!(end.facts.manner, Manner::Hang | Manner::Deadlock));
+    let mut hung = stopped.filter(|end| {
+        matches!(end.facts.manner, Manner::Hang | Manner::Deadlock) || end.facts.conditions.contains(&Rule::Endless)
+    });
     let hung = hung.next().map(|end| end.status.as_str());
     let error = hung.or(starts.last()?.error.as_deref().filter(|_| !has(Outcome::Fail)))?;
     let sentence = match has(Outcome::Ok) {
