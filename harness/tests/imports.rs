@@ -463,6 +463,9 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/doctor/operations.rs", "transfer"),
     ("plan/src/check/fitting.rs", "transfer"),
     ("workloads/src/bank.rs", "transfer"),
+    // The actions of a system, which a search counts one by one.
+    ("harness/src/search/state/verdict.rs", "action"),
+    ("reports/src/search/page.rs", "action"),
     // The setting for operations per second.
     ("harness/src/search/space.rs", "rate"),
     ("plan/src/reproduce.rs", "rate"),

@@ -84,6 +84,8 @@ fn search_all(options: &BugsOptions, bugs: &[String]) -> Result<Exit, Failure> {
         let &BugsOptions { budget, black_box, real, jobs, format, .. } = options;
         let (state, _) = search(&SearchOptions {
             budget,
+            trials: None,
+            sources: Vec::new(),
             accept: None,
             resume: None,
             black_box,

@@ -10,10 +10,12 @@ use crate::{
     exit::Exit,
     interrupt::{exit_of, is_interrupted, remember_violation},
 };
+use clap::builder::PossibleValuesParser;
 use harness::{
-    search::{self, Listener, Search, State},
+    search::{self, Limits, Listener, Search, State},
     series::{Keep, Slice},
     system::missing,
+    words::plural,
 };
 use plan::{TestOptions, config::Span, registry};
 use serde::Serialize;
@@ -26,6 +28,12 @@ pub struct SearchOptions {
     /// How long to search
     #[arg(long, value_name = "DURATION", default_value = "10m")]
     pub budget: Span,
+    /// End after this many trials, and the shrinking of their findings. With `--deterministic --jobs 1`, the seed then fixes them all
+    #[arg(long, value_name = "N", conflicts_with = "budget", value_parser = clap::value_parser!(u64).range(1..))]
+    pub trials: Option<u64>,
+    /// Take trials only from these sources, separated by commas [default: all]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = PossibleValuesParser::new(search::source_names()))]
+    pub sources: Vec<String>,
     /// A file with known findings, which do not fail the search. Each search writes `findings.toml` in this format
     #[arg(long, value_name = "FILE")]
     pub accept: Option<PathBuf>,
@@ -101,10 +109,12 @@ pub fn search(options: &SearchOptions) -> Result<(State, PathBuf), Failure> {
         (entered, simulated) => entered.map(|()| (&variants, simulated.as_ref()))?,
     };
     let folder = options.resume.clone().map_or_else(|| folder(&usual.out, "search"), Ok)?;
-    let limits = (options.budget.0, options.jobs.map(usize::from));
+    let limits = Limits { time: options.budget.0, trials: options.trials, jobs: options.jobs.map(usize::from) };
     let mut search = Search::new(variants, accepted.unwrap_or_default(), (state, folder.clone()), limits, &Terminal)?;
     simulated.into_iter().for_each(|variants| search.may_simulate(variants));
-    eprintln!("seed {} · {} · {} · {}", search.state.seed, usual.system, options.budget, folder.display());
+    search.sources.clone_from(&options.sources);
+    let budget = options.trials.map_or(options.budget.to_string(), |trials| plural(trials, "trial", "trials"));
+    eprintln!("seed {} · {} · {budget} · {}", search.state.seed, usual.system, folder.display());
     search.run(&mut series(Keep::All, 1)?)?;
     write_reports(&mut search.state, &folder)?;
     Ok((search.result()?, folder))

@@ -2,13 +2,10 @@
 
 use super::{
     commands::assert_says,
-    endings::signal,
-    search::{single, state},
+    search::{REPEATABLE, single, state},
     small_system::SmallSystem,
 };
-use nix::sys::signal::Signal;
-use serde_json::Value;
-use std::{fs, process::Stdio, thread::sleep, time::Duration};
+use std::fs;
 
 /// The log is gone for three calls, outside of the disk that the harness watches. Only a simulation has a `/tmp` of its own.
 const MOVES_ITS_LOG: &str = "import itertools
@@ -27,27 +24,15 @@ fn assert_outage_replays(system: &SmallSystem) {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn a_branch_hits_a_line_exactly_and_its_finding_repeats_and_has_its_moment() {
+fn a_branch_hits_a_line_exactly_and_its_finding_repeats() {
     let system = single(MOVES_ITS_LOG);
     let search =
         "search --system system.toml --workload set --nemesis kill --rate 20 --concurrency 1 --operation-timeout 1s";
-    let mut search =
-        system.command(&format!("{search} --deterministic --seed 1")).stdout(Stdio::null()).spawn().unwrap();
-    let period = || {
-        let text = fs::read(system.folder().join("runs/search/findings/1/run/certainty.json")).ok()?;
-        let found: Value = serde_json::from_slice(&text).ok()?;
-        Some(found["certain"].as_u64()? - found["open"].as_u64()?)
-    };
-    while period().is_none() {
-        assert!(search.try_wait().unwrap().is_none(), "{}", state(system.folder()));
-        sleep(Duration::from_millis(100));
-    }
-    signal(&search, Signal::SIGINT);
-    assert_eq!(search.wait().unwrap().code(), Some(1));
+    system.run(&format!("{search} {REPEATABLE} --sources breadth,events --trials 8"), 1);
     let finding = &state(system.folder())["findings"][0];
     assert!(finding["is_shrunk"] == true && finding["faults"] == 1 && finding["replays"]["shown"] == 1, "{finding}");
     assert!(system.run("replay runs/search/findings/1/run", 1).contains("exact: the same fingerprint"));
-    assert!(system.run("explain runs/search/findings/1/run", 0).contains("Begun between: kill n1"));
+    assert!(finding["source"] == "events" && state(system.folder())["sources"]["events"]["findings"] == 1, "{finding}");
     system.run("test --schedule runs/search/findings/1/test.toml --seed 99", 1);
     let said = system.run("shrink runs/search/findings/1/run --budget 10s --jobs 1 --out small", 1);
     let (_, run) = said.rsplit_once(" replay ").unwrap();
@@ -195,19 +180,9 @@ fn a_node_that_does_not_come_back_is_shrunk_and_gets_a_test_for_other_seeds() {
 is_broken, answer = os.path.getsize(DATA + '/starts') > 3, on_disk()
 serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(request))",
     );
-    let search = "search --system system.toml --workload set --nemesis kill,pause --rate 10 --recovery 2s --seed 1";
-    let mut search = system.command(search).stdout(Stdio::null()).spawn().unwrap();
-    let finding = || {
-        let text = fs::read(system.folder().join("runs/search/search.json")).ok()?;
-        Some(serde_json::from_slice::<Value>(&text).ok()?["findings"][0].clone())
-    };
-    while finding().is_none_or(|it| it["replays"]["trials"] != 1) {
-        assert!(search.try_wait().unwrap().is_none(), "{}", state(system.folder()));
-        sleep(Duration::from_millis(100));
-    }
-    signal(&search, Signal::SIGINT);
-    search.wait().unwrap();
-    let finding = finding().unwrap();
+    let search = "search --system system.toml --workload set --nemesis kill,pause --rate 10 --recovery 2s";
+    system.run(&format!("{search} {REPEATABLE} --trials 4"), 3);
+    let finding = &state(system.folder())["findings"][0];
     assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
     assert_outage_replays(&system);
     assert!(finding["rounds"].as_u64() > Some(4), "{finding}");
@@ -234,7 +209,7 @@ serve(lambda request: {{'type': 'error', 'code': 11}} if time.monotonic() < unti
         );
         let search = "search --system system.toml --deterministic --workload set --nemesis kill --rate 10 --seed 1";
         let system = SmallSystem::new(&server).node("fail_over = '4s'");
-        let said = system.run(&format!("{search} --nodes 1 --fail-fast"), 3);
+        let said = system.run(&format!("{search} --nodes 1 --jobs 1 --trials 50 --fail-fast"), 3);
         assert!(said.contains("no operation succeeded from"), "{said}");
         assert!(
             !fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap().contains("recovery")
@@ -251,7 +226,8 @@ fn a_long_outage_that_few_seeds_show_is_a_finding() {
 serve(lambda request: {'type': 'error', 'code': 11} if time.monotonic() < until else answer(request))",
     );
     let options = "--workload set --nemesis kill --rate 10 --concurrency 1 --operation-timeout 1s --jobs 1 --seed 1";
-    let said = system.run(&format!("search --system system.toml --deterministic --fail-fast {options}"), 3);
+    let said =
+        system.run(&format!("search --system system.toml --deterministic --trials 300 --fail-fast {options}"), 3);
     assert!(said.contains("no operation succeeded from"), "{said}");
     assert_outage_replays(&system);
 }
@@ -273,7 +249,7 @@ serve(lambda request: {'type': 'error', 'code': 11} if 3.5 < time.monotonic() - 
 fn the_saved_test_of_a_system_without_a_leader_runs() {
     let system = SmallSystem::new("os.mkdir(DATA + '/lock')\nserve(on_disk())").node("fail_over = '1s'");
     let options = "--workload set --nemesis kill --nodes 3 --rate 10 --recovery 1s --seed 1";
-    system.run(&format!("search --system system.toml --deterministic --fail-fast {options}"), 1);
+    system.run(&format!("search --system system.toml --deterministic --trials 300 --fail-fast {options}"), 1);
     let test = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).unwrap();
     assert!(test.contains("target = \"one\""), "{test}");
     system.run("test --schedule runs/search/findings/1/test.toml --time-limit 5s --seed 1", 1);

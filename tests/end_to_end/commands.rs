@@ -301,7 +301,8 @@ fn an_accepted_failure_does_not_hide_what_the_other_commands_left_untested() {
         let system = machine("commands.timeout = '1s'", scripts);
         let search = "search --system system.toml --deterministic --nemesis none --rate 10 --time-limit 3s --seed 1";
         system.run(&format!("{search} --fail-fast --out first"), 1);
-        system.search_until(&format!("{search} --accept first/search/findings.toml"), code, parts);
+        let said = system.run(&format!("{search} --accept first/search/findings.toml --jobs 1 --trials 4"), code);
+        assert!(parts.iter().all(|part| said.contains(part)), "{said}");
     };
     search(&[("parallel_driver_a", "false"), ("anytime_a", "")], 4, &["no driver succeeded"]);
     let parts = ["none of the commands that check", "anytime_a never succeeded", "anytime_b never succeeded: it"];

@@ -1,16 +1,10 @@
 //! Faults at single calls on a disk, and the search through all such calls.
 
 use super::{ALL_FAULTS, PROVED_NOTHING, commands::machine, search::state, small_system::SmallSystem, stdout};
-use nix::{
-    sys::signal::{Signal, kill},
-    unistd::Pid,
-};
-use serde_json::{Value, json};
-use std::{fs, process::Stdio, thread::sleep, time::Duration};
+use serde_json::Value;
+use std::fs;
 
-const SEARCH: &str = "search --system system.toml --deterministic --seed 1";
-/// The least number of trials in a search of a correct system.
-const TRIALS_MIN: u64 = 8;
+const SEARCH: &str = "search --system system.toml --deterministic --seed 1 --jobs 1";
 
 /// Returns a machine whose driver counts in two files. It replaces them in this order, and `index` must never be ahead.
 fn counter(order: &str, notes: &str) -> SmallSystem {
@@ -30,36 +24,18 @@ fn points(state: &Value) -> &[Value] {
     state["coverage"]["points"].as_array().expect("a list")
 }
 
-fn is_unchecked(state: &Value, words: &str) -> bool {
-    state["unchecked"].to_string().contains(words)
-}
-
-/// Searches until the stored state is complete enough, however long this machine needs, and returns the summary. The search
-/// must have no finding.
-fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&Value) -> bool) -> String {
-    let _absent = fs::remove_dir_all(system.folder().join("runs"));
-    let mut command = system.command(&format!("{SEARCH} {options} --budget 30m --fail-fast"));
-    let mut search = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
-    let is_done = |state: Value| state["trials"].as_u64() >= Some(TRIALS_MIN) && is_enough(&state);
-    while !is_done(state(system.folder())) {
-        if search.try_wait().expect("a process").is_some() {
-            panic!("the search has ended too early: {}", stdout(&search.wait_with_output().expect("its output")));
-        }
-        sleep(Duration::from_millis(200));
-    }
-    kill(Pid::from_raw(search.id().cast_signed()), Signal::SIGINT).expect("it runs");
-    let said = stdout(&search.wait_with_output().expect("its output"));
-    assert_eq!(state(system.folder())["findings"], json!([]), "{said}");
-    said.split_whitespace().collect::<Vec<_>>().join(" ")
+/// Returns the summary of a search that has to be valid.
+fn search_without_finding(system: &SmallSystem, options: &str) -> String {
+    system.run(&format!("{SEARCH} {options} --fail-fast"), 0)
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_crash_between_two_renames_is_found_by_a_walk_and_its_run_replays() {
+fn a_crash_between_two_renames_is_found_in_a_crash_state_and_its_run_replays() {
     let system = counter("index data", "$WHITEWATER_NOTES");
-    let said = system.run(&format!("{SEARCH} --nemesis kill,power --jobs 1 --budget 5m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} --nemesis kill,power --trials 100 --fail-fast"), 1);
     assert!(said.contains("the index is ahead") && said.contains(" 1 fault;"), "{said}");
-    assert!(said.contains("1 finding in 3 trials"), "one measures, one walks, and one confirms: {said}");
+    assert!(said.contains("1 finding in 3 trials"), "one measures, one builds states, and one confirms: {said}");
     system.run("replay runs/search/findings/1/run", 1);
 
     // The saved test passes after the repair, although its node was down until the checks.
@@ -80,7 +56,9 @@ fn a_correct_store_is_tried_at_each_point_in_each_way() {
         points(state).iter().filter(is_it).any(is_complete)
     };
     let has_renames = |state: &Value| has_rename(state, "data") && has_rename(state, "index");
-    let said = search_without_finding(&system, "--nemesis kill,power,disk", has_renames);
+    let said =
+        search_without_finding(&system, "--nemesis kill,power,disk --sources crash-states,crash-points --trials 20");
+    assert!(has_renames(&state(system.folder())), "{said}");
     assert!(said.contains(&format!("{} crash points: ", points(&state(system.folder())).len())), "{said}");
     assert!(!said.contains("a crash state had"), "{said}");
 }
@@ -93,7 +71,7 @@ fn an_ignored_error_is_found_although_the_next_write_would_repair_it() {
     let first = "echo 0 | tee data >$WHITEWATER_NOTES/done";
     let system = machine("", &[("first_a", first), ("serial_driver_a", driver), ("eventually_a", check)]);
     let only_calls = "--nemesis disk --skip-faults full,slow-sync,fail-sync";
-    let said = system.run(&format!("{SEARCH} {only_calls} --jobs 1 --budget 10m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} {only_calls} --trials 100 --fail-fast"), 1);
     assert!(said.contains("a count is lost"), "{said}");
 }
 
@@ -108,26 +86,26 @@ test $(wc -c <log) = $before || echo >>$WHITEWATER_NOTES/done"#;
     let first = "printf %03000d 0 >log; seq 30 >$WHITEWATER_NOTES/done";
     let system = machine("", &[("first_a", first), ("serial_driver_a", driver), ("eventually_a", check)]);
     let only_calls = "--nemesis disk --skip-faults full,slow-sync,fail-sync";
-    let said = system.run(&format!("{SEARCH} {only_calls} --jobs 1 --budget 10m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} {only_calls} --trials 100 --fail-fast"), 1);
     assert!(said.contains("a record is lost"), "{said}");
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
-    // A walk cannot restore these notes, so its states seem to have lost counts.
+    // A trial cannot restore these notes, so its crash states seem to have lost counts.
     let system = counter("data index", "/tmp");
     let remark = "a run with the same crash did not";
-    let said = search_without_finding(&system, "--nemesis kill,power", |state| is_unchecked(state, remark));
+    let said = search_without_finding(&system, "--nemesis kill,power --trials 8");
     assert!(said.contains(remark), "{said}");
 }
 
 #[test]
 #[ignore = "needs a sandbox"]
-fn a_state_on_which_only_a_driver_fails_is_found_by_a_walk() {
+fn a_state_on_which_only_a_driver_fails_is_found_in_a_crash_state() {
     let driver = "test -s count || { echo the count is empty; exit 1; }; echo 1 >count";
     let system = machine("", &[("first_a", "echo 0 >count"), ("serial_driver_a", driver), ("eventually_a", "")]);
-    let said = system.run(&format!("{SEARCH} --nemesis kill --jobs 1 --budget 5m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} --nemesis kill --trials 100 --fail-fast"), 1);
     assert!(said.contains("the count is empty"), "{said}");
 }
 
@@ -138,13 +116,14 @@ fn faults_hit_the_creation_of_a_store_only_if_its_file_allows_that() {
     let check = "test $WHITEWATER_FIRST = unfinished || test -s header || { echo the header is empty; exit 1; }";
     let scripts = [("first_a", first), ("serial_driver_a", "echo x >>log; sync log"), ("eventually_a", check)];
     let system = machine("commands.faults_in_first = true", &scripts);
-    let said = system.run(&format!("{SEARCH} --nemesis kill,power --budget 5m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} --nemesis kill,power --trials 100 --fail-fast"), 1);
     assert!(said.contains("the header is empty"), "{said}");
 
     let system = machine("", &scripts);
     let is_tried = |point: &Value| point["kills"] != 0 || point["power_failures"] != 0;
     let is_enough = |state: &Value| !points(state).is_empty() && points(state).iter().all(is_tried);
-    search_without_finding(&system, "--nemesis kill,power", is_enough);
+    search_without_finding(&system, "--nemesis kill,power --trials 8");
+    assert!(is_enough(&state(system.folder())));
 
     let first = "echo 1 >new && sync new && mv new header && sync .";
     let kill = r#"nemesis = "kill", nodes = ["n1"], when = "n1 is about to rename header", start = 0, duration = "1s""#;
@@ -221,7 +200,7 @@ def compacting(request):
     return answer(request)
 serve(compacting)",
     );
-    system.run(&format!("{SEARCH} --workload set --nemesis kill --jobs 1 --budget 10m --fail-fast"), 1);
+    system.run(&format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast"), 1);
     let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
     let state = state(system.folder());
     assert!(points(&state).iter().any(is_hit), "{:?}", points(&state));
@@ -242,7 +221,7 @@ serve(on_disk())"
 #[ignore = "needs a sandbox and Python"]
 fn a_server_is_struck_in_its_first_start() {
     let system = with_format("open(path, 'w').write('1')");
-    let said = system.run(&format!("{SEARCH} --workload set --nemesis kill --jobs 1 --budget 10m --fail-fast"), 1);
+    let said = system.run(&format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast"), 1);
     assert!(said.contains("the format is unknown"), "{said}");
     system.run("replay runs/search/findings/1/run", 1);
     let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");
@@ -255,7 +234,7 @@ fn a_server_is_struck_in_its_first_start() {
 fn a_search_says_so_if_it_cannot_strike_the_first_start() {
     let system = with_format("open(path, 'w').write('1')").node("setup = ['true']");
     let remark = "faults began after the first start of the nodes";
-    let said = search_without_finding(&system, "--workload set --nemesis kill", |state| is_unchecked(state, remark));
+    let said = search_without_finding(&system, "--workload set --nemesis kill --trials 8");
     assert!(said.contains(remark), "{said}");
 }
 
@@ -264,7 +243,7 @@ fn a_search_says_so_if_it_cannot_strike_the_first_start() {
 fn a_search_says_so_if_its_settings_rule_out_crash_points() {
     let system = counter("data index", "$WHITEWATER_NOTES");
     let remark = "the given settings ruled out crash points";
-    let said = search_without_finding(&system, "--nemesis kill --time-limit 1s", |state| is_unchecked(state, remark));
+    let said = search_without_finding(&system, "--nemesis kill --time-limit 1s --trials 8");
     assert!(said.contains(remark), "{said}");
 }
 

@@ -211,7 +211,7 @@ fn the_findings_of_a_search_share_their_packed_files_also_after_a_merge() {
     let project = folder();
     failing_script(project.path(), "cat secret");
     shell(project.path(), "echo 'the index is broken' > secret; echo private > unread");
-    let search = "search --system system.toml --deterministic --nemesis kill --budget 10s --pack";
+    let search = "search --system system.toml --deterministic --nemesis kill --trials 2 --pack";
     said(&mut whitewater_in(project.path(), search), 1);
     said(&mut whitewater_in(project.path(), "merge runs/search --out all"), 1);
     shell(project.path(), "rm -r runs commands secret");

@@ -1,9 +1,9 @@
 //! `whitewater search`.
 
 use super::{
-    PROVED_NOTHING, assert_exit, bad_input::refused, notices::retried, small_system::SmallSystem, stderr, stdout,
-    whitewater,
+    bad_input::refused, endings::signal, notices::retried, small_system::SmallSystem, stderr, stdout, whitewater,
 };
+use nix::sys::signal::Signal;
 use serde_json::Value;
 use std::{
     fs,
@@ -24,18 +24,44 @@ pub fn single(server: &str) -> SmallSystem {
     SmallSystem::new(server).node("fail_over = '1s'").replace("system.toml", "[client]", defaults)
 }
 
-/// Searches with growing budgets until one is enough for this machine, and returns the summary, which must be valid.
-fn valid_search(system: &SmallSystem, options: &str) -> String {
-    for budget in ["20s", "1m", "3m"] {
-        let output =
-            system.command(&format!("{options} --real --budget {budget}")).output().expect("the program starts");
-        if output.status.code() != Some(PROVED_NOTHING) {
-            assert_exit(&output, 0);
-            return stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-        }
-        retried(&format!("`{options}` proved nothing in {budget}"));
+pub const REPEATABLE: &str = "--deterministic --seed 1 --jobs 1";
+
+/// Returns the lines of the trials that have run to their end.
+fn log(folder: &Path) -> Vec<String> {
+    let text = fs::read_to_string(folder.join("search/trials.jsonl")).unwrap_or_default();
+    text.lines().filter(|line| !line.contains(r#""exit_code":130"#)).map(str::to_owned).collect()
+}
+
+#[test]
+#[ignore = "needs a sandbox"]
+fn a_seed_fixes_the_trials_and_a_resumed_search_continues_them() {
+    let system = SmallSystem::new("");
+    let search = format!("search --black-box --workload set --nemesis kill,partition,power,burst {REPEATABLE}");
+    system.run(&format!("{search} --trials 16 --out whole"), 0);
+    let whole = log(&system.folder().join("whole"));
+    assert_eq!(whole.len(), 16);
+
+    let parts = system.folder().join("runs");
+    system.run(&format!("{search} --trials 5"), 0);
+    let search = format!("{search} --resume runs/search");
+    let mut endless = system.command(&format!("{search} --trials 9999")).spawn().expect("it starts");
+    while log(&parts).len() < 9 {
+        assert!(endless.try_wait().expect("a process").is_none());
+        sleep(Duration::from_millis(50));
     }
-    panic!("no budget was enough");
+    signal(&endless, Signal::SIGINT);
+    assert_eq!(endless.wait().expect("it ends").code(), Some(130));
+    system.run(&format!("{search} --trials 7"), 0);
+    assert_eq!(log(&parts)[..16], whole);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn each_action_has_an_early_try_and_the_verdict_names_one_that_never_succeeds() {
+    let actions = "[actions]\ncompact = ['true']\nrepair = ['false']\n[client]";
+    let system = single("serve(on_disk())").replace("system.toml", "[client]", actions);
+    let said = system.run(&format!("search --system system.toml --nemesis kill,action {REPEATABLE} --trials 2"), 0);
+    assert!(said.contains("the action repair was not tested") && !said.contains("action compact"), "{said}");
 }
 
 #[test]
@@ -69,6 +95,8 @@ fn wrong_options_are_refused_before_anything_starts() {
     refused(&["plan", "--slices", "2", "--search", "6s"], 254, &["--search 6s is too short"]);
     refused(&["search", "--max-elections", "1000"], 254, &["--budget 10m is too short"]);
     refused(&["search", "--max-elections", "1000000000"], 254, &["more than the 1000"]);
+    refused(&["search", "--trials", "0"], 254, &["--trials"]);
+    refused(&["search", "--sources", "randon"], 254, &["random"]);
     refused(&["search", "--recovery", "1e19"], 254, &["longer than 100 years"]);
     refused(&["search", "--workload", "set,sett"], 254, &["did you mean `set`?"]);
     refused(&["search", "--nemesis", "action"], 254, &["cannot have the fault `action`"]);
@@ -80,7 +108,8 @@ fn wrong_options_are_refused_before_anything_starts() {
 #[ignore = "needs a sandbox, FUSE and Python"]
 fn a_correct_store_has_no_finding() {
     let system = single("serve(on_disk())");
-    let said = valid_search(&system, "search --system system.toml --nemesis kill,power,pause --seed 1");
+    let said =
+        system.run(&format!("search --system system.toml --nemesis kill,power,pause {REPEATABLE} --trials 15"), 0);
     assert!(said.contains("no finding in") && !said.contains("the checker processes judged no"), "{said}");
 }
 
@@ -88,8 +117,8 @@ fn a_correct_store_has_no_finding() {
 #[ignore = "needs a sandbox and Python"]
 fn a_search_says_if_no_trial_was_long_enough_to_judge_availability() {
     let system = single("serve(on_disk())").replace("system.toml", "'1s'", "'1m'");
-    let options = "--workload set --nemesis kill --rate 50 --time-limit 3s --seed 1";
-    let said = valid_search(&system, &format!("search --system system.toml {options}"));
+    let options = "--workload set --nemesis kill --rate 50 --time-limit 3s --trials 4";
+    let said = system.run(&format!("search --system system.toml {REPEATABLE} {options}"), 0);
     assert!(said.contains("the checker availability judged no trial"), "{said}");
 }
 
@@ -113,7 +142,7 @@ fn a_killed_search_keeps_its_finding_and_an_accepted_one_hides_no_other() {
 
     let system = system.file("known.toml", "[[accepted]]\nkind = 'wrong answers'\nnemeses = ['kill']");
     let go_on = "--resume runs/search --accept known.toml";
-    let said = valid_search(&system, &format!("{options} kill {go_on}"));
+    let said = system.run(&format!("{options} kill {go_on} --deterministic --jobs 1 --trials 5"), 0);
     assert!(said.contains(") under kill (accepted)") && said.contains("is too wide"), "{said}");
     assert!(state(system.folder())["trials"].as_u64() > before["trials"].as_u64());
 

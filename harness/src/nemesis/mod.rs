@@ -37,6 +37,7 @@ pub use parameter::{Domain, Parameter, Parameters, Value};
 pub(crate) use plan::{
     call::{AwaitedCall, has_stopped_drivers, is_turn_of_short_write},
     cue::Cue,
+    role::ACTION,
     schedule::earliest,
 };
 pub use plan::{

@@ -1,7 +1,7 @@
 //! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
 //! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
 
-use super::{Search, judge::evidence_of, trials::Task};
+use super::{Search, cost::Cost, judge::evidence_of, task::Task};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series},
@@ -13,7 +13,7 @@ use std::fs;
 
 /// The numbers of runs that stand for all simulations, and for all real runs.
 const SIMULATIONS: u64 = 3;
-const REAL_RUNS: u64 = 2;
+const REAL_RUNS: usize = 2;
 /// A system that prints ever new lines must not spend the search on comparisons.
 const COMPARISONS_MAX: u32 = 20;
 /// The length of the workload in the first comparison.
@@ -28,31 +28,31 @@ pub(super) struct Comparison {
     count: u32,
     /// The number of runs so far.
     runs: u64,
+    /// A short real trial that is still to come.
+    pub real_run: Option<Proposal>,
 }
 
 impl Comparison {
     pub fn new(series: Series, network: NetworkKind) -> Comparison {
-        Comparison { series, network, known: Vec::new(), count: 0, runs: 0 }
+        Comparison { series, network, known: Vec::new(), count: 0, runs: 0, real_run: None }
     }
 
     fn has_compared(&self, accusation: &Accusation) -> bool {
         self.known.iter().any(|(identity, _)| identity.is_shown_by(&accusation.origin.identity))
     }
 
+    fn real(&self, test: &Test) -> Test {
+        Test { deterministic: false, later_seed: None, awaits_files: false, network: self.network, ..test.clone() }
+    }
+
     /// Runs a test without its faults. Each simulation has its own chance, but the seed that chooses the commands stays.
-    fn run(&mut self, test: &Test, simulations: std::ops::Range<u64>, real_runs: u64) -> Vec<Run> {
+    fn run(&mut self, test: &Test, simulations: std::ops::Range<u64>, real_runs: usize) -> Vec<Run> {
         let calm = Test { nemesis: Vec::new(), walk: None, ..test.clone() };
         let simulated = simulations.map(|number| Test {
             later_seed: (number > 0).then(|| (0, test.seed.wrapping_add(number << 48))),
             ..calm.clone()
         });
-        let real = (0..real_runs).map(|_| Test {
-            deterministic: false,
-            later_seed: None,
-            awaits_files: false,
-            network: self.network,
-            ..calm.clone()
-        });
+        let real = vec![self.real(&calm); real_runs];
         let mut runs = Vec::new();
         for mut test in simulated.chain(real) {
             self.runs += 1;
@@ -92,12 +92,23 @@ impl Run {
     }
 }
 
+fn shortened(test: &Test) -> Test {
+    let time_limit_ms = FIRST_MS.min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
+    Test { time_limit_ms, nemesis: Vec::new(), ..test.clone() }
+}
+
 impl Search<'_> {
+    /// Plans a short real form of this test, because a system may fail at once if its threads run at the same time.
+    pub(super) fn plan_real_run(&mut self, test: &Test) {
+        if let Some(comparison) = &mut self.comparison {
+            comparison.real_run = Some(Proposal::new("trial", (comparison.real(&shortened(test)), Vec::new())));
+        }
+    }
+
     /// Runs a short form of this deterministic test in both ways. Returns why the search cannot trust simulations.
     pub(super) fn compare_first(&mut self, test: &Test) -> Result<Option<String>, Failure> {
         let Some(comparison) = &mut self.comparison else { return Ok(None) };
-        let time_limit_ms = FIRST_MS.min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
-        let runs = comparison.run(&Test { time_limit_ms, ..test.clone() }, 0..1, 1);
+        let runs = comparison.run(&shortened(test), 0..1, 1);
         let mut reason = None;
         if let [simulated, real] = &runs[..] {
             let is_undecided = [Exit::Nothing, Exit::Unknown, Exit::Trouble].contains(&simulated.outcome.exit);
@@ -178,9 +189,8 @@ impl Search<'_> {
         for Run { proposal, outcome, .. } in runs {
             let outcome = self.excused(&proposal, &outcome)?;
             if outcome.exit == Exit::Violation {
-                self.state.trials += 1;
-                self.state.deterministic_trials += u64::from(proposal.test.deterministic);
-                self.end_trial(Task::Measure { is_bearable: false }, &proposal, &outcome)?;
+                self.state.count_start(&proposal.test);
+                self.end_trial(Task::Measure { is_bearable: false }, &proposal, &outcome, Cost::default())?;
             }
             let _absent = fs::remove_dir_all(&proposal.test.out);
         }

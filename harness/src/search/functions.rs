@@ -38,11 +38,10 @@ impl Functions {
 }
 
 impl Search<'_> {
-    /// Lets a trial measure if there is time for that, after the head start of the crash points. A trial whose file cannot be written does not.
+    /// Lets a trial measure if there is time for that. A trial whose file cannot be written does not.
     pub(super) fn ask_for_functions(&self, test: &Test) {
-        let elapsed = self.budget - self.left();
-        let has_time = self.functions.cost <= elapsed.mul_f64(SHARE * self.jobs());
-        if test.deterministic && has_time && !self.is_early() {
+        let has_time = self.functions.cost <= self.budget.start.elapsed().mul_f64(SHARE * self.jobs());
+        if test.deterministic && has_time {
             let known = self.functions.reached.offsets();
             let _optional =
                 fs::create_dir_all(&test.out).and_then(|()| save_json(&test.out.join(REACHED_BEFORE), &known));
@@ -51,6 +50,10 @@ impl Search<'_> {
 
     pub(super) fn note_functions(&mut self, run: &RunDir, observations: &Observations) -> io::Result<()> {
         self.functions.cost += observations.coverage_cost;
+        for (path, reason) in &observations.unreadable {
+            self.state
+                .note_gap(&format!("{} got no breakpoints: {reason}", path.file_name().unwrap_or_default().display()));
+        }
         if observations.reached.is_empty() {
             return Ok(());
         }

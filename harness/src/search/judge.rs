@@ -1,51 +1,60 @@
 //! The end of a trial: everything that it has shown is counted, and its run is kept or deleted.
 
 use super::{
-    Observed, Search, Seen,
-    account::{End, Shown, Undecided},
-    branches::Origin,
-    learning::rate_of,
-    longer::late_service,
-    saved,
-    strike::strikes_at,
-    trials::Task,
+    Observed, Search,
+    calibration::rate_of,
+    cost::Cost,
+    feedback::{Finished, Judged},
+    state::{End, Shown, Undecided},
+    task::Task,
+    triage::{late_service, saved},
 };
 use crate::{
     checker::{AvailabilityRule, Checker, Results, judge},
     exit::{Exit, Failure},
-    nemesis::{Round, Sighting},
+    nemesis::Round,
     points::Recording,
     series::{Outcome, Proposal},
-    store::{RunDir, read_json},
+    store::RunDir,
     verdict::{Evidence, GapKind},
     words::duration_of,
 };
-use std::{collections::BTreeSet, fs, path::Path, rc::Rc, time::Duration};
+use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 
 /// The time after which the statistics are saved again.
 const SAVING: Duration = Duration::from_secs(2);
 
 impl Search<'_> {
     /// Counts a trial, keeps its run where that is needed, and deletes the rest.
-    pub(super) fn end_trial(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome) -> Result<End, Failure> {
+    pub(super) fn end_trial(
+        &mut self,
+        task: Task,
+        proposal: &Proposal,
+        outcome: &Outcome,
+        cost: Cost,
+    ) -> Result<End, Failure> {
         let (is_drawn, out) = (task.is_drawn(), &proposal.test.out);
         let run = saved::run_in(out);
-        self.note_code(run.as_deref())?;
-        let end = self.judge(task, proposal, outcome, run.as_deref().unwrap_or(out))?;
+        let folder = run.as_deref().unwrap_or(out);
+        let finished = Finished { proposal, outcome, run: folder, recording: Recording::of(folder), cost };
+        self.log(&task, &finished)?;
+        self.state.finder = Some(self.finder_of(&task, &proposal.test));
+        let end = self.judge(task, &finished)?;
         self.state.count(&end, is_drawn);
         if let End::Undecided(kind, reason) = &end {
             self.keep_first(*kind, reason, proposal, run.as_deref())?;
         }
         let _absent = fs::remove_dir_all(out);
         // The table of moments can be large, so clean trials are saved less often.
-        if end != End::Clean || self.now_s() - self.state.spent_s >= SAVING.as_secs_f64() {
+        if end != End::Clean || self.budget.now_s() - self.state.spent_s >= SAVING.as_secs_f64() {
             self.save()?;
         }
         Ok(end)
     }
 
     /// Looks at everything that a trial has shown, and returns how it has ended.
-    fn judge(&mut self, task: Task, proposal: &Proposal, outcome: &Outcome, run: &Path) -> Result<End, Failure> {
+    fn judge(&mut self, task: Task, finished: &Finished<'_>) -> Result<End, Failure> {
+        let Finished { proposal, outcome, run, .. } = *finished;
         let mut shown = Shown { obstacle: Undecided::of(outcome, !proposal.faults.is_empty()), ..Shown::default() };
         if let Some((Undecided::Interrupted, reason)) = &mut shown.obstacle
             && self.is_ended_by_finding()
@@ -58,30 +67,19 @@ impl Search<'_> {
         let all = outcome.results.iter().flat_map(|results| Observed::of(&evidence, results, variant));
         let (mut violations, mut limits): (Vec<_>, Vec<_>) = all.partition(|observed| observed.symptom.is_safety());
         limits.retain(|_| !is_cut_short);
-        let recording = Recording::of(run);
-        self.end_walk(&task, proposal, &recording, &mut violations);
+        self.note_failed_states(&task, proposal, &finished.recording, &mut violations);
         let has_crash = violations.iter().any(Observed::is_crash);
         let is_judged = shown.obstacle.is_none() || !violations.is_empty();
-        self.count(proposal, outcome, is_judged);
-        if let Task::Scenario { name, .. } = task {
-            *self.state.coverage.scenarios.entry(name.to_owned()).or_default() += u64::from(is_judged);
+        let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
+        if let Some(variant) = &proposal.test.variant {
+            self.state.variants.entry(variant.clone()).or_default().add(is_judged);
+        }
+        // A resumed search repeats the trial, and has to make the same choices after it.
+        if !(outcome.is_interrupted() && self.is_ended()) {
+            self.count(proposal, outcome, is_judged);
+            self.learn_from(&task, finished, &Judged { is_judged, is_clean, has_crash })?;
         }
         self.count_gaps(&evidence, outcome);
-        let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
-        let is_origin =
-            is_clean && (task.is_drawn() || matches!(task, Task::Measure { .. })) && proposal.test.is_cued();
-        let origin =
-            (is_origin && !matches!(task, Task::Race)).then(|| Rc::new((proposal.clone(), task.is_bearable())));
-        // The last lines of a node that has crashed would lead later trials to the same crash.
-        if !has_crash && !self.is_about_start(&proposal.test) && !matches!(task, Task::Race) {
-            self.note_moments(
-                &task,
-                proposal,
-                outcome,
-                origin.as_ref().filter(|_| task.is_drawn() && proposal.test.walk.is_none()),
-            );
-        }
-        self.note_points(&task, (proposal, outcome), &recording, origin.as_ref());
         self.add_findings(&violations, &mut shown);
         let late = late_service(&proposal.test, outcome);
         let crash = violations.iter().filter(|it| it.is_crash()).filter_map(|it| it.time).min().unwrap_or(0);
@@ -96,7 +94,7 @@ impl Search<'_> {
         self.thin_out(&mut violations);
         let is_bearable = task.is_bearable();
         // The other trials repeat one whose outage or finding is known.
-        let is_new = task.is_drawn() || is_bearable && !matches!(task, Task::Longer);
+        let is_new = task.is_drawn() || is_bearable && !matches!(task, Task::Longer(_));
         match late.filter(|_| is_new && !has_crash && !shown.has_open && !is_cut_short) {
             Some(_) if is_bearable => self.plan_longer(proposal, outcome),
             Some(outage) => {
@@ -106,12 +104,12 @@ impl Search<'_> {
             None => {}
         }
         match task {
-            Task::Longer if !is_cut_short => {
+            Task::Longer(_) if !is_cut_short => {
                 self.end_longer(&proposal.test, outcome);
                 self.note(violations, run)?;
             }
-            Task::Suspicion(suspicion) if !is_cut_short => {
-                self.end_suspicion(*suspicion, !violations.is_empty() || !limits.is_empty());
+            Task::Confirm(state) if !is_cut_short => {
+                self.end_confirmation(*state, !violations.is_empty() || !limits.is_empty());
                 self.note(violations, run)?;
             }
             Task::Control(control) => {
@@ -121,7 +119,7 @@ impl Search<'_> {
             }
             // The share has run out. An interrupted trial neither rules out its faults nor can be repeated exactly.
             Task::Attempt(number, _) if matches!(shown.obstacle, Some((Undecided::Interrupted, _))) => {
-                self.shrinking.remove(&number);
+                self.triage.shrinking.remove(&number);
                 self.note(violations, run)?;
             }
             Task::Attempt(number, attempt) if !self.is_ended() => {
@@ -129,12 +127,6 @@ impl Search<'_> {
                 violations.extend(limits.extract_if(.., |limit| first.is_some_and(|first| first.is_like(limit))));
                 self.add_findings(&violations, &mut shown);
                 self.end_attempt((number, attempt), violations, run)?
-            }
-            Task::Continuation(number) => {
-                let is_judged =
-                    outcome.results.is_some() && shown.obstacle.as_ref().is_none_or(|it| it.0 == Undecided::Nothing);
-                let others = self.end_continuation(number, violations, is_judged)?;
-                self.note(others, run)?;
             }
             Task::Replay { number, .. } => {
                 self.note(violations, run)?;
@@ -176,12 +168,8 @@ impl Search<'_> {
 
     /// Adds a trial to the statistics.
     fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool) {
-        let (now_s, state) = (self.now_s(), &mut self.state);
+        let (now_s, state) = (self.budget.now_s(), &mut self.state);
         state.workloads_s += outcome.duration as f64 / 1e9;
-        if let Some(variant) = &proposal.test.variant {
-            let tally = state.variants.entry(variant.clone()).or_default();
-            (tally.tried, tally.worked) = (tally.tried + 1, tally.worked + u64::from(is_judged));
-        }
         let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
         if let Some(profile) = state.profile.as_mut().filter(|it| !it.is_simulated && !proposal.test.deterministic) {
             profile.greatest_rate = profile.greatest_rate.max(rate_of(outcome));
@@ -190,10 +178,6 @@ impl Search<'_> {
             *state.judged_by.entry(name.clone()).or_default() += u64::from(judge::is_judged(result));
         }
         state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
-        for kind in proposal.faults.iter().map(|fault| fault.kind) {
-            self.untried.retain(|other| *other != kind);
-            self.untried.extend(state.coverage.needs_try(kind).then_some(kind));
-        }
     }
 
     /// Counts what a trial has skipped or excused.
@@ -206,41 +190,7 @@ impl Search<'_> {
             topics.insert("a simulation had to be killed, so what its programs had reported was not read");
         }
         for topic in topics {
-            *self.state.unchecked.entry(topic.to_owned()).or_default() += 1;
-        }
-    }
-
-    /// Adds the events of a trial to the table of moments. Branches may begin at those of an `origin`.
-    fn note_moments(&mut self, task: &Task, proposal: &Proposal, outcome: &Outcome, origin: Option<&Origin>) {
-        let (Some(results), Some(run)) = (&outcome.results, &outcome.folder) else { return };
-        let (now_s, state) = (self.now_s(), &mut self.state);
-        // A cluster that never served has noted no events.
-        let mut sightings: Vec<Sighting> = read_json(&RunDir::new(run).events()).unwrap_or_default();
-        let moments = &mut state.coverage.moments;
-        let mut plan = proposal.faults.clone();
-        if let Task::Branch(point) = task {
-            let Sighting { time, event, .. } = &point.sighting;
-            // Some branches only begin a story at their moment.
-            if let Some(strike) = plan.iter().rfind(|fault| strikes_at(fault, *time)) {
-                let hit = u64::from(results.faults.iter().any(|it| it.id == strike.id && it.started.is_some()));
-                moments.0.entry(event.clone()).and_modify(|row| (row.tried, row.hit) = (row.tried + 1, row.hit + hit));
-            }
-            // The origin has counted the events and the strikes before that.
-            sightings.retain(|sighting| sighting.time > *time);
-            plan.iter_mut().for_each(|fault| fault.when.clear());
-        }
-        if let Task::AtPoint(aimed, _) = task {
-            sightings.retain(|sighting| sighting.time > aimed.passing.time);
-            plan.iter_mut().for_each(|fault| fault.when.clear());
-        }
-        let recovery = 2 * state.profile.as_ref().map_or(proposal.test.fail_over(), |profile| profile.fail_over.0);
-        let trial = Seen { plan: &plan, faults: &results.faults, nodes: proposal.test.nodes, recovery };
-        moments.add(&sightings, &trial, now_s);
-        if let Some(origin) = origin {
-            // A branch lacks the end of its origin, and all that followed.
-            let end = proposal.test.time_limit_ms * 1_000_000;
-            let known = sightings.iter().filter(|it| it.time < end && moments.0.contains_key(&it.event));
-            self.branches.add(origin, known, &trial);
+            self.state.note_gap(topic);
         }
     }
 }

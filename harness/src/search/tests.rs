@@ -1,10 +1,11 @@
 //! The bookkeeping of a search, on made-up outcomes.
 
 mod budget;
+mod drawing;
 mod made_up;
 mod whole;
 
-use super::{trials::Task, *};
+use super::{task::Task, *};
 use crate::{checker::Obstacles, exit::Exit, store::read_json};
 use made_up::{Made, Stored, accepted, entries, with};
 use std::fs;
@@ -180,7 +181,7 @@ fn the_count_of_further_messages_is_never_accepted() {
 fn many_accepted_lines_are_few_findings_and_hide_no_other() {
     let line = |length| ("logs", "Clean Logs", &*format!("ERROR no {}", "!".repeat(length)).leak());
     let stored = Stored::of(KNOWN_LINE, &[with(&Vec::from_iter((1..150).map(line).chain([CHECKSUM])))]);
-    assert_eq!((stored.ends().0, stored.state().findings.len()), (1, findings::ACCEPTED_MAX + 1));
+    assert_eq!((stored.ends().0, stored.state().findings.len()), (1, triage::ACCEPTED_MAX + 1));
 }
 
 #[test]
@@ -214,12 +215,9 @@ fn an_untried_nemesis_is_a_remark_unless_there_is_a_finding() {
 fn a_verdict_says_which_kinds_of_trials_the_search_has_left_out() {
     let stored = Stored::of("", &[Made::default()]);
     assert!(stored.state().verdict().1.contains("all trials were real"));
-    let scenario = |name| Task::Scenario { name, is_bearable: true };
-    let failed = Made { error: Some(Exit::Nothing), ..Made::default() };
     stored.resume("", |search| {
         search.state.deterministic_trials = 2;
-        Made::default().end(search, scenario("judged"));
-        failed.end(search, scenario("failed"));
+        search.state.coverage.scenarios = [("judged".to_owned(), 1), ("failed".to_owned(), 0)].into();
     });
     let reason = Stored::merged(&[&stored]).state().verdict().1;
     assert!(reason.contains("scenarios without a try: 1 of 2") && !reason.contains("were real"), "{reason}");

@@ -20,6 +20,10 @@ impl Variants {
         self.spaces.iter().find(|space| space.measures_fail_over()).unwrap_or(&self.spaces[0])
     }
 
+    pub(super) fn of(&self, variant: &Option<String>) -> &Space {
+        self.spaces.iter().find(|space| space.usual.variant == *variant).unwrap_or(self.first())
+    }
+
     /// Returns the variants in the order in which they are due: the least tried one first. Among equals, the slices of
     /// a search begin as far apart as they can.
     pub fn due(&self, state: &State) -> Vec<&Space> {

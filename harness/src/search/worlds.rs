@@ -2,24 +2,16 @@
 //! real ones have threads that run at the same time, and the real TCP.
 
 use super::{
-    Search, Variants,
-    comparison::Comparison,
-    learning::Measured,
-    trials::{Task, cpu_per_second},
-    variants::whole_seconds,
+    Search, Variants, calibration::Measured, comparison::Comparison, cost::Cost, task::Task, variants::whole_seconds,
 };
 use crate::{
     exit::{Exit, Failure},
-    points::Recording,
     series::{Outcome, Proposal, Series, Strategy},
     simulation::Record,
     store::RunDir,
     verdict::TroubleKind,
 };
-use std::{
-    rc::Rc,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 /// A shorter search has no time to find out whether its system can be simulated.
 pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
@@ -34,13 +26,12 @@ const PARTS: u32 = 5;
 struct Probe {
     waiting: Vec<Proposal>,
     cpu_limit: Duration,
-    /// The CPU time of the simulations that have ended, for each second of one workload.
-    cpu_per_second: f64,
+    /// The CPU time of the last simulation that has ended.
+    cpu: Duration,
     start: Instant,
     /// The end of the budget.
     deadline: Instant,
-    ended: Vec<(Outcome, Duration)>,
-    violated: Option<(Proposal, Outcome)>,
+    ended: Vec<(Proposal, Outcome, Cost)>,
 }
 
 impl Strategy for Probe {
@@ -50,15 +41,12 @@ impl Strategy for Probe {
         Ok(self.waiting.pop().filter(|_| !self.is_done()))
     }
 
-    fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
-        self.cpu_per_second += cpu_per_second(proposal, cpu);
+    fn observe_cpu(&mut self, _: &Proposal, cpu: Duration) {
+        self.cpu = cpu;
     }
 
     fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
-        if outcome.exit == Exit::Violation {
-            self.violated = Some((proposal.clone(), outcome.clone()));
-        }
-        self.ended.push((outcome.clone(), self.start.elapsed()));
+        self.ended.push((proposal.clone(), outcome.clone(), Cost { wall: self.start.elapsed(), cpu: self.cpu }));
         Ok(())
     }
 
@@ -71,7 +59,7 @@ impl Strategy for Probe {
     }
 
     fn is_done(&self) -> bool {
-        self.ended.iter().any(|(outcome, _)| outcome.is_interrupted())
+        self.ended.iter().any(|(_, outcome, _)| outcome.is_interrupted())
     }
 }
 
@@ -80,18 +68,17 @@ impl Probe {
         Probe {
             waiting,
             cpu_limit: PROBE_MAX.min(budget / PROBE_PARTS),
-            cpu_per_second: 0.0,
+            cpu: Duration::ZERO,
             start: Instant::now(),
             deadline: Instant::now() + left,
             ended: Vec::new(),
-            violated: None,
         }
     }
 
-    /// Returns why the system cannot be simulated, if there is a reason. A violation is none: the first trial repeats it.
+    /// Returns why the system cannot be simulated, if there is a reason. A violation is none.
     fn obstacle(&self) -> Option<String> {
         let mut records = Vec::new();
-        for (outcome, _) in &self.ended {
+        for (_, outcome, _) in &self.ended {
             if outcome.is_interrupted() {
                 return Some(format!(
                     "a short simulation took more than {} of CPU time",
@@ -108,7 +95,7 @@ impl Probe {
     }
 }
 
-fn record(outcome: &Outcome) -> Option<Record> {
+pub(super) fn record(outcome: &Outcome) -> Option<Record> {
     Record::read(&RunDir::new(outcome.folder.as_ref()?)).ok()
 }
 
@@ -120,7 +107,7 @@ impl<'a> Search<'a> {
 
     /// Runs all trials.
     pub(super) fn search_worlds(&mut self, series: &mut Series) -> Result<(), Failure> {
-        let (given, budget) = (self.variants, self.budget);
+        let (given, budget) = (self.variants, self.budget.total());
         let Some(simulated) = self.simulated else {
             self.say(if self.is_simulating() { "the trials are deterministic" } else { "the trials are real" });
             return self.explore(series);
@@ -129,13 +116,13 @@ impl<'a> Search<'a> {
         self.comparison = Some(Comparison::new(beside, given.first().usual.network));
         self.state.real_because = self.probe(simulated, series)?;
         if self.state.real_because.is_none() {
-            let real = if budget >= BOTH_MIN { budget / PARTS } else { Duration::ZERO };
+            let real = if budget >= BOTH_MIN && !self.budget.counts_trials() { budget / PARTS } else { Duration::ZERO };
             let last =
                 if real.is_zero() { String::new() } else { format!(", except in the last {}", whole_seconds(real)) };
             self.say(&format!("the trials are deterministic{last}; --real changes that"));
-            (self.variants, self.budget, self.reserved) = (simulated, budget - real, real);
+            (self.variants, self.budget.reserved) = (simulated, real);
             self.explore(series)?;
-            (self.variants, self.budget, self.reserved) = (given, budget, Duration::ZERO);
+            (self.variants, self.budget.reserved) = (given, Duration::ZERO);
             if self.is_ended() || real.is_zero() && self.state.real_because.is_none() {
                 return Ok(());
             }
@@ -145,43 +132,46 @@ impl<'a> Search<'a> {
         self.explore(series)
     }
 
-    fn probe(&mut self, simulated: &Variants, series: &mut Series) -> Result<Option<String>, Failure> {
+    fn probe(&mut self, simulated: &'a Variants, series: &mut Series) -> Result<Option<String>, Failure> {
         let mut trial = simulated.first().fail_over_trial(self.next_seed())?;
         self.prepare(&mut trial);
         let waiting = Vec::from(["one", "other"].map(|name| {
             trial.test.out = self.trials_folder().join(name);
             trial.clone()
         }));
-        let mut probe = Probe::new(waiting, self.budget, self.left());
-        series.jobs = Some(self.jobs.unwrap_or(2));
+        let mut probe = Probe::new(waiting, self.budget.total(), self.budget.left());
+        series.jobs = Some(self.jobs.chosen.unwrap_or(2));
         series.run(&mut probe)?;
-        self.first_cpu = probe.cpu_per_second / probe.ended.len().max(1) as f64;
-        let is_over = self.left().is_zero() || self.is_ended();
+        let is_over = self.budget.left().is_zero() || self.is_ended();
+        let is_valid = probe.ended.iter().all(|(_, outcome, _)| outcome.exit == Exit::Valid);
         let obstacle = match probe.obstacle() {
             _ if is_over => None,
-            None => self.compare_first(&trial.test)?,
+            None if !is_valid => self.compare_first(&trial.test)?,
             obstacle => obstacle,
         };
-        // No later trial would repeat it.
-        if let Some((trial, outcome)) = probe.violated.filter(|_| obstacle.is_some() || is_over) {
-            let outcome = self.excused(&trial, &outcome)?;
-            self.state.trials += 1;
-            self.state.deterministic_trials += 1;
-            self.end_trial(Task::Measure { is_bearable: true }, &trial, &outcome)?;
+        let given = self.variants;
+        let counted = if is_valid && obstacle.is_none() {
+            // This simulation is the first trial. A short real run comes later, beside other trials.
+            self.variants = simulated;
+            self.plan_real_run(&trial.test);
+            self.calibration.measured =
+                probe.ended.first().map(|(trial, outcome, cost)| Measured::of(trial, outcome, cost.wall));
+            self.calibration.has_served = true;
+            probe.ended.first()
+        } else {
+            // Otherwise, the first trial repeats the violation.
+            probe
+                .ended
+                .iter()
+                .find(|(_, outcome, _)| outcome.exit == Exit::Violation && (obstacle.is_some() || is_over))
+        };
+        if let Some((trial, outcome, cost)) = counted {
+            let outcome = self.excused(trial, outcome)?;
+            self.state.count_start(&trial.test);
+            self.end_trial(Task::Measure { is_bearable: true }, trial, &outcome, *cost)?;
         }
-        let clean = probe.ended.first().filter(|(outcome, _)| obstacle.is_none() && outcome.exit == Exit::Valid);
-        self.measured = clean.map(|(outcome, took)| Measured::of(outcome, *took));
-        self.has_served |= clean.is_some();
-        if let Some((outcome @ Outcome { folder: Some(run), .. }, _)) = clean {
-            let origin = Rc::new((trial.clone(), true));
-            self.note_points(
-                &Task::Measure { is_bearable: true },
-                (&trial, outcome),
-                &Recording::of(run),
-                Some(&origin),
-            );
-        }
-        Ok(obstacle)
+        self.variants = given;
+        Ok(obstacle.or(self.state.real_because.take()))
     }
 
     pub(super) fn is_simulating(&self) -> bool {
@@ -206,6 +196,11 @@ impl<'a> Search<'a> {
         proposal: &Proposal,
         outcome: &Outcome,
     ) -> Result<Outcome, Failure> {
+        // The machine may allow only simulations.
+        if self.is_simulating() && !proposal.test.deterministic && outcome.results.is_none() && !self.is_ended() {
+            let reason = format!("simulations were not compared with a real run: {}", outcome.reason);
+            return Ok(Outcome { exit: Exit::Nothing, reason, ..outcome.clone() });
+        }
         if self.simulated.is_none() || !proposal.test.deterministic {
             return Ok(outcome.clone());
         }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, path::PathBuf};
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Job {
+pub(crate) struct Job {
     pub test: Test,
     /// The faults as they were planned. `schedule.json` has the times that they had in the end.
     faults: Vec<ScheduledFault>,

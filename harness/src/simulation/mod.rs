@@ -25,6 +25,7 @@ pub use stopped::StoppedNode;
 pub use supervisor::supervise;
 
 use crate::runner::{RunEvent, SetupProgress};
+pub(crate) use job::Job;
 use serde::{Deserialize, Serialize};
 use std::io::{self, Write};
 

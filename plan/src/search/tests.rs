@@ -1,14 +1,8 @@
 //! The trials that a search draws with the real planner.
 
 use super::*;
-use harness::search::{Measurements, Moments, State};
+use harness::search::{Measurements, State, Trial};
 use std::collections::BTreeSet;
-
-struct Trial {
-    test: Test,
-    faults: Vec<PlannedFault>,
-    is_bearable: bool,
-}
 
 fn space(options: &str) -> Space {
     variants(&TestOptions::parse(options).expect("options")).expect("a space").spaces.remove(0)
@@ -27,9 +21,7 @@ fn draw(space: &Space, seed: u64, avoided: &[String]) -> Trial {
         greatest_rate: 5000.0,
         jobs: 1,
     };
-    let drawn = space.draw((seed, 0, Duration::ZERO), Duration::MAX, &measured, avoided, &mut Moments::default());
-    let (trial, is_bearable) = drawn.expect("a trial");
-    Trial { test: trial.test, faults: trial.faults, is_bearable }
+    space.draw(seed, &measured, avoided).expect("a trial")
 }
 
 fn trials(options: &str, avoided: &[String]) -> Vec<Trial> {

@@ -29,10 +29,18 @@ fn worlds(state: &State) -> String {
     let real = plural(state.trials.saturating_sub(simulated), "trial was", "trials were");
     let simulated = match simulated {
         0 => String::new(),
-        trials => format!(", and {} deterministic, of which {branches} went on from another one", count(trials)),
+        trials => {
+            format!(", and {} deterministic, of which {branches} repeated a prefix of another one", count(trials))
+        }
     };
     let reason = state.real_because.as_ref().map(|reason| format!("; the search chose real trials, because {reason}"));
     format!("{real} real{simulated}{}", reason.unwrap_or_default())
+}
+
+/// Returns words such as `breadth 4, episodes 9`, with the trials of each source.
+fn sources(state: &State) -> Option<String> {
+    let rows = Vec::from_iter(state.sources.iter().map(|(name, row)| format!("{name} {}", count(row.trials))));
+    (!rows.is_empty()).then(|| rows.join(", "))
 }
 
 /// Returns a sentence that says for how many events of the nodes a fault has waited.
@@ -69,7 +77,8 @@ fn evidence(finding: &Finding) -> String {
     });
     let rounds =
         if finding.rounds > 1 { format!("; the saved test has {} rounds", finding.rounds) } else { String::new() };
-    format!("seen in {trials}, first after {:.0} s; {faults}; {replays}{rounds}", finding.first_s)
+    let source = finding.source.as_ref().map(|name| format!(" (source: {name})")).unwrap_or_default();
+    format!("seen in {trials}, first after {:.0} s{source}; {faults}; {replays}{rounds}", finding.first_s)
 }
 
 /// Returns a sentence that says whether a longer search would still reach something new.
@@ -112,12 +121,15 @@ pub fn text(state: &State, folder: &Path) -> String {
     let mut text = beside("tried      ", &format!("{trials} with {} in {spent}", plural(worked, "fault", "faults")));
     text += &beside("trials     ", &ends(&state.account));
     text += &beside("world      ", &worlds(state));
+    text.extend(sources(state).map(|sources| beside("sources    ", &sources)));
     text += &beside("seen       ", &trend(state));
     text += &beside("events     ", &events(state));
     text.extend(points(state).map(|points| beside("points     ", &points)));
     let [faults, workloads, _] = state.coverage.unreached();
     let variants = state.untested_variants().into_iter().map(|name| format!("the variant {name}"));
-    let untested = Vec::from_iter(variants.chain([faults, workloads].concat().into_iter().map(str::to_owned)));
+    let actions = state.coverage.untested_actions().into_iter().map(|name| format!("the action {name}"));
+    let untested =
+        Vec::from_iter(variants.chain(actions).chain([faults, workloads].concat().into_iter().map(str::to_owned)));
     text += &match untested.join(", ") {
         names if names.is_empty() => names,
         names if state.has_open_finding() => {

@@ -64,6 +64,8 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         div.columns {
             (tallies(["fault", "planned", "took effect"], &state.coverage.faults))
             (tallies(["workload", "trials", "judged"], &state.coverage.workloads))
+            @if !state.coverage.actions.is_empty() { (tallies(["action", "planned", "succeeded"], &state.coverage.actions)) }
+            @if !state.sources.is_empty() { (sources(state)) }
             @if !state.variants.is_empty() { (tallies(["variant", "trials", "judged"], &state.variants)) }
         }
         (crash_points(state))
@@ -124,6 +126,17 @@ fn chart(state: &State) -> Markup {
             polyline points=(points.join(" ")) {}
             text x="0" y=(height + 16.0) fill="currentColor" font-size="12" { "0 s" }
             text x=(width) y=(height + 16.0) fill="currentColor" font-size="12" text-anchor="end" { (format!("{:.0} s", state.spent_s)) }
+        }
+    }
+}
+
+fn sources(state: &State) -> Markup {
+    html! {
+        table {
+            tr { th { "source" } th.number { "trials" } th.number { "seconds" } th.number { "findings" } }
+            @for (name, row) in &state.sources {
+                tr { td { (name) } td.number { (row.trials) } td.number { (format!("{:.1}", row.wall_s)) } td.number { (row.findings) } }
+            }
         }
     }
 }

@@ -118,7 +118,7 @@ fn a_search_checks_an_ignored_error_before_a_later_save_repairs_it() {
     let create = ("first_create", "echo 0 | tee value >$WHITEWATER_NOTES/saved");
     let check = ("eventually_check", "test $(cat value) -ge $(cat $WHITEWATER_NOTES/saved) || ! echo a save is lost");
     let search =
-        "search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis disk,kill --fail-fast --budget 5m";
+        "search --system system.toml --deterministic --seed 1 --jobs 1 --nemesis disk,kill --fail-fast --trials 100";
     for driver in [save.to_owned(), format!("for round in 1 2 3; do {save}; done")] {
         let said = machine("", &[create, ("serial_driver_save", &driver), check]).run(search, 1);
         assert!(said.contains("a save is lost"), "{said}");

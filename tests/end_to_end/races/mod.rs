@@ -103,8 +103,8 @@ fn a_runtime_is_known_by_its_content_and_not_by_its_name() {
     let threads = "-S -c 'import threading, time; threading.Timer(0.1, time.time).start(); time.sleep(0.2)'";
     let python = account("cp /usr/bin/python3 account", threads);
     assert_has(&python.test(OPTIONS, 4), &["account got no breakpoints: it is an interpreter"]);
-    let search = "search --system system.toml --deterministic --jobs 1";
-    python.search_until(search, 0, &["account was not searched for races: it is an interpreter"]);
+    let search = "search --system system.toml --deterministic --jobs 1 --seed 1 --trials 6";
+    assert_has(&python.run(search, 0), &["account was not searched for races: it is an interpreter"]);
 }
 
 #[test]
@@ -260,7 +260,8 @@ fn measuring_the_functions_changes_no_run() {
 #[ignore = "needs a sandbox"]
 fn a_search_names_the_functions_that_never_ran() {
     let system = account("cc -O2 -g -pthread account.c -o account", "mutex masked");
-    system.search_until("search --system system.toml --deterministic --jobs 1 --nemesis kill --out found", 0, &[]);
+    system
+        .run("search --system system.toml --deterministic --jobs 1 --seed 1 --trials 6 --nemesis kill --out found", 0);
     let searches = fs::read_dir(system.folder().join("found")).unwrap().map(|entry| entry.unwrap().path());
     let search = searches.filter(|path| path.join("coverage.lcov").exists()).max().unwrap();
     let read = |name| fs::read_to_string(search.join(name)).unwrap();

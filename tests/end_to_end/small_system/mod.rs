@@ -1,7 +1,7 @@
 //! Small described systems, each of which shows one rule of a verdict. A server is a few lines on top of `store.py`.
 
 use super::{
-    PROVED_NOTHING, latest,
+    latest,
     notices::retried,
     results,
     retry::{RETRIES_MAX, reason_to_retry},
@@ -82,23 +82,6 @@ impl SmallSystem {
         let said = stderr(&output) + &stdout(&output);
         assert_eq!(output.status.code(), Some(code), "{said}");
         said.split_whitespace().collect::<Vec<_>>().join(" ")
-    }
-
-    /// Demands that a search ends with this exit code and says these parts. On a busy machine, a budget may be too short for
-    /// the trials that show them, so a search that has proved nothing is repeated with a longer one.
-    #[track_caller]
-    pub fn search_until(&self, arguments: &str, code: i32, parts: &[&str]) {
-        let mut said = String::new();
-        for budget in ["20s", "1m", "3m"] {
-            let output = self.command(&format!("{arguments} --budget {budget}")).output().expect("the program starts");
-            said = (stderr(&output) + &stdout(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
-            if output.status.code() == Some(code) && parts.iter().all(|part| said.contains(part)) {
-                return;
-            }
-            assert_eq!(output.status.code(), Some(PROVED_NOTHING), "{said}");
-            retried(&format!("`{arguments}` proved nothing in {budget}"));
-        }
-        panic!("no budget was enough: {said}");
     }
 
     /// Runs `test` as [`SmallSystem::run`] does.

@@ -2,13 +2,13 @@
 
 use super::{
     LOST,
-    made_up::{Made, Stored, User, variants_of, with},
+    made_up::{Made, Stored, User, one_job, variants_of, with},
     whole::Cluster,
 };
 use crate::{
     checker::Obstacles,
     exit::{Exit, Failure},
-    search::{Accepted, Search, Tally, share::SHARE, trials::Task},
+    search::{Accepted, Search, Tally, budget::TRIAGE_SHARE, cost::Cost, task::Task},
     series::{Outcome, Proposal, Strategy},
     test::{KeepData, Test},
 };
@@ -22,6 +22,8 @@ struct Scene {
     is_simulated: bool,
     /// The settings that the user has chosen, besides the nemeses.
     chosen: &'static [&'static str],
+    /// The only source of trials.
+    source: Option<&'static str>,
     system: fn(&Test) -> Made,
     /// The CPU seconds for a second of a trial.
     cost: fn(&Test) -> f64,
@@ -33,6 +35,7 @@ const CHEAP: Scene = Scene {
     budget: Duration::from_secs(120),
     is_simulated: true,
     chosen: &[],
+    source: Some("episodes"),
     system: |_| Made::default(),
     cost: |_| 0.05,
     crowding: 1,
@@ -57,7 +60,7 @@ impl Strategy for Timed<'_> {
     type Error = Failure;
 
     fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
-        self.search.start = Instant::now() - self.trials.iter().map(|trial| trial.took).sum::<Duration>();
+        self.search.budget.start = Instant::now() - self.trials.iter().map(|trial| trial.took).sum::<Duration>();
         if self.trials.len() < TRIALS_MAX { self.search.propose() } else { Ok(None) }
     }
 
@@ -83,7 +86,8 @@ impl Scene {
             variants_of(Test { nemesis, deterministic: self.is_simulated, ..Test::example() }, self.chosen);
         let state = (stored.state(), stored.path().to_owned());
         let user = User(|| false);
-        let mut search = Search::new(&variants, Accepted::default(), state, (self.budget, Some(1)), &user).unwrap();
+        let mut search = Search::new(&variants, Accepted::default(), state, one_job(self.budget), &user).unwrap();
+        search.sources.extend(self.source.map(str::to_owned));
         search.list_choices();
         let mut timed = Timed { search, scene: self, trials: Vec::new() };
         Cluster::new(self.system).series().run(&mut timed).unwrap();
@@ -111,10 +115,20 @@ fn findings_get_their_share_of_the_budget_and_no_more() {
             Scene { budget: 3 * MINUTE, is_simulated, system: fails_under_three_nemeses, cost: |_| 1.0, ..CHEAP };
         let (stored, trials) = scene.search();
         let spent: Duration = trials.iter().filter(|it| it.is_for_finding).map(|it| it.took).sum();
-        let share = scene.budget.mul_f64(SHARE);
+        let share = scene.budget.mul_f64(TRIAGE_SHARE);
         assert!(spent > share / 3 && spent <= share, "{spent:?}");
         assert!(stored.state().findings.iter().any(|finding| !finding.is_shrunk), "the share was not enough");
     }
+}
+
+#[test]
+fn each_kind_has_a_try_in_the_first_trial_and_sources_get_time_by_their_weights() {
+    let (stored, trials) = Scene { cost: |_| 0.01, source: None, ..CHEAP }.search();
+    assert_eq!(trials[0].test.nemesis.len(), 5);
+    let sources = stored.state().sources;
+    let ratio = sources["episodes"].cpu_s / sources["random"].cpu_s;
+    assert!((2.0..4.5).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");
+    assert!(trials.iter().any(|trial| trial.test.time_limit_ms > 30_000), "one fault is long");
 }
 
 #[test]
@@ -163,7 +177,8 @@ fn cheap_trials_keep_their_effort_also_on_a_busy_machine() {
 
 #[test]
 fn a_rate_and_a_length_that_the_user_has_chosen_hold_whatever_they_cost() {
-    let (_, trials) = Scene { chosen: &["rate", "time_limit", "keep_data"], cost: |_| 10.0, ..CHEAP }.search();
+    let (_, trials) =
+        Scene { chosen: &["rate", "time_limit", "keep_data"], cost: |_| 10.0, source: None, ..CHEAP }.search();
     let usual = Test::example();
     assert!(trials.len() > 5);
     for Trial { test, .. } in trials {
@@ -181,14 +196,13 @@ fn a_trial_that_costs_far_more_than_expected_is_cut_short() {
         variants_of(Test { deterministic: true, nemesis: vec!["kill".to_owned()], ..Test::example() }, &[]);
     let user = User(|| false);
     let state = (stored.state(), stored.path().to_owned());
-    let mut search = Search::new(&variants, Accepted::default(), state, (10 * MINUTE, Some(1)), &user).unwrap();
-    search.slowness = 0.1;
+    let mut search = Search::new(&variants, Accepted::default(), state, one_job(8 * MINUTE), &user).unwrap();
     let trial = search.propose().unwrap().unwrap();
     assert_eq!(search.cpu_limit(&trial), Some(MINUTE));
     search.running.clear();
-    search.slowness = 10.0;
+    search.checkpoint.costs.note(&trial.test, Cost { wall: MINUTE, cpu: Duration::from_secs(1) });
     let trial = search.propose().unwrap().unwrap();
-    assert_eq!(search.cpu_limit(&trial), Some(40 * Duration::from_millis(trial.test.time_limit_ms)), "all are slow");
+    assert_eq!(search.cpu_limit(&trial), Some(8 * search.cost(&trial.test)), "all are slow");
 }
 
 #[test]
@@ -224,7 +238,7 @@ fn a_search_without_time_for_most_nemeses_names_the_budget_that_it_needs() {
         let (exit, reason) = stored.state().verdict();
         assert_eq!(exit, Exit::Nothing);
         assert!(
-            reason.starts_with("the budget is too short: 3 of 5 nemeses were never tried; give it 1m15s"),
+            reason.starts_with("the budget is too short: 3 of 5 nemeses were not tested; give it 1m15s"),
             "{reason}"
         );
     }

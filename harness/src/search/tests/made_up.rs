@@ -7,8 +7,8 @@ use crate::{
     history::{Effect, Fault},
     nemesis::{self, PlannedFault, Round, Schedule, Targets},
     search::{
-        Accepted, Finding, Listener, Measurements, Planner, Search, Settings, Space, State, Variants, merge,
-        read_parts, trials::Task,
+        Accepted, Finding, Limits, Listener, Measurements, Planner, Search, Settings, Space, State, Variants,
+        cost::Cost, merge, read_parts, task::Task,
     },
     series::{Outcome, Proposal},
     span::Span,
@@ -162,11 +162,11 @@ impl Made {
             folder: None,
             results: self.error.is_none().then(|| Box::new(results)),
         };
-        search.end_trial(task, &Proposal::new("", (test, Vec::new())), &outcome).unwrap();
+        search.end_trial(task, &Proposal::new("", (test, Vec::new())), &outcome, Cost::default()).unwrap();
     }
 
     pub fn explore(&self, search: &mut Search<'_>) {
-        self.end(search, Task::Explore { is_bearable: !self.is_unbearable });
+        self.end(search, Task::Explore { number: 0, is_bearable: !self.is_unbearable });
     }
 
     pub fn control(&self, search: &mut Search<'_>) {
@@ -182,6 +182,24 @@ impl Made {
     }
 }
 
+pub fn one_job(time: Duration) -> Limits {
+    Limits { time, trials: None, jobs: Some(1) }
+}
+
+pub fn measurements() -> Measurements {
+    let time = Span(Duration::from_millis(500));
+    Measurements {
+        shows_leader: false,
+        is_simulated: false,
+        overhead: time,
+        fail_over: time,
+        is_measured: true,
+        restart: None,
+        greatest_rate: 5000.0,
+        jobs: 1,
+    }
+}
+
 /// A stored search.
 pub struct Stored(pub tempfile::TempDir);
 
@@ -189,18 +207,7 @@ impl Stored {
     /// Returns a search that has measured its system, and has then drawn these trials.
     pub fn of(accepted: &str, trials: &[Made]) -> Stored {
         let stored = Stored(tempfile::tempdir().unwrap());
-        let time = Span(Duration::from_millis(500));
-        let measured = Measurements {
-            shows_leader: false,
-            is_simulated: false,
-            overhead: time,
-            fail_over: time,
-            is_measured: true,
-            restart: None,
-            greatest_rate: 5000.0,
-            jobs: 1,
-        };
-        State { profile: Some(measured), ..State::new("raft".to_owned(), 1) }.save(stored.path()).unwrap();
+        State { profile: Some(measurements()), ..State::new("raft".to_owned(), 1) }.save(stored.path()).unwrap();
         stored.resume(accepted, |search| trials.iter().for_each(|trial| trial.explore(search)));
         stored
     }
@@ -212,7 +219,7 @@ impl Stored {
     pub fn resume(&self, known: &str, act: impl FnOnce(&mut Search<'_>)) {
         let (variants, _) = variants(&["kill"]);
         let stored = (self.state(), self.path().to_owned());
-        let limits = (Duration::from_secs(3600), Some(1));
+        let limits = one_job(Duration::from_secs(3600));
         let user = User(|| false);
         let mut search = Search::new(&variants, accepted(known).unwrap(), stored, limits, &user).unwrap();
         search.take_up().unwrap();

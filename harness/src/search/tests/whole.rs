@@ -2,7 +2,7 @@
 
 use super::{
     LOST,
-    made_up::{Made, Stored, User, variants, with},
+    made_up::{Made, Stored, User, one_job, variants, with},
 };
 use crate::{
     exit::{Exit, Failure},
@@ -60,7 +60,7 @@ fn search(budget: Duration, trials: u64, system: fn(&Test) -> Made) -> Result<(S
     let cluster = Cluster::new(system);
     let user = User(|| cluster.1.load(Relaxed) >= trials);
     let state = (State::new("raft".to_owned(), 1), stored.path().to_owned());
-    let mut search = Search::new(&variants, Accepted::default(), state, (budget, Some(1)), &user)?;
+    let mut search = Search::new(&variants, Accepted::default(), state, one_job(budget), &user)?;
     search.run(&mut cluster.clone().series())?;
     search.result().map(|_| (stored, planned.get()))
 }
@@ -89,10 +89,10 @@ fn a_finding_is_reduced_to_the_nemeses_that_it_needs() {
 
 #[test]
 fn no_trial_begins_that_would_outlast_the_budget() {
-    let (stored, _) = search(Duration::from_secs(6), u64::MAX, |_| Made::default()).unwrap();
+    let (stored, _) = search(Duration::from_secs(2), u64::MAX, |_| Made::default()).unwrap();
     assert_eq!(stored.ends(), (4, [2, 0, 0]));
     assert!(stored.state().verdict().1.starts_with("the budget is too short"));
-    assert!(stored.state().needed > Some(Span(Duration::from_secs(7))));
+    assert!(stored.state().needed > Some(Span(Duration::from_secs(3))));
 }
 
 #[test]

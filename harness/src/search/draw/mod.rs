@@ -1,0 +1,168 @@
+//! The parts from which sources draw their trials: settings, loads, patterns of faults, and a timeline for them.
+
+mod endings;
+mod episode;
+mod load;
+pub(super) mod pattern;
+pub(super) mod patterns;
+mod settings;
+mod timeline;
+
+pub(super) use load::{CLIENTS_FACTOR_MAX, PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
+pub(super) use settings::SMALL_CLUSTER;
+pub(super) use timeline::{Place, Timeline};
+
+use super::{
+    Measurements, Settings, Space, State, Trial, cause,
+    cost::{Costs, Effort},
+    space::LENGTH_MIN,
+};
+use crate::{
+    nemesis::{self, AtCall, FaultKind, Need, Purpose},
+    seed,
+    test::Test,
+};
+use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::IndexedRandom};
+use std::time::Duration;
+
+pub(super) type Rng = Xoshiro256PlusPlus;
+
+/// A trial takes at most this part of the rest of the budget, so that a short search has several trials.
+const PARTS_MIN: u32 = 4;
+
+/// The only probabilities with which a trial gets a feature. No measurement could justify finer ones.
+pub(super) trait Chance: RngExt {
+    fn seldom(&mut self) -> bool {
+        self.random_ratio(1, 4)
+    }
+
+    fn half(&mut self) -> bool {
+        self.random()
+    }
+
+    fn often(&mut self) -> bool {
+        !self.seldom()
+    }
+
+    /// Draws a number between these two. Each order of magnitude is equally likely.
+    fn log_uniform(&mut self, least: f64, most: f64) -> f64 {
+        least * (most / least).powf(self.random())
+    }
+}
+
+impl Chance for Rng {}
+
+/// Draws a time as [`Chance::log_uniform`] does, in whole milliseconds.
+pub(super) fn between(rng: &mut Rng, least: Duration, most: Duration) -> Duration {
+    Duration::from_millis(((rng.log_uniform(least.as_secs_f64(), most.as_secs_f64()) * 1e3) as u64).max(1))
+}
+
+pub(super) fn kind_for(kinds: &[&'static FaultKind], purpose: AtCall) -> Option<&'static FaultKind> {
+    kinds.iter().copied().find(|kind| kind.traits.at_call == Some(purpose))
+}
+
+pub(super) fn has_bursts(kinds: &[&FaultKind]) -> bool {
+    kinds.iter().any(|kind| kind.needs == Need::Rate)
+}
+
+/// The inputs from which a source draws a trial.
+pub(super) struct Draw<'a> {
+    pub space: &'a Space,
+    pub state: &'a State,
+    pub profile: &'a Measurements,
+    /// The number of trials that the sources have had before.
+    pub number: u64,
+    pub seed: u64,
+    pub rng: Rng,
+    /// The nemeses that the trial should leave out, and the kinds of the others.
+    pub avoided: Vec<String>,
+    pub kinds: Vec<&'static FaultKind>,
+    pub costs: Costs,
+    pub effort: Effort,
+    /// The rest of the budget.
+    pub left: Duration,
+}
+
+impl<'a> Draw<'a> {
+    /// Returns the inputs for a search without a budget.
+    pub fn new(space: &'a Space, state: &'a State, profile: &'a Measurements, seed: u64, avoided: Vec<String>) -> Self {
+        let mut kinds = space.kinds.clone();
+        kinds.retain(|kind| !avoided.iter().any(|name| name == cause(kind.family().name)));
+        Draw {
+            space,
+            state,
+            profile,
+            number: state.drawn,
+            seed,
+            rng: seed::rng(seed, "search"),
+            avoided,
+            kinds: if kinds.is_empty() { space.kinds.clone() } else { kinds },
+            costs: Costs::default(),
+            effort: Effort::FULL,
+            left: Duration::from_secs(u32::MAX.into()),
+        }
+    }
+
+    /// Returns the time after which no episode of a usual trial begins.
+    pub fn last_start(&self) -> Duration {
+        if let Some(chosen) = self.space.chosen_length() {
+            // The rest is for the last faults.
+            return chosen * 3 / 4;
+        }
+        let length = self.space.length(self.profile);
+        match self.space.usual.deterministic {
+            true => length.mul_f64(self.effort.length),
+            false => length.min(self.left / PARTS_MIN).max(LENGTH_MIN),
+        }
+    }
+
+    /// Returns the greatest length of a simulation whose replays would fit into the budget, too.
+    pub fn longest(&self, test: &Test) -> Duration {
+        self.costs.length_for(test, self.left / PARTS_MIN.pow(2))
+    }
+
+    /// Draws a trial with episodes of random patterns.
+    pub fn episodes(&mut self, workload: Option<String>) -> Result<Trial, String> {
+        let settings = self.settings(workload);
+        let trial = self.under_load(settings)?;
+        let mut timeline = self.timeline(trial);
+        let mut begin = timeline.time(0.5, 1.0);
+        if self.rng.seldom() {
+            // The nodes then have data, and do their regular work.
+            begin += self.last_start() / 4;
+        }
+        let end = timeline.fill(begin, self.last_start());
+        Ok(timeline.finish(end))
+    }
+
+    /// Draws a trial in which the nemeses of the settings and a few others inject their faults independently.
+    pub fn independent(&mut self, mut settings: Settings) -> Result<Trial, String> {
+        for _ in 0..self.rng.random_range(1..=3) {
+            let kind = self.kinds.choose_weighted(&mut self.rng, |kind| Purpose::Any.weight(kind));
+            settings.nemeses.extend(kind.map(|kind| kind.family().name.to_owned()));
+        }
+        if self.space.usual.process.is_some() && !self.kinds.is_empty() {
+            settings.nemeses.extend(nemesis::aiming_at_processes().next().map(|family| family.name.to_owned()));
+        }
+        let interval = between(&mut self.rng, self.profile.fail_over.0, 8 * self.profile.fail_over.0);
+        settings.nemesis_interval = Some(interval);
+        settings.time_limit = self.space.is_free("time_limit").then(|| self.last_start().max(3 * interval));
+        self.under_load(settings)
+    }
+}
+
+impl Space {
+    /// Draws a trial as a search does that has learned nothing yet, without the nemeses in `avoided`.
+    ///
+    /// # Errors
+    /// If the options do not fit the drawn settings.
+    pub fn draw(&self, seed: u64, profile: &Measurements, avoided: &[String]) -> Result<Trial, String> {
+        let state = State::default();
+        let mut draw = Draw::new(self, &state, profile, seed, avoided.to_vec());
+        if self.allows_episodes() {
+            return draw.episodes(None);
+        }
+        let settings = draw.settings(None);
+        draw.independent(settings)
+    }
+}

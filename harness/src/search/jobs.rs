@@ -1,0 +1,43 @@
+//! The number of trials that run at a time.
+
+use super::Search;
+use crate::series::{Headroom, Outcome};
+use std::time::Duration;
+
+/// The factor by which other trials may prolong the start and the end of one.
+pub(super) const SLOWER_MAX: u32 = 2;
+/// The least share of the jobs that run real trials.
+const SHARE_MIN: f64 = 0.2;
+
+pub(super) struct Jobs {
+    /// The number that the user has chosen.
+    pub chosen: Option<usize>,
+    /// The share of the jobs that run trials at present. It falls while the machine is too busy.
+    pub share: f64,
+    pub headroom: Headroom,
+}
+
+impl Search<'_> {
+    /// Returns the number of trials that the user or the machine allows at a time.
+    pub(super) fn jobs_max(&self) -> usize {
+        self.jobs.chosen.or(self.state.profile.as_ref().map(|profile| profile.jobs)).unwrap_or(1)
+    }
+
+    pub(super) fn jobs(&self) -> f64 {
+        self.jobs_max() as f64 * self.jobs.share
+    }
+
+    /// Runs fewer trials at a time while their starts and ends take much longer than alone. Faults come late then, too.
+    /// On an idle machine, the cause is a slow recovery.
+    pub(super) fn adapt_jobs(&mut self, outcome: &Outcome, took: Duration) {
+        let is_fixed = self.jobs.chosen.is_some() || self.is_simulating();
+        let Some(profile) = self.state.profile.as_ref().filter(|_| !is_fixed) else { return };
+        let is_slow = took.saturating_sub(Duration::from_nanos(outcome.duration)) > profile.overhead.0 * SLOWER_MAX;
+        let more_jobs = match (self.jobs.headroom.has_room(), is_slow) {
+            (true, _) => 0.4,
+            (false, false) => 0.1,
+            (false, true) => -0.4,
+        };
+        self.jobs.share = (self.jobs.share + more_jobs / profile.jobs as f64).clamp(SHARE_MIN, 1.0);
+    }
+}

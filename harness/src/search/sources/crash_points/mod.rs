@@ -1,0 +1,139 @@
+//! Trials that repeat a prefix from the corpus up to a crash point, and inject a kill, a power failure or an error there. A crash
+//! point is a system call that changes a disk, with its file and its stack.
+
+mod faults;
+mod first_start;
+mod order;
+mod sequel;
+
+pub(in crate::search) use faults::{AFTERWARDS, MARGIN};
+
+use super::{Ended, Source, crash_states};
+use crate::{
+    history::Effect,
+    nemesis::is_turn_of_short_write,
+    points::{Passing, Point},
+    search::{
+        State, Trial,
+        corpus::{Corpus, Hit},
+        draw::{Chance, Draw},
+        state::Way,
+    },
+    seed,
+    test::CommandKind,
+};
+use faults::{Aimed, kind_of};
+use order::{Next, Order};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+const RULED_OUT: &str =
+    "the given settings ruled out crash points and scenarios, whose trials need their own length and faults";
+const TOO_MANY: &str = "there were too many crash points to note them all, so some were not tried";
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct CrashPoints {
+    order: Order,
+    running: BTreeMap<u64, Try>,
+    has_first_start: bool,
+    /// Whether each point has had a try in each way.
+    is_repeating: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Try {
+    point: Point,
+    way: Way,
+    /// The random number of the fault.
+    random: u64,
+    /// Whether the trial of an error has the crash of its sequel. The nemeses of the search may allow none.
+    is_repair_excluded: bool,
+}
+
+impl Source for CrashPoints {
+    fn propose(&mut self, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Result<Option<Trial>, String> {
+        let space = draw.space;
+        if !space.can_branch() {
+            return Ok(None);
+        }
+        let mut ways = Vec::from([Way::Kill, Way::Power, Way::Error]);
+        ways.retain(|way| kind_of(&draw.kinds, *way, 0).is_some());
+        // Only a run of its own shows what a driver does long after a crash.
+        if crash_states::covers_crashes(space, draw.state)
+            && ways.contains(&Way::Error)
+            && (!self.is_repeating || draw.rng.often())
+        {
+            ways = vec![Way::Error];
+        }
+        let next = self.order.next(&space.usual.variant, &draw.state.coverage.points, &ways, &mut draw.rng);
+        if !self.has_first_start && first_start::is_possible(space) && next.as_ref().is_none_or(|it| !it.is_new_call) {
+            self.has_first_start = true;
+            return first_start::trial(draw).map(Some);
+        }
+        Ok(next.and_then(|next| self.strike(next, draw, corpus)))
+    }
+
+    fn observe(&mut self, ended: &Ended<'_>, state: &mut State, corpus: &mut Corpus) {
+        let Ended { space, recording, trial: Trial { test, .. }, .. } = ended;
+        if ended.number.is_some() && test.deterministic && !space.can_branch() {
+            state.note_gap(RULED_OUT);
+        }
+        first_start::note_spared(ended, state);
+        let table = &mut state.coverage.points;
+        if let Some(tried) = ended.own_number().and_then(|number| self.running.remove(&number))
+            && ended.fault(tried.random).is_some_and(|fault| fault.evidence.effect == Effect::Installed)
+            && (tried.way != Way::Error || tried.is_repair_excluded && is_checked(ended))
+        {
+            table.count(&(test.variant.clone(), tried.point), tried.way);
+        }
+        let passings =
+            if space.is_about_start(test) { first_start::passings(ended) } else { recording.passings.clone() };
+        let rng = &mut seed::rng(test.seed, "points");
+        let mut is_complete = !recording.lacks_passings;
+        for passing in passings.into_iter().filter(|passing| ended.is_new(passing.time)) {
+            let key = table.add(&test.variant, &passing.point, ended.now_s);
+            is_complete &= key.is_some();
+            if let Some(((_, point), trial)) = key.zip(ended.in_corpus) {
+                let name = self.order.add(point, passing.number);
+                corpus.points.add(name, Hit { trial, time_ns: passing.time, situation: None, detail: passing }, rng);
+            }
+        }
+        if !is_complete {
+            state.note_gap(TOO_MANY);
+        }
+    }
+
+    fn has_untried(&self) -> bool {
+        !self.is_repeating
+    }
+}
+
+impl CrashPoints {
+    fn strike(&mut self, next: Next, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Option<Trial> {
+        self.order.begin(&next);
+        let Next { name, point, way, turn, .. } = next;
+        self.is_repeating = turn > 0;
+        let must_be_short = way == Way::Error && is_turn_of_short_write(point.call, turn);
+        let hit =
+            corpus.points.take(&name, |passing: &Passing| passing.can_be_short || !must_be_short, &mut draw.rng)?;
+        let prefix = corpus.prefix(&hit)?;
+        let aimed = Aimed { kind: kind_of(&draw.kinds, way, turn)?, way, turn, prefix, passing: hit.detail };
+        let is_repair_excluded = aimed.crash_after(&aimed.passing.counted(), &draw.kinds).is_some();
+        let (trial, random) = aimed.trial(draw)?;
+        self.running.insert(draw.number, Try { point, way, random, is_repair_excluded });
+        Some(trial)
+    }
+}
+
+/// Returns whether the trial has come to its checks.
+fn is_checked(ended: &Ended<'_>) -> bool {
+    let Some(results) = ended.outcome.results.as_ref().filter(|it| it.aftermath.is_some() && !it.obstacles.interrupted)
+    else {
+        return false;
+    };
+    let checks = ended.trial.test.commands.as_ref().map(|all| all.of(CommandKind::CHECKS)).unwrap_or_default();
+    let has_ended = |name: &&str| {
+        results.stats.operations.get(*name).is_some_and(|ends| ends.contains_key("ok") || ends.contains_key("fail"))
+    };
+    checks.is_empty() || checks.iter().any(has_ended)
+}

@@ -1,0 +1,128 @@
+//! Chooses the next crash point. Each point is tried once before any twice, and in each way before any way twice.
+
+use crate::{
+    disk::FileCall,
+    points::Point,
+    search::{Points, draw::Rng, state::Way},
+};
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The points by their names in the corpus.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Order(BTreeMap<String, Target>);
+
+#[derive(Serialize, Deserialize)]
+struct Target {
+    point: Point,
+    /// The trials that have begun, by their way.
+    begun: BTreeMap<Way, u64>,
+    /// The most calls of this sort on such files in a trial.
+    calls: u64,
+}
+
+pub(super) struct Next {
+    pub name: String,
+    pub point: Point,
+    pub way: Way,
+    /// The number of earlier trials in this way.
+    pub turn: u64,
+    /// Whether no point with this call and this file has had a trial.
+    pub is_new_call: bool,
+}
+
+/// The least rank goes next.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    tries_in_way: u64,
+    trials: u64,
+    /// A program often handles all errors of one system call alike, so each call has one before any has two.
+    is_known_error: bool,
+    /// The trials of all points with this call and this file, less the head start of the point.
+    trials_of_call: i64,
+    way_position: usize,
+    random: u32,
+}
+
+impl Order {
+    /// Adds a point, and returns its name.
+    pub fn add(&mut self, point: Point, calls: u64) -> String {
+        let name = format!("{point} {}", point.context);
+        let target = self.0.entry(name.clone()).or_insert(Target { point, begun: BTreeMap::new(), calls });
+        target.calls = calls.max(target.calls);
+        name
+    }
+
+    /// Returns the next fault in one of these ways.
+    pub fn next(&self, variant: &Option<String>, table: &Points, ways: &[Way], rng: &mut Rng) -> Option<Next> {
+        let mut of_calls = BTreeMap::<_, u64>::new();
+        let mut calls_with_error = BTreeSet::new();
+        let mut commits = BTreeMap::<_, u64>::new();
+        for Target { point, begun, calls } in self.0.values() {
+            *of_calls.entry((point.call, &point.file)).or_default() += begun.values().sum::<u64>();
+            calls_with_error.extend(begun.contains_key(&Way::Error).then_some(point.call));
+            let most = commits.entry(&point.file).or_insert(1);
+            if [FileCall::Sync, FileCall::Rename].contains(&point.call) {
+                *most = *calls.max(most);
+            }
+        }
+        let has_only_errors = ways == [Way::Error];
+        let mut candidates = Vec::new();
+        for (name, Target { point, begun, calls }) in &self.0 {
+            // A program that goes on after an error usually does so in its most frequent calls, and the file with the most
+            // syncs or replacements has its commits. A crash at a write is much like one at the sync after it.
+            let head_start = match point.call {
+                _ if has_only_errors => i64::from((calls.max(&1) * commits[&point.file]).isqrt().ilog2()),
+                FileCall::Rename => 1,
+                FileCall::Write => -1,
+                _ => 0,
+            };
+            let row = table.row(&(variant.clone(), point.clone()));
+            for (way_position, way) in Way::in_order(point.call).into_iter().enumerate() {
+                let rank = Rank {
+                    tries_in_way: row.map(|row| row.tries(way)).max(begun.get(&way).copied()).unwrap_or(0),
+                    trials: begun.values().sum(),
+                    is_known_error: has_only_errors && calls_with_error.contains(&point.call),
+                    trials_of_call: of_calls[&(point.call, &point.file)] as i64 - head_start,
+                    // The points of one call begin with different ways, because a search may not get to a second round.
+                    way_position: (way_position + 3 - of_calls[&(point.call, &point.file)] as usize % 3) % 3,
+                    random: rng.random(),
+                };
+                candidates.extend(ways.contains(&way).then_some((rank, name, point, way)));
+            }
+        }
+        let (rank, name, point, way) = candidates.into_iter().min()?;
+        let is_new_call = of_calls[&(point.call, &point.file)] == 0;
+        Some(Next { name: name.clone(), point: point.clone(), way, turn: rank.tries_in_way, is_new_call })
+    }
+
+    pub fn begin(&mut self, next: &Next) {
+        if let Some(target) = self.0.get_mut(&next.name) {
+            *target.begun.entry(next.way).or_default() += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::seed;
+
+    #[test]
+    fn each_point_has_a_try_before_any_has_two_and_then_each_way() {
+        let mut order = Order::default();
+        let rng = &mut seed::rng(1, "order");
+        for (context, call) in (0..12).zip(FileCall::ALL.into_iter().cycle()) {
+            order.add(Point { call, file: "log".to_owned(), context }, 1 << context);
+        }
+        let tries = Vec::from_iter((0..36).map(|_| {
+            let next =
+                order.next(&None, &Points::default(), &[Way::Kill, Way::Power, Way::Error], rng).expect("a fault");
+            order.begin(&next);
+            (next.point.context, next.way)
+        }));
+        assert_eq!(BTreeSet::from_iter(tries[..12].iter().map(|(context, _)| context)).len(), 12);
+        assert_eq!(BTreeSet::from_iter(&tries).len(), 36);
+    }
+}

@@ -1,0 +1,133 @@
+//! The sources of trials. Each is one technique: it proposes trials, observes their outcomes, and owns its state.
+
+mod breadth;
+mod crash_points;
+mod crash_states;
+mod episodes;
+mod events;
+mod long_faults;
+mod races;
+mod random;
+mod scenarios;
+
+pub(super) use crash_points::{AFTERWARDS, MARGIN};
+
+use super::{Space, State, Trial, corpus::Corpus, draw::Draw};
+use crate::{history::Fault, nemesis::Sighting, points::Recording, series::Outcome};
+use serde::{Serialize, de::DeserializeOwned};
+use serde_json::Value;
+use simulator::Observations;
+use std::time::Duration;
+
+/// The sources, each with its weight for a server and for a machine that only runs commands. A source gets time in proportion
+/// to its weight, as long as it has trials.
+pub(super) const SOURCES: &[Entry] = &[
+    Entry::of::<crash_states::CrashStates>("crash-states", 1, 8),
+    Entry::of::<breadth::Breadth>("breadth", 4, 2),
+    Entry::of::<crash_points::CrashPoints>("crash-points", 2, 6),
+    Entry::of::<episodes::Episodes>("episodes", 6, 2),
+    Entry::of::<scenarios::Scenarios>("scenarios", 2, 1),
+    Entry::of::<events::Events>("events", 3, 1),
+    Entry::of::<long_faults::LongFaults>("long-faults", 3, 1),
+    Entry::of::<races::Races>("races", 2, 8),
+    Entry::of::<random::Random>("random", 2, 1),
+];
+/// The factor for the weight of a source that has untried targets.
+const UNTRIED_FACTOR: u32 = 3;
+
+pub fn source_names() -> impl Iterator<Item = &'static str> {
+    SOURCES.iter().map(|entry| entry.name)
+}
+
+/// All choices of a source follow from its arguments, so that a seed repeats a search.
+pub(super) trait Source: Save {
+    /// Returns `None` if the system or the options allow no such trial at present. Near the end of the budget, a proposed trial
+    /// may not be run.
+    fn propose(&mut self, draw: &mut Draw<'_>, corpus: &mut Corpus) -> Result<Option<Trial>, String>;
+
+    /// Receives each trial of its variant, also those of other sources.
+    fn observe(&mut self, _ended: &Ended<'_>, _state: &mut State, _corpus: &mut Corpus) {}
+
+    fn has_untried(&self) -> bool {
+        false
+    }
+}
+
+pub(super) trait Save {
+    fn save(&self) -> serde_json::Result<Value>;
+}
+
+impl<S: Serialize> Save for S {
+    fn save(&self) -> serde_json::Result<Value> {
+        serde_json::to_value(self)
+    }
+}
+
+/// A trial that has ended.
+pub(super) struct Ended<'a> {
+    pub space: &'a Space,
+    pub trial: &'a Trial,
+    /// Its [number](Draw::number), if a source has proposed it.
+    pub number: Option<u64>,
+    /// Whether the source that observes it has proposed it.
+    pub is_own: bool,
+    /// Its number in the corpus, if later trials may repeat it.
+    pub in_corpus: Option<u64>,
+    pub outcome: &'a Outcome,
+    pub is_judged: bool,
+    pub events: &'a [Sighting],
+    pub recording: &'a Recording,
+    pub observations: &'a Observations,
+    pub cost: Duration,
+    /// The time of the search in seconds. It is for reports, and no choice may depend on it.
+    pub now_s: f64,
+}
+
+impl Ended<'_> {
+    fn faults(&self) -> &[Fault] {
+        self.outcome.results.as_ref().map_or(&[], |results| &results.faults)
+    }
+
+    /// Returns the record of the planned fault with this random number. Sorting a plan changes the IDs of its faults.
+    fn fault(&self, random: u64) -> Option<&Fault> {
+        let planned = self.trial.faults.iter().find(|fault| fault.random == random)?;
+        self.faults().iter().find(|fault| fault.id == planned.id)
+    }
+
+    fn own_number(&self) -> Option<u64> {
+        self.number.filter(|_| self.is_own)
+    }
+
+    /// Returns whether no earlier trial has shown what happened at this time.
+    fn is_new(&self, time_ns: u64) -> bool {
+        Some(time_ns) > self.trial.prefix_ns
+    }
+}
+
+pub(super) struct Entry {
+    pub name: &'static str,
+    for_server: u32,
+    for_commands: u32,
+    pub new: fn() -> Box<dyn Source>,
+    pub load: fn(Value) -> serde_json::Result<Box<dyn Source>>,
+}
+
+impl Entry {
+    const fn of<S>(name: &'static str, for_server: u32, for_commands: u32) -> Entry
+    where
+        S: Source + Default + DeserializeOwned + 'static,
+    {
+        Entry {
+            name,
+            for_server,
+            for_commands,
+            new: || Box::new(S::default()),
+            load: |state| Ok(Box::new(serde_json::from_value::<S>(state)?)),
+        }
+    }
+
+    pub fn weight(&self, source: &dyn Source, space: &Space) -> u32 {
+        let weight = if space.profile.has_server { self.for_server } else { self.for_commands };
+        weight * if source.has_untried() { UNTRIED_FACTOR } else { 1 }
+    }
+}

@@ -1,0 +1,152 @@
+//! A finding, and its symptoms. Each symptom has a run and a test of its own.
+
+use crate::search::{Identity, Observed, Signature};
+use crate::{exit::Exit, shrink::Symptom, statistics::Rate};
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+/// The fields `signature`, `symptom`, `summary` and `reproduce` repeat those of the first case.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Finding {
+    pub number: u32,
+    pub signature: Signature,
+    pub symptom: Symptom,
+    /// The checkers and properties of all trials that showed the finding.
+    pub symptoms: BTreeSet<String>,
+    pub summary: String,
+    /// At least one. The first is the one that is shrunk and replayed.
+    #[serde(default)]
+    pub cases: Vec<Case>,
+    /// The number of trials that showed it.
+    pub trials: u64,
+    /// The time of the search at which it was first seen, in seconds.
+    pub first_s: f64,
+    /// The source of the trial that showed it first. Earlier versions did not store that.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// How often its faults showed it again; `None` before the first replay.
+    pub replays: Option<Rate>,
+    pub is_shrunk: bool,
+    /// Whether all of its symptoms are accepted.
+    pub is_accepted: bool,
+    /// The number of faults in the saved test, and how often it repeats them.
+    pub faults: usize,
+    #[serde(default)]
+    pub rounds: u32,
+    pub reproduce: String,
+}
+
+/// One symptom of a finding in one variant, as its saved run shows it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Case {
+    #[serde(flatten)]
+    pub observed: Observed,
+    pub is_accepted: bool,
+    /// The nemeses without which it would not be accepted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted_under: BTreeSet<String>,
+    /// The command that runs the saved test.
+    pub reproduce: String,
+}
+
+impl Case {
+    pub(in crate::search) fn new(observed: Observed) -> Case {
+        Case { observed, is_accepted: false, accepted_under: BTreeSet::new(), reproduce: String::new() }
+    }
+
+    /// Returns words such as `set-full: Lost Element, in the variant fast`.
+    fn name(&self) -> String {
+        let variant = self.observed.variant.iter().map(|name| format!(", in the variant {name}"));
+        format!("{}{}", self.observed.symptom, variant.collect::<String>())
+    }
+}
+
+impl Finding {
+    pub(in crate::search) fn new(number: u32, observed: Observed, first_s: f64) -> Finding {
+        Finding {
+            number,
+            signature: observed.signature.clone(),
+            symptom: observed.symptom.clone(),
+            symptoms: [observed.symptom.to_string()].into(),
+            summary: observed.summary.clone(),
+            trials: 0,
+            first_s,
+            source: None,
+            replays: None,
+            is_shrunk: observed.signature.nemeses.is_empty(),
+            is_accepted: false,
+            faults: 0,
+            rounds: 1,
+            reproduce: String::new(),
+            cases: vec![Case::new(observed)],
+        }
+    }
+
+    pub fn first(&self) -> &Observed {
+        &self.cases[0].observed
+    }
+
+    /// Returns the symptom of a case under the nemeses that the finding needs.
+    pub(in crate::search) fn shown(&self, case: &Case) -> Observed {
+        let mut observed = case.observed.clone();
+        observed.signature.nemeses.clone_from(&self.first().signature.nemeses);
+        observed
+    }
+
+    /// Returns the name of a case. If another one has that name, it also says what differs.
+    pub fn name_of(&self, case: &Case) -> String {
+        let (name, identity) = (case.name(), &case.observed.identity);
+        match identity {
+            _ if self.cases.iter().filter(|it| it.name() == name).count() < 2 => name,
+            Identity::Crash { frames, .. } if frames.len() > 1 => {
+                format!("{name}, as {identity}, called from {}", frames[1..].join(", "))
+            }
+            _ => format!("{name}, as {identity}"),
+        }
+    }
+
+    /// Updates the fields that repeat those of the cases.
+    pub(in crate::search) fn sum_up(&mut self) {
+        let Case { observed, reproduce, .. } = self.cases[0].clone();
+        (self.signature, self.symptom) = (observed.signature, observed.symptom);
+        (self.summary, self.reproduce) = (observed.summary, reproduce);
+        self.symptoms.extend(self.cases.iter().map(|case| case.observed.symptom.to_string()));
+    }
+
+    /// Returns the position of the case with the symptom and the variant of this violation.
+    pub(in crate::search) fn position(&self, other: &Observed) -> Option<usize> {
+        self.cases.iter().position(|case| case.observed.is_like(other))
+    }
+
+    /// Returns the symptoms that have no case. Earlier versions kept only one run for all.
+    pub fn symptoms_without_case(&self) -> impl Iterator<Item = &String> {
+        self.symptoms.iter().filter(|name| self.cases.iter().all(|case| case.observed.symptom.to_string() != **name))
+    }
+
+    /// Returns words such as `wrong answers (lost) under kill, in the variant fast`.
+    pub fn title(&self) -> String {
+        let variants = BTreeSet::from_iter(self.cases.iter().filter_map(|case| case.observed.variant.as_deref()));
+        match &Vec::from_iter(variants)[..] {
+            [] => self.first().signature.to_string(),
+            [one] => format!("{}, in the variant {one}", self.first().signature),
+            all => format!("{}, in the variants {}", self.first().signature, all.join(", ")),
+        }
+    }
+
+    /// Returns the folder of the case at this position.
+    pub fn folder(&self, search: &Path, position: usize) -> PathBuf {
+        let folder = search.join("findings").join(self.number.to_string());
+        if position == 0 { folder } else { folder.join("symptoms").join((position + 1).to_string()) }
+    }
+
+    pub fn exit(&self) -> Exit {
+        if self.is_accepted { Exit::Valid } else { self.exit_unless_accepted() }
+    }
+
+    pub fn exit_unless_accepted(&self) -> Exit {
+        if self.first().symptom.is_safety() { Exit::Violation } else { Exit::Gate }
+    }
+}

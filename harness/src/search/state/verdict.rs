@@ -1,0 +1,178 @@
+//! The verdict of a search.
+
+use super::{Finding, State, Undecided, coverage::nemesis_of};
+use crate::{
+    checker::assertions,
+    exit::Exit,
+    nemesis::{AtCall, FAMILIES},
+    search::variants::whole_seconds,
+    test::{CommandKind, Commands},
+    verdict::Reason,
+    words::plural,
+};
+use std::{collections::BTreeSet, time::Duration};
+
+const ONLY_REAL: &str = "all trials were real, so none tried a crash point, a scenario or a race";
+pub(in crate::search) const CUT_SHORT: &str = "the simulation took too much CPU time, and was cut short";
+
+impl State {
+    /// Returns remarks on what the search has not tested.
+    fn untested(&self) -> Vec<String> {
+        let [kinds, workloads, _] = self.coverage.unreached();
+        let untested = [
+            ("variant", "variants", self.untested_variants()),
+            ("nemesis", "nemeses", self.coverage.untested_nemeses()),
+            ("action", "actions", self.coverage.untested_actions()),
+            ("workload", "workloads", workloads),
+        ];
+        let mut remarks = Vec::from_iter(untested.into_iter().filter_map(|(one, many, names)| match &names[..] {
+            [] => None,
+            [name] => Some(format!("the {one} {name} was not tested")),
+            _ => Some(format!("the {many} {} were not tested", names.join(", "))),
+        }));
+        let untested_nemeses = self.coverage.untested_nemeses();
+        if kinds.iter().any(|kind| !untested_nemeses.contains(&nemesis_of(kind))) {
+            remarks.push(format!(
+                "kinds of faults that were not tested: {} of {}",
+                kinds.len(),
+                self.coverage.faults.len()
+            ));
+        }
+        let points = || self.coverage.points.rows();
+        let untried = Some(points().filter(|point| !point.is_tried()).count()).filter(|untried| *untried > 0);
+        remarks.extend(untried.map(|untried| format!("crash points without a try: {untried} of {}", points().len())));
+        let kinds = FAMILIES.iter().flat_map(|family| family.kinds);
+        let mut of_errors = kinds.filter(|kind| kind.traits.at_call == Some(AtCall::Error));
+        let without_error = points().filter(|point| point.errors == 0).count();
+        if without_error > 0 && of_errors.any(|kind| self.coverage.faults.contains_key(&kind.full_name())) {
+            remarks.push(format!(
+                "crash points at which an ignored error may be unseen: {without_error} of {}",
+                points().len()
+            ));
+        }
+        let scenarios = &self.coverage.scenarios;
+        let untried = Some(scenarios.values().filter(|trials| **trials == 0).count()).filter(|untried| *untried > 0);
+        remarks.extend(untried.map(|untried| format!("scenarios without a try: {untried} of {}", scenarios.len())));
+        remarks.extend((self.deterministic_trials == 0 && self.trials > 0).then(|| ONLY_REAL.to_owned()));
+        remarks
+    }
+
+    /// Returns remarks on what the search has left open although no exit code says so.
+    fn gaps(&self) -> Vec<String> {
+        // A search may end at its first finding, and its verdict then claims nothing about the rest.
+        let mut gaps = if self.has_open_finding() { Vec::new() } else { self.untested() };
+        let [_, _, situations] = self.coverage.unreached();
+        let commands = situations.iter().filter_map(|name| command_of(name));
+        gaps.extend(commands.map(|name| format!("the command {name} never succeeded")));
+        let idle = self.judged_by.iter().filter(|(_, trials)| **trials == 0);
+        gaps.extend(idle.map(|(name, _)| format!("the checker {name} judged no trial")));
+        gaps.extend(assertions::gap(situations).filter(|_| !self.requires_assertions));
+        gaps.extend(
+            self.unchecked.iter().map(|(gap, trials)| format!("in {}, {gap}", plural(*trials, "trial", "trials"))),
+        );
+        // The reason may be a violation that only a simulation has shown.
+        gaps.extend(
+            self.real_because.iter().map(|reason| format!("the search turned to real trials, because {reason}")),
+        );
+        let due = BTreeSet::from_iter(self.due_controls().map(|(finding, ..)| finding)).len() as u64;
+        if due > 0 {
+            let findings = plural(due, "accepted finding was", "accepted findings were");
+            gaps.push(format!("{findings} not replayed without the accepted nemeses, and may not need them"));
+        }
+        for kind in [Undecided::NotRepeated, Undecided::Overloaded] {
+            let group = self.account.kinds.get(&kind).filter(|group| group.trials > 0);
+            gaps.extend(group.map(|group| format!("{} {}", plural(group.trials, "trial", "trials"), kind.phrase())));
+        }
+        if self.account.excused_by_crash > 0 {
+            let trials = plural(self.account.excused_by_crash, "trial", "trials");
+            gaps.push(format!("in {trials}, an outage or another missed limit was put down to an accepted crash"));
+        }
+        gaps
+    }
+
+    /// Returns whether there are commands that check, and none succeeded in any trial. Their failures may be accepted.
+    fn are_checks_vain(&self) -> bool {
+        let is_check = |name| CommandKind::is(name, CommandKind::CHECKS);
+        let checks = || self.coverage.situations.iter().filter(|(name, _)| command_of(name).is_some_and(is_check));
+        checks().count() > 0 && checks().all(|(_, first)| first.is_none())
+    }
+
+    /// Returns a sentence with the budget that the search needs, if it had no time to try most of its nemeses.
+    fn lack_of_time(&self) -> Option<String> {
+        let nemeses = self.coverage.nemeses();
+        let all = nemeses.len();
+        let tried = nemeses.values().filter(|tally| tally.worked > 0 || tally.is_hopeless()).count();
+        // Each trial begins with a kind of fault that has had no try. After a trial for each kind, time is not the cause.
+        let has_had_time = self.account.passed >= self.coverage.faults.len() as u64;
+        if 2 * tried >= all || has_had_time {
+            return None;
+        }
+        let budget_s = (self.spent_s + self.unused_s).max(1.0);
+        let needed = whole_seconds(Duration::from_secs_f64(budget_s * all as f64 / tried.max(1) as f64));
+        let untried = all - tried;
+        Some(format!("the budget is too short: {untried} of {all} nemeses were not tested; give it {needed} or more"))
+    }
+
+    /// Returns the exit code, with its reason in one sentence.
+    pub fn verdict(&self) -> (Exit, String) {
+        let (exit, reason) = self.verdict_in_parts();
+        (exit, reason.to_string())
+    }
+
+    #[doc(hidden)]
+    pub fn verdict_in_parts(&self) -> (Exit, Reason) {
+        let groups = self.groups();
+        let trials_of = |is_wanted: &dyn Fn(Undecided) -> bool| -> u64 {
+            groups.iter().filter(|(kind, _)| is_wanted(*kind)).map(|(_, group)| group.trials).sum()
+        };
+        let open = self.findings.iter().filter(|finding| !finding.is_accepted).count();
+        let mut found = if open == 0 { "no finding".to_owned() } else { plural(open as u64, "finding", "findings") };
+        found += &format!(" in {}", plural(self.trials, "trial", "trials"));
+        if self.findings.len() > open {
+            found += &format!(", besides {} accepted", self.findings.len() - open);
+        }
+        let with_undecided = match trials_of(&|_| true) {
+            0 => found.clone(),
+            count => format!("{found}; {count} undecided"),
+        };
+        let of_findings = self.findings.iter().map(Finding::exit).max().unwrap_or(Exit::Valid);
+        let mut reasons = vec![(of_findings, Reason::new(&with_undecided))];
+        if of_findings == Exit::Valid && !self.is_finished {
+            reasons.push((Exit::Interrupted, Reason::new(format!("not finished; {with_undecided}"))));
+        }
+        reasons.extend(groups.iter().map(|(kind, _)| {
+            let trials = plural(trials_of(&|it| it == *kind).max(1), "trial", "trials");
+            (kind.exit_of_search(), Reason::new(format!("{trials} {}", kind.phrase())).with([found.clone()]))
+        }));
+        let cut_short = self.unchecked.get(CUT_SHORT).unwrap_or(&0);
+        let unjudged = trials_of(&|kind| [Undecided::Unknown, Undecided::Nothing].contains(&kind)) + cut_short;
+        let faults = || self.coverage.faults.values();
+        let lack_of_time = self.lack_of_time();
+        let failed_state = self.unconfirmed_state();
+        let lack = match self.needed.filter(|_| self.account.passed == 0) {
+            Some(needed) => Some(format!("the budget is too short for this system, which needs {needed} or more")),
+            None if failed_state.is_some() => failed_state,
+            None if 2 * unjudged > self.trials => Some(format!("{unjudged} of {} trials gave no verdict", self.trials)),
+            None if lack_of_time.is_some() => lack_of_time,
+            None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
+                Some("no fault took effect".to_owned())
+            }
+            None if self.account.passed == 0 => Some("none of the drawn trials was clean".to_owned()),
+            None if self.are_checks_vain() => Some("none of the commands that check has succeeded".to_owned()),
+            None => self.coverage.workloads.iter().chain(&self.variants).find_map(|(name, tally)| {
+                tally.is_hopeless().then(|| format!("none of the {} trials of {name} gave a verdict", tally.tried))
+            }),
+        };
+        let situations =
+            Vec::from_iter(self.coverage.situations.iter().map(|(name, first)| (name.as_str(), first.is_some())));
+        let missed = assertions::missed_gate(&situations).filter(|_| self.requires_assertions);
+        reasons.extend(missed.map(|missed| (Exit::Gate, Reason::new(missed).with([found]))));
+        reasons.extend(lack.map(|lack| (Exit::Nothing, Reason::new(lack))));
+        let (exit, reason) = reasons.into_iter().rev().max_by_key(|(exit, _)| *exit).expect("there is a first reason");
+        (exit, reason.with(self.gaps()))
+    }
+}
+
+fn command_of(situation: &str) -> Option<&str> {
+    situation.strip_prefix(Commands::SITUATION)?.strip_suffix('`')
+}

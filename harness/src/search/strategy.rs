@@ -1,0 +1,228 @@
+//! A search as the strategy of a series: triage comes first, and then the scheduler of the variant that is due.
+
+use super::{
+    Search, Trial,
+    calibration::Measured,
+    cost::{Cost, Effort},
+    draw::Draw,
+    state::CUT_SHORT,
+    task::Task,
+    worlds::record,
+};
+use crate::{
+    exit::Failure,
+    nemesis::{self, PlannedFault},
+    series::{Outcome, Proposal, Strategy},
+    test::{Equipment, Test},
+    words::{count, duration_of, plural},
+};
+use std::time::{Duration, Instant};
+
+/// The time between two lines of progress.
+const PROGRESS: Duration = Duration::from_secs(10);
+/// How often the sources are asked for a trial that fits into the rest of the budget.
+const DRAWS_MAX: u64 = 4;
+/// A simulation that outlasts the budget by this time is interrupted.
+const OVERTIME: Duration = Duration::from_secs(15);
+/// A simulation is cut short if it costs this many times as much as expected, and this part of the budget. Nodes may exchange
+/// messages without a pause, which takes almost no virtual time.
+const OVERRUN: u32 = 8;
+
+pub(super) struct Running {
+    pub task: Task,
+    pub start: Instant,
+    /// The wall time that the trial should take.
+    pub expected: Duration,
+    /// Known only at the end of a simulation.
+    cpu: Option<Duration>,
+}
+
+impl Search<'_> {
+    /// Returns the seed for a trial that is not from a source.
+    pub(super) fn next_seed(&self) -> u64 {
+        self.state.seed_at(self.state.trials)
+    }
+
+    fn cpu_budget(&self) -> Duration {
+        self.budget.total().mul_f64(self.jobs())
+    }
+
+    /// Returns the wall time that a run of this test takes.
+    pub(super) fn cost(&self, test: &Test) -> Duration {
+        if test.deterministic {
+            return self.checkpoint.costs.of(test).wall;
+        }
+        let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
+        Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
+    }
+
+    /// Returns the cost of a trial as the choices of the search may see it.
+    pub(super) fn counted(&self, measured: Cost, outcome: &Outcome) -> Cost {
+        let fingerprint =
+            if self.budget.counts_trials() { record(outcome).and_then(|it| it.fingerprint) } else { None };
+        fingerprint.map_or(measured, |fingerprint| Cost::of_calls(fingerprint.calls))
+    }
+
+    fn next(&mut self) -> Result<Option<(Proposal, Task)>, Failure> {
+        if self.is_ended() {
+            return Ok(None);
+        }
+        // The verdict needs these short trials, so they may outlast the budget.
+        if let confirmation @ Some(_) = self.next_confirmation() {
+            return Ok(confirmation);
+        }
+        if self.budget.left().is_zero() || self.must_leave_simulator() {
+            return Ok(None);
+        }
+        if self.state.profile.is_none() {
+            return Ok(self.calibration.planned.take());
+        }
+        if self.running.len() as f64 >= self.jobs() || self.awaits_quiet() {
+            return Ok(None);
+        }
+        if let triage @ Some(_) = self.next_refinement()?.or_else(|| self.next_longer()) {
+            return Ok(triage);
+        }
+        if self.budget.last_trial.is_some_and(|last| self.state.trials >= last) {
+            return Ok(None);
+        }
+        if let Some(trial) = self.next_measurement()? {
+            return Ok(Some((trial, Task::Measure { is_bearable: false })));
+        }
+        let Some((number, trial)) = self.draw()? else { return Ok(None) };
+        self.has_drawn = true;
+        self.state.branches += u64::from(trial.test.deterministic && trial.prefix_ns.is_some());
+        let task = Task::Explore { number, is_bearable: trial.is_bearable };
+        Ok(Some((trial.proposal(), task)))
+    }
+
+    /// Returns a trial of a source that fits into the rest of the budget, with its number.
+    fn draw(&mut self) -> Result<Option<(u64, Trial)>, Failure> {
+        let due = self.variants.due(&self.state);
+        if let again @ Some(_) = due.iter().find_map(|space| self.checkpoint.schedulers.get_mut(&space.id)?.restart()) {
+            return Ok(again);
+        }
+        let Some(profile) = self.state.profile.clone() else { return Ok(None) };
+        let (costs, left, number) = (self.checkpoint.costs, self.budget.left(), self.state.drawn);
+        // If no trial of a variant fits, the next variant may still have one.
+        for (attempt, space) in (0..DRAWS_MAX).zip(due.iter().cycle()) {
+            let seed = self.state.seed_at(1 + number + (attempt << 32));
+            let effort = match space.usual.deterministic {
+                true => costs.effort(space.usual.rate, space.length(&profile), self.cpu_budget()),
+                false => Effort::FULL,
+            };
+            let avoided = self.state.avoided(space, seed);
+            let mut draw = Draw { costs, effort, left, ..Draw::new(space, &self.state, &profile, seed, avoided) };
+            let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default();
+            let mut cheapest = self.cheapest;
+            let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
+            let trial = scheduler.propose(&mut draw, is_enabled, |trial| {
+                let cost = self.cost(&trial.test);
+                cheapest = Some(cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
+                (cost <= left || self.budget.counts_trials()).then_some(cost)
+            });
+            self.checkpoint.schedulers.insert(space.id, scheduler);
+            self.cheapest = cheapest;
+            if let Some(trial) = trial.map_err(Failure::bad_input)? {
+                self.state.drawn += 1;
+                space.usual.variant.iter().for_each(|name| *self.state.turns.entry(name.clone()).or_default() += 1);
+                return Ok(Some((number, trial)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Gives a test the settings that all trials have.
+    pub(super) fn prepare(&self, Proposal { test, faults, .. }: &mut Proposal) {
+        test.out = self.trials_folder().join(self.state.trials.to_string());
+        (test.notes_events, test.shares_machine, test.confirms_outages) = (true, true, true);
+        // This gate holds for the whole search.
+        test.requires_assertions = false;
+        // Trials that begin as this one does need its cluster, whatever their faults are.
+        if test.deterministic {
+            test.equipment.extend(nemesis::equipment(test));
+            test.awaits_files |= faults.iter().any(PlannedFault::awaits_file);
+            test.equipment.extend(test.awaits_files.then_some(Equipment::Disks));
+        }
+    }
+
+    fn show_progress(&mut self) {
+        self.last_line = Instant::now();
+        let state = &self.state;
+        let left = match self.budget.last_trial {
+            Some(last) => plural(last.saturating_sub(state.trials), "trial", "trials"),
+            None => duration_of(Duration::from_secs((self.budget.left() + self.budget.reserved).as_secs())),
+        };
+        let (trials, findings) = (count(state.trials), plural(state.findings.len() as u64, "finding", "findings"));
+        let situations = state.coverage.discoveries().len();
+        self.say(&format!("{trials} trials · {situations} situations · {findings} · {left} left"));
+    }
+}
+
+impl Strategy for Search<'_> {
+    type Error = Failure;
+
+    fn propose(&mut self) -> Result<Option<Proposal>, Failure> {
+        let Some((mut trial, task)) = self.next()? else { return Ok(None) };
+        self.state.count_start(&trial.test);
+        self.prepare(&mut trial);
+        // Crash states start hundreds of processes, each of which would need its breakpoints.
+        if task.is_drawn() && trial.test.walk.is_none() {
+            self.ask_for_functions(&trial.test);
+        }
+        let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), cpu: None };
+        self.running.insert(trial.test.out.clone(), running);
+        Ok(Some(trial))
+    }
+
+    fn observe_cpu(&mut self, proposal: &Proposal, cpu: Duration) {
+        self.running.entry(proposal.test.out.clone()).and_modify(|trial| trial.cpu = Some(cpu));
+    }
+
+    fn observe(&mut self, proposal: &Proposal, outcome: &Outcome) -> Result<(), Failure> {
+        let Running { task, start, cpu, .. } = self.running.remove(&proposal.test.out).expect("it was proposed");
+        let took = start.elapsed();
+        self.state.trials_s += took.as_secs_f64();
+        self.adapt_jobs(outcome, took);
+        self.spend_share(&task, took);
+        if task.is_drawn() && outcome.is_interrupted() && !self.is_ended() && !self.budget.left().is_zero() {
+            self.state.note_gap(CUT_SHORT);
+        }
+        let outcome = &self.excused_unless(task.needs_fault(outcome), proposal, outcome)?;
+        // The end of a trial deletes its history.
+        self.calibration.measured = self.state.profile.is_none().then(|| Measured::of(proposal, outcome, took));
+        let end = self.end_trial(task, proposal, outcome, Cost { wall: took, cpu: cpu.unwrap_or_default() })?;
+        self.check_service(outcome, &end);
+        let is_line_due = self.last_line.elapsed() >= PROGRESS;
+        if is_line_due {
+            self.show_progress();
+        }
+        // The corpus can be large, so it is saved after each trial only if a killed search has to go on exactly.
+        if is_line_due || self.budget.counts_trials() { self.save_all() } else { Ok(()) }
+    }
+
+    fn deadline(&self, proposal: &Proposal) -> Option<Instant> {
+        let trial = self.running.get(&proposal.test.out).filter(|_| proposal.test.deterministic)?;
+        self.budget.deadline(match trial.task {
+            // The share has the expected time of the trial in reserve.
+            Task::Attempt(..) => trial.expected + self.share_left(),
+            _ => self.budget.left() + OVERTIME,
+        })
+    }
+
+    fn cpu_limit(&self, proposal: &Proposal) -> Option<Duration> {
+        let test = &proposal.test;
+        let trial = self.running.get(&test.out).filter(|_| test.deterministic)?;
+        if self.budget.counts_trials() {
+            // Nothing else would end a simulation that makes no progress.
+            return Some(self.budget.total());
+        }
+        // A busy machine raises the expected time, so it cuts no trial short. Crash states have a limit of their own.
+        (trial.task.is_drawn() && test.walk.is_none())
+            .then(|| (trial.expected * OVERRUN).max(self.cpu_budget() / OVERRUN))
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_ended()
+    }
+}

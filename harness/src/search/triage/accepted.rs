@@ -1,0 +1,223 @@
+//! The file of findings that are known, and that do not fail a search.
+
+use crate::search::{Finding, Identity, Observed, cause};
+use crate::{checker::objects::WrongAnswer, pattern::matches};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The field that has the kind in a stored [`Identity`].
+const TAG: &str = "symptom";
+/// Kinds in words that all wrong answers, or the crashes of many bugs, have in common.
+const WIDE_KINDS: [&str; 7] = [
+    "wrong answers",
+    "failed own check",
+    "Traceback (most recent call last)",
+    "panicked at",
+    "nil pointer dereference",
+    "NullPointerException",
+    "Exception in thread",
+];
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Accepted {
+    accepted: Vec<Entry>,
+}
+
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Entry {
+    /// The tag of an [`Identity`], whose fields follow. Or a kind in words, as earlier versions wrote it.
+    kind: String,
+    command: Option<String>,
+    class: Option<String>,
+    message: Option<String>,
+    frames: Option<Vec<String>>,
+    status: Option<String>,
+    line: Option<String>,
+    checker: Option<String>,
+    property: Option<String>,
+    /// `None` for all variants.
+    variant: Option<String>,
+    nemeses: BTreeSet<String>,
+    /// `None` for all symptoms of this kind.
+    symptoms: Option<BTreeSet<String>>,
+    #[serde(skip)]
+    identity: Option<Identity>,
+}
+
+impl Entry {
+    fn of(finding: &Finding, identity: &Identity, variant: &Option<String>) -> Entry {
+        let mut fields = serde_json::json!(identity);
+        fields["kind"] = fields.as_object_mut().and_then(|fields| fields.remove(TAG)).unwrap_or_default();
+        fields["nemeses"] = serde_json::json!(finding.first().signature.nemeses);
+        let is_meant = |it: &Observed| it.variant == *variant && written(finding, it) == identity;
+        let symptoms = shown(finding).filter(|(observed, _)| is_meant(observed)).map(|(_, name)| name);
+        let entry = serde_json::from_value(fields).expect("an entry has all fields of an identity");
+        // Which command meets a bug first is a matter of chance.
+        let symptoms = (!identity.is_of_any_command()).then(|| symptoms.collect());
+        Entry { variant: variant.clone(), symptoms, ..entry }
+    }
+
+    /// Returns the fields that belong to an identity.
+    fn fields(&self) -> serde_json::Map<String, serde_json::Value> {
+        let mut fields = serde_json::json!(self).as_object().cloned().unwrap_or_default();
+        fields.retain(|name, value| !value.is_null() && !["kind", "variant", "nemeses", "symptoms"].contains(&&**name));
+        fields
+    }
+
+    /// # Errors
+    /// If the entry has fields that do not fit its kind.
+    fn read_identity(&self) -> Result<Option<Identity>, String> {
+        let mut fields = self.fields();
+        let is_in_words = fields.is_empty() && !["forbidden-line", "wrong-answer", "property"].contains(&&*self.kind);
+        fields.insert(TAG.to_owned(), self.kind.as_str().into());
+        let identity: Identity = match serde_json::from_value(fields.clone().into()) {
+            Err(_) if is_in_words => return Ok(None),
+            identity => identity.map_err(|error| error.to_string().replace("unknown variant", "unknown name"))?,
+        };
+        let read = serde_json::json!(identity);
+        let is_empty = |value: &serde_json::Value| *value == "" || value.as_array().is_some_and(Vec::is_empty);
+        match fields.iter().find(|(name, value)| read.get(name).is_none() && !is_empty(value)) {
+            Some((name, _)) => Err(format!("this kind has no `{name}`")),
+            None => Ok(Some(identity)),
+        }
+    }
+
+    /// The faults may include others than the accepted ones, because a search may lack the time to remove them.
+    fn covers(&self, observed: &Observed, symptom: &str) -> bool {
+        let nemeses = self.nemeses.iter().map(|name| cause(name).to_owned()).collect();
+        let has_kind = self.identity.as_ref().is_some_and(|identity| observed.is_of(identity, &nemeses))
+            || self.fields().is_empty() && observed.is_of_kind(&self.kind, &nemeses);
+        has_kind
+            && !observed.identity.is_overflow()
+            && !self.identity.as_ref().is_some_and(|identity| may_be_worse(&observed.identity, identity))
+            && self.variant.as_ref().is_none_or(|name| matches(name, observed.variant.as_deref().unwrap_or_default()))
+            && self.symptoms.as_ref().is_none_or(|all| all.iter().any(|name| matches(name, symptom)))
+    }
+
+    /// Returns what the entry accepts besides one bug, if it does.
+    fn width(&self, findings: &[Finding], has_variants: bool) -> Option<&'static str> {
+        let is_any = |text: &str| !text.contains(char::is_alphanumeric);
+        let is_wide = match &self.identity {
+            Some(Identity::Crash { message, frames, status }) => {
+                is_any(message) && is_any(status) && frames.iter().all(|frame| is_any(frame))
+            }
+            Some(
+                Identity::ForbiddenLine { line: text }
+                | Identity::OwnCheck { message: text }
+                | Identity::Command { message: text, .. },
+            ) => text.contains('*') && is_any(text),
+            Some(_) => false,
+            None => {
+                let (name, quoted) = self.kind.split_once(" (").unwrap_or((&self.kind, ""));
+                WIDE_KINDS.iter().any(|wide| quoted.contains(wide) || self.kind == *wide)
+                    || self.kind.contains('*') && (is_any(quoted) || is_any(name))
+            }
+        };
+        let is_covered = |finding: &&Finding| shown(finding).any(|(observed, name)| self.covers(&observed, &name));
+        let identities = BTreeSet::from_iter(findings.iter().filter(is_covered).map(|it| &it.first().identity));
+        if is_wide || self.identity.is_none() && !self.kind.contains('*') && identities.len() > 1 {
+            Some("different bugs")
+        } else {
+            (has_variants && self.variant.is_none()).then_some("its finding in each variant")
+        }
+    }
+}
+
+/// An answer that is lost or stale may be a lost write, which an entry for stale answers must not accept.
+fn may_be_worse(observed: &Identity, accepted: &Identity) -> bool {
+    *observed == Identity::WrongAnswer { class: WrongAnswer::Missed }
+        && *accepted == Identity::WrongAnswer { class: WrongAnswer::Stale }
+}
+
+/// Returns the identity in the entry for this symptom of a finding.
+fn written<'a>(finding: &'a Finding, observed: &'a Observed) -> &'a Identity {
+    let first = &finding.first().identity;
+    if may_be_worse(&observed.identity, first) { &observed.identity } else { first }
+}
+
+/// Returns the symptoms of a finding with their names, each under the nemeses that the finding needs.
+fn shown(finding: &Finding) -> impl Iterator<Item = (Observed, String)> {
+    let of_cases = finding.cases.iter().map(|case| (finding.shown(case), case.observed.symptom.to_string()));
+    of_cases.chain(finding.symptoms_without_case().map(|name| (finding.first().clone(), name.clone())))
+}
+
+impl Accepted {
+    /// Completes a file that was just read.
+    ///
+    /// # Errors
+    /// If an entry has a mistake, or `check_nemesis` refuses one of its names.
+    pub fn checked(mut self, check_nemesis: impl Fn(&str) -> Result<(), String>) -> Result<Accepted, String> {
+        for (number, entry) in (1..).zip(&mut self.accepted) {
+            entry.nemeses.iter().try_for_each(|name| check_nemesis(name))?;
+            entry.identity =
+                entry.read_identity().map_err(|error| format!("entry {number} ({}): {error}", entry.kind))?;
+        }
+        Ok(self)
+    }
+
+    /// Returns the file that accepts these findings.
+    pub fn of(findings: &[Finding]) -> Accepted {
+        let entries = findings.iter().filter(|finding| !finding.first().identity.is_overflow()).flat_map(|finding| {
+            let variants = finding.cases.iter().map(|it| (written(finding, &it.observed), &it.observed.variant));
+            BTreeSet::from_iter(variants).into_iter().map(|(identity, variant)| Entry::of(finding, identity, variant))
+        });
+        Accepted { accepted: entries.collect() }
+    }
+
+    pub(in crate::search) fn covers(&self, observed: &Observed) -> bool {
+        !self.covering(observed).is_empty()
+    }
+
+    /// Returns the positions of the entries that accept a symptom.
+    pub(in crate::search) fn covering(&self, observed: &Observed) -> Vec<usize> {
+        let name = observed.symptom.to_string();
+        (0..self.accepted.len()).filter(|position| self.accepted[*position].covers(observed, &name)).collect()
+    }
+
+    /// Returns the nemeses of the entries that accept a symptom, unless one accepts it without a fault, too.
+    fn needed_nemeses(&self, mut observed: Observed) -> BTreeSet<String> {
+        let entries = self.covering(&observed);
+        observed.signature.nemeses.clear();
+        if self.covers(&observed) {
+            return BTreeSet::new();
+        }
+        entries.into_iter().flat_map(|it| &self.accepted[it].nemeses).map(|name| cause(name).to_owned()).collect()
+    }
+
+    /// Notes which symptoms of a finding are accepted.
+    pub(in crate::search) fn mark(&self, finding: &mut Finding) {
+        let is_covered =
+            |(observed, name): (Observed, String)| self.accepted.iter().any(|it| it.covers(&observed, &name));
+        let marks = Vec::from_iter(shown(finding).map(is_covered));
+        finding.is_accepted = !marks.contains(&false);
+        finding.cases.iter_mut().zip(marks).for_each(|(case, is_accepted)| case.is_accepted = is_accepted);
+        for position in 0..finding.cases.len() {
+            finding.cases[position].accepted_under = self.needed_nemeses(finding.shown(&finding.cases[position]));
+        }
+    }
+
+    fn named(&self) -> impl Iterator<Item = (String, &Entry)> {
+        (1..).zip(&self.accepted).map(|(number, entry)| {
+            let kind = entry.identity.as_ref().map_or(entry.kind.clone(), Identity::to_string);
+            (format!("entry {number} of --accept, `{kind}`,"), entry)
+        })
+    }
+
+    /// Returns a warning for each entry that accepts more than one bug.
+    pub(in crate::search) fn too_wide(&self, findings: &[Finding], has_variants: bool) -> Vec<String> {
+        let warnings = self.named().filter_map(|(name, entry)| {
+            let width = entry.width(findings, has_variants)?;
+            Some(format!("{name} is too wide: it accepts {width}; replace it with entries of findings.toml"))
+        });
+        warnings.collect()
+    }
+
+    /// Returns the names of the entries that match no symptom of these findings.
+    pub(in crate::search) fn unused(&self, findings: &[Finding]) -> Vec<String> {
+        let all = Vec::from_iter(findings.iter().flat_map(shown));
+        let is_used = |entry: &Entry| all.iter().any(|(observed, name)| entry.covers(observed, name));
+        self.named().filter(|(_, entry)| !is_used(entry)).map(|(name, _)| name).collect()
+    }
+}

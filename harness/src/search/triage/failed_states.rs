@@ -1,0 +1,126 @@
+//! A crash state that fails its check is no finding yet: its trial has restored the disk and the notes, and nothing else. It
+//! becomes one when a run with a real fault at that point fails, too.
+
+use super::{Observed, saved};
+use crate::{
+    nemesis::{PlannedFault, Round},
+    points::{Crash, Recording, TriedState},
+    search::{
+        Search, State,
+        sources::{AFTERWARDS, MARGIN},
+        task::Task,
+    },
+    series::Proposal,
+    test::CommandKind::Eventually,
+};
+use std::{rc::Rc, time::Duration};
+
+const UNCONFIRMED: &str = "a crash state failed its check, and there was no time to repeat that crash";
+
+pub(in crate::search) struct FailedState {
+    pub source: String,
+    /// The trial that has built the state.
+    walk: Rc<Proposal>,
+    state: TriedState,
+    /// `None` if a check did not end.
+    observed: Option<Observed>,
+    /// Whether its run saves the disk as that trial did, so that all threads take the same turns.
+    is_exact: bool,
+}
+
+impl Search<'_> {
+    /// Moves the violations in the crash states of a trial from the list to those that wait for a run.
+    pub(in crate::search) fn note_failed_states(
+        &mut self,
+        task: &Task,
+        proposal: &Proposal,
+        recording: &Recording,
+        violations: &mut Vec<Observed>,
+    ) {
+        let state_at =
+            |time: Option<u64>| recording.states.iter().rfind(|it| it.checked_at.is_some() && it.checked_at <= time);
+        // States are built only if the run has no violation.
+        let has_walked = !recording.states.is_empty();
+        let of_states = if has_walked { std::mem::take(violations) } else { Vec::new() };
+        if !task.is_drawn() || !has_walked {
+            return;
+        }
+        let last = recording.states.iter().rfind(|state| state.checked_at.is_some());
+        let failed = of_states.into_iter().filter_map(|it| Some((state_at(it.time).or(last)?, Some(it))));
+        let hung = recording.states.iter().filter(|state| state.has_hung).map(|state| (state, None));
+        let walk = Rc::new(proposal.clone());
+        for (state, observed) in failed.chain(hung) {
+            if !observed.as_ref().is_some_and(|observed| self.has_found(observed, state.crash)) {
+                let failed = FailedState {
+                    source: self.finder_of(task, &proposal.test),
+                    walk: Rc::clone(&walk),
+                    state: state.clone(),
+                    observed,
+                    is_exact: false,
+                };
+                self.triage.failed_states.push(failed);
+                self.state.note_gap(UNCONFIRMED);
+            }
+        }
+    }
+
+    /// Returns whether a finding has this symptom, and needs no other nemesis than that of the crash.
+    fn has_found(&self, observed: &Observed, crash: Crash) -> bool {
+        let nemesis = self.variants.of(&observed.variant).kind_for_crash(crash).map(|kind| kind.family().name);
+        let mut cases = self.state.findings.iter().flat_map(|finding| &finding.cases).map(|case| &case.observed);
+        cases.any(|it| it.is_like(observed) && it.signature.nemeses.iter().all(|name| Some(name.as_str()) == nemesis))
+    }
+
+    /// Returns the run for a failed state, if there is one.
+    pub(in crate::search) fn next_confirmation(&mut self) -> Option<(Proposal, Task)> {
+        let failed = self.triage.failed_states.pop()?;
+        let (Proposal { test, faults, .. }, TriedState { passing, crash, .. }) = (&*failed.walk, &failed.state);
+        let kind = self.variants.of(&test.variant).kind_for_crash(*crash)?;
+        let random = if let Crash::PartialLoss(random) = crash { *random } else { 0 };
+        let mut fault = PlannedFault::at_once(kind, &passing.node, random, test);
+        fault.await_call(&if failed.is_exact { passing.exact(Some(&passing.node)) } else { passing.counted() }, 0);
+        // The node stays down until the checks, unless a driver has opened the store first in that state, too.
+        let mut length = Duration::from_millis(passing.time / 1_000_000) + MARGIN;
+        let mut duration = length;
+        let has_checks = test.commands.iter().any(|commands| !commands.of(&[Eventually]).is_empty());
+        if !has_checks || test.walk.as_ref().is_some_and(|walk| walk.runs_drivers) {
+            length += 2 * AFTERWARDS;
+            duration = MARGIN / 10;
+        }
+        fault.end_ns = duration.as_nanos() as u64;
+        fault.id = faults.len() as u64;
+        let mut trial =
+            saved::trial(test, &Round { faults: faults.iter().cloned().chain([fault]).collect(), length }, 1);
+        trial.test.walk = test.walk.clone().filter(|_| failed.is_exact);
+        Some((trial, Task::Confirm(Box::new(failed))))
+    }
+
+    /// Notes whether the run for a failed state has shown a violation or a missed limit.
+    pub(in crate::search) fn end_confirmation(&mut self, failed: FailedState, has_failed: bool) {
+        if !has_failed && !failed.is_exact {
+            return self.triage.failed_states.push(FailedState { is_exact: true, ..failed });
+        }
+        self.state.close_gap(UNCONFIRMED);
+        self.state.failed_states.add(has_failed);
+        if !has_failed {
+            let failure = failed.observed.map_or("a check that did not end".to_owned(), |it| it.signature.kind);
+            self.state.note_gap(&format!(
+                "a crash state had a failure that a run with the same crash did not have: {failure}"
+            ));
+        }
+    }
+}
+
+impl State {
+    /// Forgets the failed states of an earlier search, and returns whether there were any.
+    pub(in crate::search) fn forget_failed_states(&mut self) -> bool {
+        self.unchecked.remove(UNCONFIRMED).is_some()
+    }
+
+    /// Returns a sentence if a failed state has had no run of its own.
+    pub(in crate::search) fn unconfirmed_state(&self) -> Option<String> {
+        self.unchecked
+            .contains_key(UNCONFIRMED)
+            .then(|| "a crash state may show a bug; give the search more time".to_owned())
+    }
+}

@@ -1,0 +1,238 @@
+//! How a violation becomes a finding: it is compared with the known ones, saved, shrunk and replayed.
+
+use crate::search::{
+    Attempt, Case, Observed, Reduction, Search,
+    triage::{
+        longer::MORE_FAIL_OVERS,
+        saved::{self, trial},
+    },
+};
+use crate::{
+    checker::{AvailabilityRule, Checker, Results},
+    exit::Failure,
+    nemesis::{PlannedFault, Round},
+    series::Proposal,
+    store::{RunDir, Subject, read_json},
+    test::Test,
+    verdict::save_subject,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    mem,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+/// A candidate is tried only if so many trials of its length fit into the rest of the share, one after the other.
+const LAST_TRIALS: f64 = 2.5;
+
+/// Each finding keeps a run. So of the lines and messages in one trial, only so many become findings: of those that are
+/// not accepted, and of those that one entry accepts.
+pub const MESSAGES_MAX: usize = 100;
+pub(in crate::search) const ACCEPTED_MAX: usize = 3;
+
+/// A finding while it is shrunk and replayed.
+pub(in crate::search) struct Shrinking {
+    test: Test,
+    reduction: Reduction,
+}
+
+/// Returns the positions of the faults that never began in the run that is kept in this folder.
+fn never_begun(round: &Round, folder: &Path) -> Vec<usize> {
+    let results: Results = read_json(&RunDir::new(folder.join(saved::RUN)).results()).unwrap_or_default();
+    let is_skipped = |planned: &PlannedFault| {
+        results.faults.iter().any(|it| it.id == planned.id && it.kind == planned.kind.name && it.started.is_none())
+    };
+    (0..round.faults.len()).filter(|position| is_skipped(&round.faults[*position])).collect()
+}
+
+impl Search<'_> {
+    /// Leaves out the lines and messages of a trial that are too many to list.
+    pub(in crate::search) fn thin_out(&mut self, violations: &mut Vec<Observed>) {
+        let (mut open, mut of_entries) = (0, BTreeMap::<usize, usize>::new());
+        violations.retain(|observed| {
+            if !observed.identity.has_message() {
+                return true;
+            }
+            let counts = self.accepted.covering(observed).into_iter();
+            let least = counts.map(|entry| *of_entries.entry(entry).and_modify(|it| *it += 1).or_insert(1)).min();
+            open += usize::from(least.is_none());
+            least.map_or(open <= MESSAGES_MAX, |count| count <= ACCEPTED_MAX)
+        });
+        self.state.account.with_unlisted += u64::from(open > MESSAGES_MAX);
+    }
+
+    /// Counts the violations of a run. Each new symptom keeps the run.
+    pub(in crate::search) fn note(&mut self, violations: Vec<Observed>, run: &Path) -> Result<(), Failure> {
+        let (mut counted, now_s) = (BTreeSet::new(), self.budget.now_s());
+        for observed in violations {
+            let summary = observed.summary.clone();
+            let (number, position) = self.state.note(observed, now_s);
+            let finding = self.state.finding(number);
+            finding.trials += u64::from(counted.insert(number));
+            let Some(position) = position else { continue };
+            let line = match position {
+                0 => format!("finding {number}: {}: {summary}", finding.title()),
+                _ => format!(
+                    "finding {number} has a new symptom, {}: {summary}",
+                    finding.name_of(&finding.cases[position])
+                ),
+            };
+            self.say(&line);
+            self.keep_run(run, number, position)?;
+            self.save_first_test(number, position)?;
+            self.join(number)?;
+        }
+        if counted.is_empty() { Ok(()) } else { self.save() }
+    }
+
+    fn folder_of(&mut self, number: u32, position: usize) -> PathBuf {
+        self.state.finding(number).folder(&self.folder, position)
+    }
+
+    /// Makes a run that of a case.
+    fn keep_run(&mut self, run: &Path, number: u32, position: usize) -> Result<(), Failure> {
+        let folder = self.folder_of(number, position);
+        saved::keep_run(run, &folder)?;
+        let Observed { symptom, summary, identity, .. } = &self.state.finding(number).cases[position].observed;
+        let subject = Subject { checker: symptom.checker.clone(), summary: summary.clone() };
+        save_subject(&RunDir::new(folder.join(saved::RUN)), subject, identity).map_err(Failure::trouble)
+    }
+
+    /// Saves the test of a case, and lets it be shrunk if it is the first one of its finding. In a real trial, the
+    /// machine's load could cause a missed limit.
+    pub(in crate::search) fn save_first_test(&mut self, number: u32, position: usize) -> Result<(), Failure> {
+        let folder = self.folder_of(number, position);
+        let (test, round) = self.recorded(&folder)?;
+        let observed = &self.state.finding(number).cases[position].observed;
+        if !observed.symptom.is_safety() && !test.deterministic {
+            return self.save_test((number, position), &test, (&round, 1));
+        }
+        // The time of an outage is its start, and it needs the time after that.
+        let seen_ns = observed.time.filter(|_| observed.symptom.is_safety());
+        let mut reduction = Reduction::without(&round, seen_ns, &never_begun(&round, &folder));
+        reduction.is_exact = test.deterministic;
+        self.save_test((number, position), &test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        if position == 0 {
+            self.triage.shrinking.insert(number, Shrinking { test, reduction });
+        }
+        Ok(())
+    }
+
+    fn save_test(
+        &mut self,
+        (number, position): (u32, usize),
+        test: &Test,
+        (round, mut rounds): (&Round, u32),
+    ) -> Result<(), Failure> {
+        // The replays of a missed limit had more time to recover.
+        let test = &Test { recovery_ms: self.usual_recovery_ms(test), ..test.clone() };
+        let (folder, finding) = (self.folder_of(number, position), self.state.finding(number));
+        let round = &mut round.clone();
+        // After a repair, the next round could begin too soon for the test to judge availability.
+        if finding.cases[position].observed.symptom.checker == AvailabilityRule.name() {
+            let whole = round.length * rounds;
+            round.length += test.fail_over() * MORE_FAIL_OVERS;
+            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
+        }
+        // A node that stays down until the checks needs time for its commands before the next round.
+        let lasting =
+            round.faults.iter().filter(|it| it.awaits_node()).map(|it| Duration::from_nanos(it.end_ns - it.start_ns));
+        if let Some(lasting) = lasting.max().filter(|lasting| *lasting >= round.length) {
+            let whole = round.length * rounds;
+            round.length += lasting + test.fail_over();
+            rounds = (whole.div_duration_f64(round.length) as u32).max(1);
+        }
+        // Only the first round would have a first start.
+        if test.faults_at_start {
+            rounds = 1;
+        }
+        if position == 0 {
+            (finding.faults, finding.rounds) = (round.faults.len(), rounds);
+        }
+        let Observed { signature, summary, .. } = &finding.cases[position].observed;
+        let head = format!("{signature}\n{summary}");
+        self.write_test(&folder, &head, test, (round, rounds))
+    }
+
+    /// Returns the next trial of a finding, if one fits into the rest of the share.
+    pub(in crate::search) fn next_attempt(&mut self) -> Option<(u32, Attempt, Proposal)> {
+        let left = self.share_left();
+        let open = self.state.findings.iter().filter(|finding| !finding.is_accepted);
+        let attempts = open.filter_map(|finding| {
+            let Shrinking { test, reduction } = self.triage.shrinking.get(&finding.number)?;
+            // The replays need their time after the last candidate.
+            let has_time =
+                |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= left;
+            let attempt = reduction.next(false)?;
+            let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
+            let mut trial = trial(test, &attempt.round, attempt.rounds);
+            // With the same seed, a simulation stays the same up to the first fault that it lacks.
+            if !reduction.is_exact {
+                trial.test.seed = self.next_seed();
+            }
+            (self.cost(&trial.test) <= left).then_some((finding.number, attempt, trial))
+        });
+        let (number, attempt, trial) =
+            attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;
+        self.triage.shrinking.get_mut(&number)?.reduction.begin(&attempt);
+        Some((number, attempt, trial))
+    }
+
+    /// Notes the violations in a trial of a finding.
+    pub(in crate::search) fn end_attempt(
+        &mut self,
+        (number, attempt): (u32, Attempt),
+        mut violations: Vec<Observed>,
+        run: &Path,
+    ) -> Result<(), Failure> {
+        // The finding may have turned out to be another one meanwhile.
+        let Some(mut shrinking) = self.triage.shrinking.remove(&number) else { return self.note(violations, run) };
+        let (reduction, first) = (&mut shrinking.reduction, self.state.finding(number).first().clone());
+        let shown = violations.iter().filter(|it| first.identity.is_shown_by(&it.identity));
+        let shown = shown.min_by_key(|it| !it.is_like(&first));
+        let (shown, is_replay) = (shown.cloned(), attempt.is_replay);
+        if let (true, Some(shown)) = (reduction.end(attempt, shown.is_some()), shown) {
+            self.replace_first(number, shown, run)?;
+        }
+        let finding = self.state.finding(number);
+        let is_news = !mem::replace(&mut finding.is_shrunk, reduction.is_shrunk()) && finding.is_shrunk;
+        finding.replays = is_replay.then_some(reduction.replays);
+        // A candidate can also show that other nemeses are a cause of their own.
+        violations.retain(|it| finding.position(it).is_none() || !is_replay && !finding.first().explains(it));
+        if is_news {
+            let line = format!("finding {number} is shrunk: {}", finding.title());
+            self.say(&line);
+        }
+        self.save_test((number, 0), &shrinking.test, (&reduction.best.round, reduction.rounds_to_save()))?;
+        self.triage.shrinking.insert(number, shrinking);
+        self.join(number)?;
+        self.save()?;
+        self.note(violations, run)
+    }
+
+    /// Makes a smaller run the first case of a finding. If its symptom is another one, the earlier run stays, too.
+    fn replace_first(&mut self, number: u32, observed: Observed, run: &Path) -> Result<(), Failure> {
+        let finding = self.state.finding(number);
+        let position = finding.position(&observed).unwrap_or(finding.cases.len());
+        let earlier = mem::replace(&mut finding.cases[0], Case::new(observed));
+        if position > 0 {
+            let [from, to] = [0, position].map(|position| finding.folder(&self.folder, position));
+            saved::relocate(&from, &to)?;
+            match finding.cases.get_mut(position) {
+                Some(case) => *case = earlier,
+                None => finding.cases.push(earlier),
+            }
+        }
+        self.keep_run(run, number, 0)
+    }
+
+    /// Joins the findings that this one explains, or that explain it.
+    fn join(&mut self, number: u32) -> Result<(), Failure> {
+        for (gone, kept) in saved::join(&mut self.state, &self.folder, number)? {
+            self.say(&format!("finding {gone} is the same as finding {kept}"));
+            self.triage.shrinking.remove(&gone);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,55 @@
+//! Trials that end during an outage. Only the time under load counts as an outage, so such a trial runs again with a longer
+//! load. Until that has settled the matter, the verdict line names it.
+
+use crate::search::{Search, task::Task, triage::saved};
+use crate::{
+    checker::{AvailabilityRule, CheckResult, Checker, Verdict, judge::is_judged},
+    nemesis::Round,
+    series::{Outcome, Proposal},
+    test::Test,
+};
+use std::time::Duration;
+
+const GAP: &str = "an outage that outlasted the load was not checked";
+const NOT_REPEATED: &str = "an outage that outlasted the load did not come back in a longer replay";
+/// The additional load, in times that a fail-over may take.
+pub(in crate::search) const MORE_FAIL_OVERS: u32 = 2;
+
+fn availability(outcome: &Outcome) -> Option<&CheckResult> {
+    outcome.results.as_ref()?.checkers.get(AvailabilityRule.name())
+}
+
+/// Returns the length of the last outage, if only its time after the load makes it longer than a fail-over may take.
+pub(in crate::search) fn late_service(test: &Test, outcome: &Outcome) -> Option<Duration> {
+    let after_load = outcome.results.as_ref()?.aftermath.as_ref()?.served_after_ms.unwrap_or(test.recovery_ms);
+    AvailabilityRule::last_outage(availability(outcome)?, after_load).filter(|outage| *outage > test.fail_over())
+}
+
+impl Search<'_> {
+    pub(in crate::search) fn plan_longer(&mut self, Proposal { test, faults, .. }: &Proposal, outcome: &Outcome) {
+        let Some(results) = outcome.results.as_ref().filter(|_| !self.state.has_open_finding()) else { return };
+        let healed = results.faults.iter().filter_map(|fault| fault.healed).max().unwrap_or(0);
+        self.state.note_gap(GAP);
+        if self.variants.spaces.iter().any(|space| space.usual.variant == test.variant && space.varies_length()) {
+            let length =
+                Duration::from_millis(test.time_limit_ms.max(healed / 1_000_000)) + test.fail_over() * MORE_FAIL_OVERS;
+            let trial = saved::trial(test, &Round { faults: faults.clone(), length }, 1);
+            self.triage.longer.push((trial, self.state.finder.clone()));
+        }
+    }
+
+    pub(in crate::search) fn next_longer(&mut self) -> Option<(Proposal, Task)> {
+        let (trial, source) = self.triage.longer.pop()?;
+        (self.cost(&trial.test) <= self.budget.left()).then_some((trial, Task::Longer(source)))
+    }
+
+    pub(in crate::search) fn end_longer(&mut self, test: &Test, outcome: &Outcome) {
+        let judged = availability(outcome).filter(|result| result.verdict != Verdict::Unknown && is_judged(result));
+        let Some(result) = judged.filter(|_| late_service(test, outcome).is_none()) else { return };
+        self.state.close_gap(GAP);
+        // Only a simulation has the same outage again, and so shows that it is short enough under load.
+        if result.violations.is_empty() && !test.deterministic {
+            self.state.note_gap(NOT_REPEATED);
+        }
+    }
+}

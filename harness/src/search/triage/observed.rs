@@ -1,0 +1,101 @@
+//! The violations and the missed limits of a trial, each as the data by which a search compares it with others.
+
+use super::signature::{Signature, nemeses_until};
+use crate::{
+    checker::{AvailabilityRule, Checker as _, Results},
+    pattern,
+    shrink::Symptom,
+    verdict::{Accusation, Evidence, Identity, PROCESSES, kind_in_words},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// An outage counts from the last success, so the fault that causes it begins a little later: within this time.
+const ONSET_NS: u64 = 500_000_000;
+
+/// One symptom in one trial.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Observed {
+    pub identity: Identity,
+    /// The identity in words, and all nemeses that may have caused it. No comparison uses the words.
+    pub signature: Signature,
+    /// The kind that it has in the accept files of earlier versions.
+    pub earlier_kind: String,
+    pub symptom: Symptom,
+    pub variant: Option<String>,
+    pub summary: String,
+    /// In ns since the start of the workload, if it is known.
+    pub time: Option<u64>,
+}
+
+impl Observed {
+    /// Returns the symptoms of a run that was stored without its evidence.
+    pub fn all(results: &Results, variant: Option<&str>) -> Vec<Observed> {
+        Observed::of(&Evidence::of_earlier(results), results, variant)
+    }
+
+    fn new(accusation: &Accusation, results: &Results, variant: Option<&str>) -> Observed {
+        let Accusation { checker, summary, origin, .. } = accusation;
+        let time = accusation.time.map(|time| time + if checker == AvailabilityRule.name() { ONSET_NS } else { 0 });
+        let mut violations = results.checkers.get(checker).into_iter().flat_map(|result| &result.violations);
+        let violation = violations.find(|it| it.summary == *summary && it.time == accusation.time);
+        Observed {
+            identity: origin.identity.clone(),
+            signature: Signature { kind: origin.identity.to_string(), nemeses: nemeses_until(results, time) },
+            earlier_kind: kind_in_words(&accusation.symptom(), summary, violation.map_or(&[], |it| &it.explanation)),
+            symptom: accusation.symptom(),
+            variant: variant.map(str::to_owned),
+            summary: summary.clone(),
+            time,
+        }
+    }
+
+    /// Returns each different symptom of a run, with its earliest violation. Consequences are left out: wrong answers
+    /// if a rule of Raft is broken, and missed limits then or if a node has ended by itself.
+    pub(in crate::search) fn of(evidence: &Evidence, results: &Results, variant: Option<&str>) -> Vec<Observed> {
+        let mut all = Vec::<Observed>::new();
+        for accusation in evidence.standing() {
+            let observed = Observed::new(accusation, results, variant);
+            if !all.iter().any(|known| known.is_like(&observed)) {
+                all.push(observed);
+            }
+        }
+        let has_broken_raft = all.iter().any(|it| it.identity == Identity::BrokenRaft);
+        let has_cause = has_broken_raft || all.iter().any(Observed::is_crash);
+        all.retain(|it| match it.identity {
+            _ if !it.symptom.is_safety() => !has_cause,
+            _ if it.identity.is_overflow() => true,
+            Identity::WrongAnswer { .. } | Identity::Property { .. } => !has_broken_raft,
+            _ => true,
+        });
+        all
+    }
+
+    /// Returns whether a node has ended by itself.
+    pub fn is_crash(&self) -> bool {
+        self.symptom.checker == PROCESSES
+    }
+
+    /// Returns whether both are the same symptom in the same variant, whatever their faults.
+    pub fn is_like(&self, other: &Observed) -> bool {
+        (&self.identity, &self.symptom, &self.variant) == (&other.identity, &other.symptom, &other.variant)
+    }
+
+    /// Returns whether `other` may have the same cause.
+    pub fn explains(&self, other: &Observed) -> bool {
+        other.is_of(&self.identity, &self.signature.nemeses)
+    }
+
+    /// Returns whether it has this identity, and had these nemeses. A message of a node names the cause by itself.
+    pub fn is_of(&self, identity: &Identity, nemeses: &BTreeSet<String>) -> bool {
+        identity.covers(&self.identity) && (identity.has_message() || self.signature.had(nemeses))
+    }
+
+    /// As [`Observed::is_of`], for a kind in words, in which `*` stands for any text.
+    pub fn is_of_kind(&self, kind: &str, nemeses: &BTreeSet<String>) -> bool {
+        let earlier =
+            |nemeses: &BTreeSet<String>| Signature { kind: self.earlier_kind.clone(), nemeses: nemeses.clone() };
+        [&self.earlier_kind, &self.signature.kind].iter().any(|words| pattern::matches(kind, words))
+            && earlier(nemeses).explains(&earlier(&self.signature.nemeses))
+    }
+}
