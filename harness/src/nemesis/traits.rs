@@ -124,7 +124,7 @@ pub(crate) enum Variation {
     Delay,
     /// The longest time by which single messages are late, in proportion to a fail-over.
     Spread,
-    /// The number of steps of a node until the fault. It is small, so that the fault comes at its place in a story.
+    /// The number of steps of a node until the fault. It is small, so that the fault comes at its place in a pattern.
     Countdown,
     /// A large probability.
     Share,

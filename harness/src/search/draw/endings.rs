@@ -11,7 +11,7 @@ use std::time::Duration;
 
 impl Timeline {
     /// Adds the last faults of a trial, and returns their end. A trace shows most damage at once, so it needs fewer.
-    pub(super) fn last_faults(&mut self, mut now: Duration) -> Duration {
+    pub fn last_faults(&mut self, mut now: Duration) -> Duration {
         if self.has_trace && self.rng.half() {
             return now;
         }

@@ -137,8 +137,11 @@ impl Timeline {
         let times = Times { start: if has_lead { begin + unit } else { begin }, length, unit };
         let mut numbers = Vec::new();
         let mut end = times.start;
-        for step in &steps {
+        for (position, step) in steps.iter().enumerate() {
             let Some(mut fault) = self.draw(step) else { continue };
+            if position == 0 {
+                self.main_group = self.last_group;
+            }
             let (mut start, length) = self.period(step, &times);
             end = end.max(start + length + self.comeback(&fault));
             if let (Some(message), [first, others @ ..]) = (step.message, &numbers[..]) {

@@ -20,7 +20,6 @@ use super::{
 use crate::{
     nemesis::{self, AtCall, FaultKind, Need, Purpose},
     seed,
-    test::Test,
 };
 use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::IndexedRandom};
 use std::time::Duration;
@@ -114,11 +113,6 @@ impl<'a> Draw<'a> {
             true => length.mul_f64(self.effort.length),
             false => length.min(self.left / PARTS_MIN).max(LENGTH_MIN),
         }
-    }
-
-    /// Returns the greatest length of a simulation whose replays would fit into the budget, too.
-    pub fn longest(&self, test: &Test) -> Duration {
-        self.costs.length_for(test, self.left / PARTS_MIN.pow(2))
     }
 
     /// Draws a trial with episodes of random patterns.

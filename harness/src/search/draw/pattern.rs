@@ -20,6 +20,8 @@ pub enum Group {
     All,
     /// A node of another role, such as a proxy.
     Other,
+    /// The nodes of the main fault.
+    Same,
 }
 
 /// The links that a fault of the network hits.

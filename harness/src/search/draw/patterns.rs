@@ -12,6 +12,7 @@ const ANY_GROUP: &[Group] = &[Leader, Leader, LeaderSide, Laggards, FirstFollowe
 const ANOTHER: Step = Step::of(Any, ANY_GROUP, &[AtOnce, InElection, AfterElection, BeforeHeal, InRecovery]);
 const FAIL_OVER: Step = Step::main(Removal, &[Leader, Leader, LeaderSide]);
 const LAGGING: Step = Step::main(Removal, &[Laggards]);
+const ABSENCE: Step = Step::main(Absence, &[Leader, Laggards]);
 const ISOLATION: Step = Step::main(Cut, &[Leader]);
 const SOON: &[Phase] = &[AtOnce, InElection];
 
@@ -65,7 +66,10 @@ pub const USUAL: &[&[Step]] = &[
 /// The patterns whose main fault outlasts the time that a failover may take.
 pub const LONG: &[&[Step]] = &[
     &[Step::any(ANY_GROUP)],
-    &[Step::main(Removal, &[Leader, Majority, All])],
+    &[Step::main(Removal, &[Majority, All])],
+    // A node has much to catch up with, and is disturbed meanwhile.
+    &[ABSENCE, Step::of(Slowing, &[Same], &[BeforeHeal]).until(AfterRecovery)],
+    &[ABSENCE, Step::of(Any, &[Same], &[InRecovery]).optional()],
     &[LAGGING, Step::of(Operation, &[Leader], &[AfterElection]).optional()],
     // A partial partition can leave a leader that cannot work.
     &[Step::main(PartialCut, &[Leader, Leader, FirstFollower])],
@@ -135,10 +139,21 @@ pub const SCENARIOS: &[Scenario] = &[
         &[
             ISOLATION,
             Step::burst(&[AtOnce]),
-            Step::burst(&[AfterElection]),
+            Step::burst(&[AfterElection]).optional(),
             kill(&[Leader], &[BeforeHeal]).instant(),
             slow_disks(&[Leader], &[Heal]).until(AfterRecovery).optional(),
             Step::of(Lag, &[Leader], &[BeforeHeal]).until(AfterRecovery).optional(),
+        ],
+    ),
+    // The last leader comes back with entries of its own just when the others have to elect a leader again.
+    of_logs(
+        "second-election",
+        Data::Usual,
+        &[
+            ISOLATION,
+            Step::burst(&[AtOnce]),
+            kill(&[Followers], &[BeforeHeal]).instant(),
+            Step::burst(&[AfterRecovery]),
         ],
     ),
     // The leader goes on after a pause, and cannot learn that it was replaced.

@@ -43,6 +43,9 @@ pub struct Timeline {
     pub(super) nodes: Vec<String>,
     /// The share of its operations that a burst keeps.
     load: f64,
+    /// The group of the last fault that was drawn, and that of the main fault of the episode.
+    pub(super) last_group: Group,
+    pub(super) main_group: Group,
     chosen_length: Option<Duration>,
     episode: u32,
 }
@@ -70,6 +73,8 @@ impl Draw<'_> {
             has_trace: space.profile.has_trace,
             nodes: test.first_nodes(),
             load: self.effort.load,
+            last_group: Group::Leader,
+            main_group: Group::Leader,
             chosen_length: space.chosen_length(),
             episode: episodes.max().unwrap_or(0),
             trial,
@@ -154,6 +159,7 @@ impl Timeline {
 
     fn place(&mut self, kind: &FaultKind, step: &Step) -> Option<Place> {
         let group = *step.groups.choose(&mut self.rng)?;
+        self.last_group = group;
         let mut nodes = self.nodes_of(group);
         let is_partial = match step.purpose {
             Purpose::Cut => false,
@@ -190,6 +196,17 @@ impl Timeline {
     /// Adds a burst of operations, if the test has those.
     pub fn burst(&mut self, start: Duration, length: Duration) {
         if let Some(fault) = self.draw_burst() {
+            self.add(fault, start, length);
+        }
+    }
+
+    /// Adds a burst of up to ten times the usual size, so that the log of an absent node may be out of reach.
+    pub fn large_burst(&mut self, start: Duration, length: Duration) {
+        if let Some(mut fault) = self.draw_burst()
+            && let [operations] = fault.kind.parameters
+        {
+            let count = fault.parameters.count(operations.name) * self.rng.random_range(2..=10);
+            fault.parameters.set(operations.name, Value::Count(count));
             self.add(fault, start, length);
         }
     }
@@ -275,6 +292,7 @@ impl Timeline {
             Group::FirstFollower => 1..2,
             Group::Followers => 1..count,
             Group::All => 0..count,
+            Group::Same => return self.nodes_of(self.main_group),
             Group::Other => {
                 let mut others = self.trial.test.node_names();
                 others.retain(|node| !self.nodes.contains(node));

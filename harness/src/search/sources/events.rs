@@ -66,7 +66,7 @@ impl Events {
         let weight = |(_, Sighting { event, .. }): &(&String, &Sighting)| {
             let seen = moments.get(event).map_or(0, |row| row.seen());
             let tries = self.tries.get(event).unwrap_or(&0);
-            importance(event, has_points) / ((1 + tries) as f64 * ((2 + seen) as f64).ln())
+            importance(event) / ((1 + tries) as f64 * ((2 + seen) as f64).ln())
         };
         let name = Vec::from_iter(corpus.events.iter()).choose_weighted(&mut draw.rng, weight).ok()?.0.clone();
         let hit = corpus.events.take(&name, |_| true, &mut draw.rng)?;
@@ -79,25 +79,24 @@ impl Events {
         timeline.begin_episode();
         // Other faults begin at whole milliseconds.
         let time = Duration::from_millis(hit.time_ns / 1_000_000 + 1);
-        let mut now = time;
+        let mut now = time + timeline.fail_over;
         if let Some((fault, whom)) = fault_at(&mut timeline, &hit.detail, turn) {
             self.running.insert(draw.number, (hit.detail.event, fault.random));
-            now += add_strike(&mut timeline, fault, whom) + timeline.time(0.2, 2.0);
+            now += add_strike(&mut timeline, fault, whom);
         }
         if timeline.rng.half() {
             let length = timeline.brief_time();
             timeline.burst(time, length);
         }
-        let end = timeline.fill(now, time + draw.last_start() / 4);
+        let end = if timeline.rng.half() { timeline.fill(now, now) } else { timeline.last_faults(now) };
         Some(timeline.finish(end))
     }
 }
 
-/// Messages mark the steps of the protocol, and file operations those that last, unless crash points cover them.
-fn importance(event: &Event, has_points: bool) -> f64 {
+/// Messages mark the steps of the protocol, and patterns already aim at changes of roles and at starts.
+fn importance(event: &Event) -> f64 {
     match event {
         Event::Message(_) => 100.0,
-        Event::File(_) if !has_points => 100.0,
         Event::File(_) | Event::Line(_) | Event::Assertion(_) => 10.0,
         Event::Role(_) | Event::Start => 1.0,
     }

@@ -1,21 +1,27 @@
 //! Trials with one fault that lasts for up to minutes, so that it outlasts the timers of the system: its retries, leases,
 //! sessions and caches. Idle virtual time is cheap, so most of their operations come in bursts.
 
-use super::Source;
+use super::{Ended, Source};
 use crate::search::{
-    Settings, Trial,
+    Settings, State, Trial,
     corpus::Corpus,
+    cost::{Cost, Costs},
     draw::{Chance, Draw, QUIET_RATE, between, has_bursts, patterns},
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 const LENGTH_MAX: Duration = Duration::from_secs(300);
+/// So many runs of a trial have to fit into the rest of the budget, to confirm and to shrink a finding.
+const REPLAYS: u32 = 16;
 /// The rate of a trial without a load between its bursts. A rate of 0 would mean no limit.
 const IDLE_RATE: f64 = 0.01;
 
 #[derive(Default, Serialize, Deserialize)]
-pub(super) struct LongFaults;
+pub(super) struct LongFaults {
+    /// A second of these trials costs much less than one of the others.
+    costs: Option<Costs>,
+}
 
 impl Source for LongFaults {
     fn propose(&mut self, draw: &mut Draw<'_>, _: &mut Corpus) -> Result<Option<Trial>, String> {
@@ -32,7 +38,8 @@ impl Source for LongFaults {
         trial.is_bearable = !is_idle;
 
         let shortest = trial.test.fail_over();
-        let longest = draw.longest(&trial.test).min(LENGTH_MAX).max(shortest);
+        let affordable = self.costs.unwrap_or(draw.costs).length_for(&trial.test, draw.left / REPLAYS);
+        let longest = affordable.min(LENGTH_MAX).max(shortest);
         let length = between(&mut draw.rng, shortest, longest);
         if space.is_free("operation_timeout") && draw.rng.seldom() {
             trial.test.operation_timeout_ms += 2 * length.as_millis() as u64;
@@ -43,10 +50,19 @@ impl Source for LongFaults {
         timeline.burst(Duration::ZERO, unit);
         timeline.has_bursts = true;
         let healed = timeline.episode(steps, unit, unit, length);
+        if draw.rng.often() {
+            timeline.large_burst(unit + length / 2, length / 2);
+        }
         timeline.burst(healed, unit);
         // A node that has not recovered shows only when the others need it.
         let end = timeline.take_turns(healed + unit);
         timeline.burst(healed + unit, end - healed);
         Ok(Some(timeline.finish(end + unit)))
+    }
+
+    fn observe(&mut self, ended: &Ended<'_>, _: &mut State, _: &mut Corpus) {
+        if ended.is_own {
+            self.costs.get_or_insert_default().note(&ended.trial.test, Cost { wall: ended.cost, cpu: ended.cost });
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! The sources of trials. Each is one technique: it proposes trials, observes their outcomes, and owns its state.
 
 mod breadth;
+mod crash_loops;
 mod crash_points;
 mod crash_states;
 mod episodes;
@@ -24,13 +25,14 @@ use std::time::Duration;
 pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_states::CrashStates>("crash-states", 1, 8),
     Entry::of::<breadth::Breadth>("breadth", 4, 2),
-    Entry::of::<crash_points::CrashPoints>("crash-points", 2, 6),
-    Entry::of::<episodes::Episodes>("episodes", 6, 2),
+    Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
+    Entry::of::<crash_loops::CrashLoops>("crash-loops", 6, 1),
+    Entry::of::<episodes::Episodes>("episodes", 5, 2),
     Entry::of::<scenarios::Scenarios>("scenarios", 2, 1),
     Entry::of::<events::Events>("events", 3, 1),
-    Entry::of::<long_faults::LongFaults>("long-faults", 3, 1),
-    Entry::of::<races::Races>("races", 2, 8),
-    Entry::of::<random::Random>("random", 2, 1),
+    Entry::of::<long_faults::LongFaults>("long-faults", 4, 1),
+    Entry::of::<races::Races>("races", 1, 8),
+    Entry::of::<random::Random>("random", 1, 1),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;
