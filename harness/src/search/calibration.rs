@@ -212,7 +212,7 @@ impl Search<'_> {
             return Ok(None);
         }
         self.calibration.last_drawn = self.state.drawn;
-        Ok(Some(space.rate_trial(self.next_seed())?).filter(|trial| self.cost(&trial.test) <= self.budget.left()))
+        Ok(Some(space.rate_trial(self.next_seed())?).filter(|trial| self.cost(trial) <= self.budget.left()))
     }
 
     /// Ends the search if no operation of its first trial has succeeded. Most likely, the system's file has a mistake, and

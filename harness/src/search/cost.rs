@@ -4,7 +4,10 @@
 //! more workloads and settings, so the length falls only if the budget is small for the system.
 
 use super::draw::{PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
-use crate::test::Test;
+use crate::{
+    nemesis::{Need, PlannedFault},
+    test::Test,
+};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -54,14 +57,17 @@ fn work_per_second(rate: Option<f64>) -> f64 {
     rate.unwrap_or(SIMULATED_RATE_MAX) + 2.0 * QUIET_RATE
 }
 
-fn work(test: &Test) -> f64 {
-    work_per_second(test.rate) * Duration::from_millis(test.time_limit_ms).as_secs_f64()
+fn work(test: &Test, faults: &[PlannedFault]) -> f64 {
+    let bursts = faults.iter().filter(|fault| fault.kind.needs == Need::Rate);
+    let in_bursts: u64 =
+        bursts.flat_map(|it| it.kind.parameters.iter().map(|count| it.parameters.count(count.name))).sum();
+    work_per_second(test.rate) * Duration::from_millis(test.time_limit_ms).as_secs_f64() + in_bursts as f64
 }
 
 impl Costs {
-    pub fn note(&mut self, test: &Test, cost: Cost) {
+    pub fn note(&mut self, test: &Test, faults: &[PlannedFault], cost: Cost) {
         self.spent = Cost { wall: self.spent.wall * 3 / 4 + cost.wall, cpu: self.spent.cpu * 3 / 4 + cost.cpu };
-        self.work = self.work * 3 / 4 + work(test).ceil() as u64;
+        self.work = self.work * 3 / 4 + work(test, faults).ceil() as u64;
     }
 
     fn of_work(&self, work: f64) -> Cost {
@@ -69,8 +75,8 @@ impl Costs {
         Cost { wall: self.spent.wall.mul_f64(factor), cpu: self.spent.cpu.mul_f64(factor) }
     }
 
-    pub fn of(&self, test: &Test) -> Cost {
-        self.of_work(work(test))
+    pub fn of(&self, test: &Test, faults: &[PlannedFault]) -> Cost {
+        self.of_work(work(test, faults))
     }
 
     /// Returns the length with which a test takes this wall time.

@@ -47,10 +47,14 @@ impl Search<'_> {
         self.budget.total().mul_f64(self.jobs())
     }
 
-    /// Returns the wall time that a run of this test takes.
-    pub(super) fn cost(&self, test: &Test) -> Duration {
+    /// Returns the wall time that a trial takes.
+    pub(super) fn cost(&self, trial: &Proposal) -> Duration {
+        self.cost_of(&trial.test, &trial.faults)
+    }
+
+    pub(super) fn cost_of(&self, test: &Test, faults: &[PlannedFault]) -> Duration {
         if test.deterministic {
-            return self.checkpoint.costs.of(test).wall;
+            return self.checkpoint.costs.of(test, faults).wall;
         }
         let overhead = self.state.profile.as_ref().map(|it| it.overhead.0).unwrap_or_default();
         Duration::from_millis(test.time_limit_ms) + overhead + self.vain_recovery(test)
@@ -117,7 +121,7 @@ impl Search<'_> {
             let mut cheapest = self.cheapest;
             let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
             let trial = scheduler.propose(&mut draw, is_enabled, |trial| {
-                let cost = self.cost(&trial.test);
+                let cost = self.cost_of(&trial.test, &trial.faults);
                 cheapest = Some(cheapest.map_or(cost, |cheapest| cheapest.min(cost)));
                 (cost <= left || self.budget.counts_trials()).then_some(cost)
             });
@@ -170,7 +174,7 @@ impl Strategy for Search<'_> {
         if task.is_drawn() && trial.test.walk.is_none() {
             self.ask_for_functions(&trial.test);
         }
-        let running = Running { task, start: Instant::now(), expected: self.cost(&trial.test), cpu: None };
+        let running = Running { task, start: Instant::now(), expected: self.cost(&trial), cpu: None };
         self.running.insert(trial.test.out.clone(), running);
         Ok(Some(trial))
     }

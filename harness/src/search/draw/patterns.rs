@@ -84,7 +84,7 @@ pub struct Scenario {
     /// Stored searches count the trials by this name.
     pub name: &'static str,
     pub steps: &'static [Step],
-    /// The workloads that show its mistakes. Others are drawn only if the system has none of these.
+    /// The workloads that show its mistakes, the best one first. Others are drawn only if the system has none of these.
     pub workloads: &'static [&'static str],
     pub data: Data,
 }
@@ -159,8 +159,10 @@ pub const SCENARIOS: &[Scenario] = &[
     // The leader goes on after a pause, and cannot learn that it was replaced.
     of_reads(
         "paused-leader",
-        &[Step::main(Pause, &[Leader]), ISOLATION.until(InRecovery), Step::burst(&[BeforeHeal]).until(InRecovery)],
+        &[ISOLATION.until(InRecovery), Step::main(Pause, &[Leader]), Step::burst(&[AfterElection]).until(InRecovery)],
     ),
+    // The leader is heard, and hears no other node.
+    of_reads("deaf-leader", &[Step { links: Links::Incoming, ..ISOLATION }, Step::burst(&[AtOnce])]),
     // The next leader commits slowly, while the last one comes back with entries of its own, and loses some messages.
     of_logs(
         "slow-commit",

@@ -42,7 +42,7 @@ pub struct Timeline {
     /// The nodes of the first role. In the present episode, the first one stands for the leader.
     pub(super) nodes: Vec<String>,
     /// The share of its operations that a burst keeps.
-    load: f64,
+    pub load: f64,
     /// The group of the last fault that was drawn, and that of the main fault of the episode.
     pub(super) last_group: Group,
     pub(super) main_group: Group,
@@ -149,7 +149,7 @@ impl Timeline {
             if step.message.is_some() { self.fault(kind, place) } else { self.fault_with(kind, place, value) }
         })?;
         if let (Need::Rate, [operations]) = (fault.kind.needs, fault.kind.parameters) {
-            let count = self.rng.log_uniform(30.0, 150.0) * self.load;
+            let count = self.rng.log_uniform(50.0, 150.0) * self.load;
             fault.parameters.set(operations.name, Value::Count(count as u64));
             // Asking for the leader would take time.
             fault.parameters.remove(EPISODE.name);

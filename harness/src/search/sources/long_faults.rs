@@ -62,7 +62,11 @@ impl Source for LongFaults {
 
     fn observe(&mut self, ended: &Ended<'_>, _: &mut State, _: &mut Corpus) {
         if ended.is_own {
-            self.costs.get_or_insert_default().note(&ended.trial.test, Cost { wall: ended.cost, cpu: ended.cost });
+            self.costs.get_or_insert_default().note(
+                &ended.trial.test,
+                &ended.trial.faults,
+                Cost { wall: ended.cost, cpu: ended.cost },
+            );
         }
     }
 }

@@ -14,7 +14,6 @@ use crate::{
         },
     },
 };
-use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -46,6 +45,7 @@ impl Source for Scenarios {
             trial.test.operation_timeout_ms += trial.test.fail_over().as_millis() as u64;
         }
         let mut timeline = draw.timeline(trial);
+        timeline.load = 1.0;
         let mut now = timeline.time(0.5, 1.0);
         loop {
             // The measured failover is only one sample.
@@ -86,9 +86,8 @@ fn changes_members(scenario: &Scenario) -> bool {
 
 fn settings(scenario: &Scenario, draw: &mut Draw<'_>) -> Settings {
     let space = draw.space;
-    let offered = Vec::from_iter(space.workloads.iter().filter(|name| scenario.workloads.contains(&name.as_str())));
-    let workload = offered.choose(&mut draw.rng).map(|name| (*name).clone());
-    let drawn = draw.settings(workload);
+    let workload = scenario.workloads.iter().find_map(|name| space.workloads.iter().find(|it| it == name));
+    let drawn = draw.settings(workload.cloned());
     // A change of the members needs a node more, or the cluster could not do without a second one.
     let nodes = SMALL_CLUSTER + usize::from(changes_members(scenario));
     let has_long_values = scenario.data == Data::LongValues && space.value_bytes_max(&drawn) >= Some(LONG_VALUE_BYTES);

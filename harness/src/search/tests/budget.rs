@@ -200,9 +200,9 @@ fn a_trial_that_costs_far_more_than_expected_is_cut_short() {
     let trial = search.propose().unwrap().unwrap();
     assert_eq!(search.cpu_limit(&trial), Some(MINUTE));
     search.running.clear();
-    search.checkpoint.costs.note(&trial.test, Cost { wall: MINUTE, cpu: Duration::from_secs(1) });
+    search.checkpoint.costs.note(&trial.test, &trial.faults, Cost { wall: MINUTE, cpu: Duration::from_secs(1) });
     let trial = search.propose().unwrap().unwrap();
-    assert_eq!(search.cpu_limit(&trial), Some(8 * search.cost(&trial.test)), "all are slow");
+    assert_eq!(search.cpu_limit(&trial), Some(8 * search.cost(&trial)), "all are slow");
 }
 
 #[test]

@@ -67,7 +67,7 @@ impl Search<'_> {
             let mut trial = saved::trial(&test, &round, 1);
             // Another accepted violation must not end it early.
             trial.test.fail_fast = false;
-            if self.cost(&trial.test) <= self.budget.left() {
+            if self.cost(&trial) <= self.budget.left() {
                 return Ok(Some((trial, control)));
             }
         }

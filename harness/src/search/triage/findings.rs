@@ -162,8 +162,7 @@ impl Search<'_> {
         let attempts = open.filter_map(|finding| {
             let Shrinking { test, reduction } = self.triage.shrinking.get(&finding.number)?;
             // The replays need their time after the last candidate.
-            let has_time =
-                |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds).test).mul_f64(LAST_TRIALS) <= left;
+            let has_time = |it: &Attempt| self.cost(&trial(test, &it.round, it.rounds)).mul_f64(LAST_TRIALS) <= left;
             let attempt = reduction.next(false)?;
             let attempt = if has_time(&attempt) { attempt } else { reduction.next(true)? };
             let mut trial = trial(test, &attempt.round, attempt.rounds);
@@ -171,7 +170,7 @@ impl Search<'_> {
             if !reduction.is_exact {
                 trial.test.seed = self.next_seed();
             }
-            (self.cost(&trial.test) <= left).then_some((finding.number, attempt, trial))
+            (self.cost(&trial) <= left).then_some((finding.number, attempt, trial))
         });
         let (number, attempt, trial) =
             attempts.min_by_key(|(number, ..)| self.triage.shrinking[number].reduction.begun())?;

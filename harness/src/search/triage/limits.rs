@@ -114,7 +114,7 @@ impl Search<'_> {
         test.recovery_ms = (self.usual_recovery_ms(&test) * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
-        let has_time = test.deterministic || self.cost(&test) * CALM_PARTS <= self.budget.left();
+        let has_time = test.deterministic || self.cost_of(&test, &[]) * CALM_PARTS <= self.budget.left();
         let calm = (has_time && !whole.faults.is_empty()).then(|| Round { faults: Vec::new(), ..whole });
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         let is_exact = test.deterministic && !self.may_be_chance(doubt, &test);
@@ -163,7 +163,7 @@ impl Search<'_> {
             if !is_exact {
                 trial.test.seed = self.next_seed();
             }
-            (self.cost(&trial.test) <= left).then_some(Replay {
+            (self.cost(&trial) <= left).then_some(Replay {
                 number: *number,
                 trial,
                 is_alone: *shown > 0 && !test.deterministic,

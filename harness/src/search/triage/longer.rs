@@ -40,7 +40,7 @@ impl Search<'_> {
 
     pub(in crate::search) fn next_longer(&mut self) -> Option<(Proposal, Task)> {
         let (trial, source) = self.triage.longer.pop()?;
-        (self.cost(&trial.test) <= self.budget.left()).then_some((trial, Task::Longer(source)))
+        (self.cost(&trial) <= self.budget.left()).then_some((trial, Task::Longer(source)))
     }
 
     pub(in crate::search) fn end_longer(&mut self, test: &Test, outcome: &Outcome) {
