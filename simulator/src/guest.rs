@@ -56,7 +56,7 @@ pub(crate) enum Request {
     Preempt(PreemptionPlan),
     EndPreemption { number: u64 },
     Deadlock { pid: u32 },
-    SinceBadAccess { pid: u32 },
+    LastBadAccess { pid: u32 },
     ShowAs { watch: RawFd, inode: u64, numbers: FileNumbers, changed_ns: i64 },
 }
 
@@ -216,18 +216,19 @@ pub fn deadlock(pid: u32) -> Option<Deadlock> {
     [Deadlock::AtLock, Deadlock::Elsewhere].into_iter().find(|it| *it as i64 == answer)
 }
 
-/// Returns the time since a child of this process, or a descendant of that child, has last ended because of a signal such as
-/// SIGSEGV. Outside of a simulation, that is not known.
+/// Returns the last end of a child of this process, or of a descendant of that child, by a signal such as SIGSEGV: in words, and
+/// with the time since then. Outside of a simulation, that is not known.
 #[doc(hidden)]
-pub fn since_bad_access(pid: u32) -> Option<Duration> {
-    let answer = is_inside().then(|| Request::SinceBadAccess { pid }.send())?;
-    Some(Duration::from_nanos(answer.ok()?.try_into().ok()?))
+pub fn last_bad_access(pid: u32) -> Option<(String, Duration)> {
+    let mut words = [0; 200];
+    let ns = is_inside().then(|| Request::LastBadAccess { pid }.send_for_text(&mut words))?.ok()?;
+    Some((String::from_utf8_lossy(&words).replace('\0', ""), Duration::from_nanos(ns.cast_unsigned())))
 }
 
 /// Returns whether such an end may have caused the end of the child. One that lives on for a second has handled it.
 #[doc(hidden)]
 pub fn has_bad_access(pid: u32) -> bool {
-    since_bad_access(pid).is_some_and(|time| time < Duration::from_secs(1))
+    last_bad_access(pid).is_some_and(|(_, time)| time < Duration::from_secs(1))
 }
 
 /// The calls at which a [`Hold`] begins.

@@ -28,7 +28,7 @@ fn a_branch_hits_a_line_exactly_and_its_finding_repeats() {
     let system = single(MOVES_ITS_LOG);
     let search =
         "search --system system.toml --workload set --nemesis kill --rate 20 --concurrency 1 --operation-timeout 1s";
-    system.run(&format!("{search} {REPEATABLE} --sources breadth,events --trials 8"), 1);
+    system.run(&format!("{search} {REPEATABLE} --sources events --trials 8"), 1);
     let finding = &state(system.folder())["findings"][0];
     assert!(finding["is_shrunk"] == true && finding["faults"] == 1 && finding["replays"]["shown"] == 1, "{finding}");
     assert!(system.run("replay runs/search/findings/1/run", 1).contains("exact: the same fingerprint"));

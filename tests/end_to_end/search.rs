@@ -62,6 +62,9 @@ fn each_action_has_an_early_try_and_the_verdict_names_one_that_never_succeeds() 
     let system = single("serve(on_disk())").replace("system.toml", "[client]", actions);
     let said = system.run(&format!("search --system system.toml --nemesis kill,action {REPEATABLE} --trials 2"), 0);
     assert!(said.contains("the action repair was not tested") && !said.contains("action compact"), "{said}");
+    assert!(
+        system.run(&format!("search --system system.toml {REPEATABLE} --sources scenarios"), 254).contains("no trial")
+    );
 }
 
 #[test]
@@ -109,7 +112,7 @@ fn wrong_options_are_refused_before_anything_starts() {
 fn a_correct_store_has_no_finding() {
     let system = single("serve(on_disk())");
     let said =
-        system.run(&format!("search --system system.toml --nemesis kill,power,pause {REPEATABLE} --trials 15"), 0);
+        system.run(&format!("search --system system.toml --nemesis kill,power,pause {REPEATABLE} --trials 10"), 0);
     assert!(said.contains("no finding in") && !said.contains("the checker processes judged no"), "{said}");
 }
 

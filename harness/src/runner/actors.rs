@@ -80,6 +80,11 @@ pub(super) trait Actors: Send + Sync {
     /// Performs the operations after the faults.
     fn finish<'a>(&'a self, ending: Ending<'a>) -> BoxFuture<'a, Result<Unfinished, RunError>>;
 
+    /// Returns the gaps that the history does not show.
+    fn gaps(&self) -> Vec<Gap> {
+        Vec::new()
+    }
+
     /// Returns the limits of Whitewater that may have made an actor fail.
     fn troubles(&self) -> Vec<Trouble> {
         Vec::new()

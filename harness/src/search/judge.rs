@@ -71,12 +71,17 @@ impl Search<'_> {
         let has_crash = violations.iter().any(Observed::is_crash);
         let is_judged = shown.obstacle.is_none() || !violations.is_empty();
         let is_clean = violations.is_empty() && limits.is_empty() && !is_cut_short;
-        if let Some(variant) = &proposal.test.variant {
+        // A trial that only measures the system tests neither its variant nor its workload.
+        let is_test = !matches!(task, Task::Measure { .. }) || !violations.is_empty();
+        if is_test && let Some(variant) = &proposal.test.variant {
             self.state.variants.entry(variant.clone()).or_default().add(is_judged);
         }
         // A resumed search repeats the trial, and has to make the same choices after it.
         if !(outcome.is_interrupted() && self.is_ended()) {
-            self.count(proposal, outcome, is_judged);
+            if is_test && outcome.results.is_some() {
+                self.state.coverage.workloads.entry(outcome.workload.clone()).or_default().add(is_judged);
+            }
+            self.count(proposal, outcome);
             self.learn_from(&task, finished, &Judged { is_judged, is_clean, has_crash })?;
         }
         self.count_gaps(&evidence, outcome);
@@ -167,7 +172,7 @@ impl Search<'_> {
     }
 
     /// Adds a trial to the statistics.
-    fn count(&mut self, proposal: &Proposal, outcome: &Outcome, is_judged: bool) {
+    fn count(&mut self, proposal: &Proposal, outcome: &Outcome) {
         let (now_s, state) = (self.budget.now_s(), &mut self.state);
         state.workloads_s += outcome.duration as f64 / 1e9;
         let (Some(results), Some(_)) = (&outcome.results, &outcome.folder) else { return };
@@ -177,7 +182,7 @@ impl Search<'_> {
         for (name, result) in &results.checkers {
             *state.judged_by.entry(name.clone()).or_default() += u64::from(judge::is_judged(result));
         }
-        state.coverage.add((&outcome.workload, is_judged), &proposal.faults, results, now_s);
+        state.coverage.add(&proposal.faults, results, now_s);
     }
 
     /// Counts what a trial has skipped or excused.

@@ -30,6 +30,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(5);
 /// need less of them than the first one, by whose cost this share counts.
 const PROCESSOR_SHARE: f64 = 4.0;
 const JOBS_MAX: usize = 32;
+const OTHER_SETTINGS: &str = "the settings may have differed from those of the resumed search";
 
 /// The program in which a search runs.
 pub trait Listener {
@@ -113,6 +114,7 @@ impl<'a> Search<'a> {
         (series.keep, series.is_verbose) = (Keep::All, false);
         (series.processor_share, series.jobs_max) = (PROCESSOR_SHARE, JOBS_MAX);
         self.state.is_finished = false;
+        self.state.counts_trials = self.budget.counts_trials();
         self.state.requires_assertions = self.variants.first().usual.requires_assertions;
         let _absent = fs::remove_dir_all(self.trials_folder());
         let searched = self.go(series);
@@ -150,7 +152,8 @@ impl<'a> Search<'a> {
         let spaces = self.simulated.into_iter().chain([self.variants]).flat_map(|variants| &variants.spaces);
         self.checkpoint.schedulers.retain(|id, _| spaces.clone().any(|space| space.id == *id));
         if self.state.drawn > 0 && self.checkpoint.schedulers.is_empty() {
-            self.say("the corpus is missing or has other settings, so the sources of trials begin anew");
+            self.say("checkpoint.json is missing, damaged or for other settings, so the sources of trials begin anew");
+            self.state.unchecked.insert(OTHER_SETTINGS.to_owned(), self.state.trials);
         }
         self.search_worlds(series)?;
         self.state.is_finished = !self.listener.is_interrupted();

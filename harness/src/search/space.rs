@@ -120,7 +120,7 @@ impl Space {
     /// Returns the actions that trials can have.
     pub(super) fn action_names(&self) -> impl Iterator<Item = String> {
         let is_allowed = self.kinds.iter().any(|kind| kind.needs == Need::Actions);
-        self.system.actions().into_iter().filter(move |_| is_allowed).map(|action| action.name.clone())
+        self.system.actions().into_iter().filter(move |_| is_allowed).map(|action| action.name)
     }
 
     pub(super) fn kind_for_crash(&self, crash: Crash) -> Option<&'static FaultKind> {

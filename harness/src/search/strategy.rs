@@ -133,6 +133,11 @@ impl Search<'_> {
                 return Ok(Some((number, trial)));
             }
         }
+        if !self.sources.is_empty() && !self.has_drawn && self.cheapest.is_none() {
+            let text =
+                format!("--sources {}: they have no trial for this system and these options", self.sources.join(","));
+            self.failure = Some(Failure::bad_input(text));
+        }
         Ok(None)
     }
 

@@ -200,6 +200,16 @@ fn the_verdict_names_untested_variants_and_outages_beside_accepted_crashes() {
 }
 
 #[test]
+fn a_trial_that_measures_the_system_does_not_test_its_variant() {
+    let stored = Stored::of("", &[Made::default()]);
+    stored.resume("", |search| {
+        search.state.variants.insert("fast".to_owned(), Tally::default());
+        Made { variant: Some("fast"), ..Made::default() }.end(search, Task::Measure { is_bearable: true });
+    });
+    assert_eq!(stored.state().untested_variants(), ["fast"]);
+}
+
+#[test]
 fn an_untried_nemesis_is_a_remark_unless_there_is_a_finding() {
     let remarks = |trials: &[Made]| {
         let mut state = Stored::of("", trials).state();

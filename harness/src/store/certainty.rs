@@ -1,4 +1,4 @@
-//! The moment from which on the violation of a deterministic run was certain, as a search has measured it.
+//! The moment from which on the violation of a deterministic run was certain, as the search of an earlier version has measured it.
 
 use serde::{Deserialize, Serialize};
 

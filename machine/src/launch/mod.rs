@@ -5,6 +5,7 @@
 //! the file, so the caller has to try whether the start also fails without faults.
 
 mod file;
+mod tool;
 
 use crate::{
     lock,
@@ -20,7 +21,7 @@ use std::{
     collections::BTreeMap,
     env,
     ffi::OsString,
-    fs, io,
+    io,
     net::IpAddr,
     path::{Path, PathBuf},
     process::{Command, ExitStatus},
@@ -159,7 +160,11 @@ impl Launch {
 
     /// Returns the mistake behind an end, if the program or one that it needs has never run.
     fn ended(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
-        self.own_defect(status).or_else(|| self.reported_defect(status, output))
+        let needed_tool = || {
+            let tool = self.skipped_tool(output).filter(|tool| self.reads_from(tool))?;
+            Some(self.mistake(format!("it needs the output of {tool}, which is not installed")))
+        };
+        self.own_defect(status).or_else(|| self.reported_defect(status, output)).or_else(needed_tool)
     }
 
     /// Returns whether the program or its interpreter has a defect in a file that no fault touches.
@@ -168,22 +173,6 @@ impl Launch {
             // A bare name may have been in a directory of `PATH` that is among the data.
             defect.file().components().count() > 1 && !self.is_data_program(defect.file())
         })
-    }
-
-    /// Returns whether a script names a tool that it looks for only where no fault reaches. A control run cannot show that
-    /// if the script calls the tool only after a fault.
-    fn lacks_tool(&self, output: &str) -> bool {
-        let tool = output.trim_end().rsplit(": ").nth(1).filter(|name| !name.contains('/'));
-        let script = self.examine(|| fs::read_to_string(self.folder.join(&self.program)).ok());
-        let (Some(tool), Some(script)) = (tool, script) else { return false };
-        let words = Vec::from_iter(script.split(|letter: char| letter.is_whitespace() || ";|&()`".contains(letter)));
-        let may_look_elsewhere = script.contains("PATH") || [".", "source", "eval"].iter().any(|it| words.contains(it));
-        let is_exposed = |folder: PathBuf| folder.is_relative() || self.is_data_program(&folder.join(tool));
-        words.contains(&tool)
-            && !may_look_elsewhere
-            && !self.is_data_program(&self.program)
-            && !env::split_paths(&self.search_path()).any(is_exposed)
-            && self.examine(|| self.defect(Path::new(tool))).is_some()
     }
 
     fn own_defect(&self, status: ExitStatus) -> Option<CannotStart> {
@@ -288,7 +277,9 @@ impl FailedStarts {
             return None;
         }
         let mistake = launch.ended(status, output)?;
-        let lacks_tool = || status.code() == Some(NOT_FOUND) && launch.lacks_tool(output);
+        // A control run would not reach a tool that a script calls only after a fault.
+        let is_about_tool = status.code() == Some(NOT_FOUND) || output.contains(FAILED_SUBPROCESS);
+        let lacks_tool = || is_about_tool && output.lines().last().and_then(|line| launch.missing_tool(line)).is_some();
         if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() && !lacks_tool() {
             self.after_fault.get_or_init(|| mistake.time);
             return None;

@@ -103,8 +103,10 @@ impl Kernel {
                 self.write_answer(postcard::to_stdvec(&totals), text, room)?;
             }
             Request::Deadlock { pid } => return Ok(self.deadlock(pid.cast_signed()).map_or(0, |it| it as i64)),
-            Request::SinceBadAccess { pid } => {
-                return Ok(self.since_bad_access(pid.cast_signed()).ok_or(Errno::ESRCH)?);
+            Request::LastBadAccess { pid } => {
+                let (time, words) = self.last_bad_access(pid.cast_signed()).ok_or(Errno::ESRCH)?;
+                self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;
+                return Ok(time);
             }
             Request::EndHold { number } => {
                 let (time, words) = self.end_hold(number).ok_or(Errno::ESRCH)?;

@@ -3,29 +3,40 @@
 
 use super::Kernel;
 use crate::linux::Tid;
-use nix::libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
-use std::{collections::BTreeMap, fs};
+use nix::{
+    libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV},
+    sys::signal::Signal,
+};
+use std::{collections::BTreeMap, fs, path::PathBuf};
 
 const SIGNALS: [i32; 4] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE];
 
 #[derive(Default)]
 pub struct BadAccesses {
     /// The last such signal of each thread. Some runtimes handle them as a routine.
-    signals: BTreeMap<Tid, i32>,
-    /// The time of the last such end, by the child of the first process from which the ended one descends.
-    ends: BTreeMap<Tid, i64>,
+    signals: BTreeMap<Tid, BadAccess>,
+    /// The last such end and its time, by the child of the first process from which the ended one descends.
+    ends: BTreeMap<Tid, (i64, BadAccess)>,
+}
+
+struct BadAccess {
+    signal: i32,
+    program: PathBuf,
 }
 
 impl Kernel {
-    /// In ns.
-    pub fn since_bad_access(&self, root: Tid) -> Option<i64> {
-        self.bad_accesses.ends.get(&root).map(|time| self.now - time)
+    /// Returns the time since the last such end in ns, and words for it.
+    pub fn last_bad_access(&self, root: Tid) -> Option<(i64, String)> {
+        let (time, BadAccess { signal, program }) = self.bad_accesses.ends.get(&root)?;
+        let name = program.file_name().unwrap_or_default().display();
+        Some((self.now - time, format!("{name} died of {}", Signal::try_from(*signal).ok()?)))
     }
 
     /// Notes a signal that the current thread is about to get.
     pub(super) fn note_crash_signal(&mut self, signal: i32) {
         if SIGNALS.contains(&signal) {
-            self.bad_accesses.signals.insert(self.current, signal);
+            let program = fs::read_link(format!("/proc/{}/exe", self.current)).unwrap_or_default();
+            self.bad_accesses.signals.insert(self.current, BadAccess { signal, program });
         } else if signal == SIGABRT {
             self.note_end_in_handler();
         }
@@ -33,24 +44,24 @@ impl Kernel {
 
     /// The current thread is about to end its process. Linux blocks a signal for as long as its handler runs.
     pub fn note_end_in_handler(&mut self) {
-        let signal = self.bad_accesses.signals.remove(&self.current);
-        if signal.is_some_and(|signal| is_blocked(self.current, signal)) {
+        let last = self.bad_accesses.signals.remove(&self.current);
+        if let Some(access) = last.filter(|last| is_blocked(self.current, last.signal)) {
             let lineage = self.process().lineage.clone();
-            self.note_bad_access(&lineage);
+            self.note_bad_access(&lineage, access);
         }
     }
 
     /// `code` is the exit code, or 128 and the signal.
     pub(super) fn note_end_by_signal(&mut self, lineage: &[Tid], threads: &[Tid], code: i32) {
         for thread in threads {
-            if self.bad_accesses.signals.remove(thread) == Some(code - 128) {
-                self.note_bad_access(lineage);
+            if let Some(access) = self.bad_accesses.signals.remove(thread).filter(|last| last.signal == code - 128) {
+                self.note_bad_access(lineage, access);
             }
         }
     }
 
-    fn note_bad_access(&mut self, lineage: &[Tid]) {
-        self.bad_accesses.ends.extend(lineage.get(1).map(|root| (*root, self.now)));
+    fn note_bad_access(&mut self, lineage: &[Tid], access: BadAccess) {
+        self.bad_accesses.ends.extend(lineage.get(1).map(|root| (*root, (self.now, access))));
     }
 }
 

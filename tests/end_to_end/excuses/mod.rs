@@ -57,7 +57,7 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
     }
     assert_ends(&driver("null || { seq 9; exit 1; }"), 1, objection);
     for ignoring in ["null || true", "null || sleep 1.5", "null || sleep 999"] {
-        assert_ends(&driver(ignoring).faults(&[FAILED_WRITE, KILL]), 1, objection);
+        assert_ends(&driver(ignoring).faults(&[FAILED_WRITE, KILL]), 1, "store died of SIGSEGV");
     }
 }
 
@@ -66,6 +66,12 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
 fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
     let system = machine("", &[("serial_driver_crash", "sh -c 'kill -SEGV $$' | cat"), CHECK]).faults(&[KILL]);
     assert_ends(&system, 0, "the rule `child-crash` excused a command");
+    let before_error = driver("exit; true").replace(
+        "c/serial_driver_add",
+        "$WHITEWATER",
+        "sh -c 'kill -SEGV $$'; sleep 0.1; $WHITEWATER",
+    );
+    assert_ends(&before_error, 0, "the rule `child-crash` excused a command");
 }
 
 #[test]
@@ -106,7 +112,14 @@ fn a_control_run_tells_a_mistake_in_the_set_up_from_a_loss_with_the_same_words()
             "no program failed to start in a control run",
         );
     }
-    assert_ends(&with("test -s libf.so || no-such-fsck"), 254, "no-such-fsck: not found");
+    for call in ["no-such-fsck", "/usr/bin/no-such-fsck", "timeout 5 no-such-fsck"] {
+        assert_ends(&with(&format!("test -s libf.so || {call}")), 254, "no-such-fsck");
+    }
+    for check in ["no-such-fsck | grep -q ok", "test x$(no-such-fsck) = xok"] {
+        assert_ends(&with(check), 254, "it needs the output of no-such-fsck");
+    }
+    assert_ends(&with("no-such-fsck || true; ! echo a row is lost"), 1, "a row is lost");
+    assert_ends(&with("! no-such-fsck | grep damaged"), 0, "called no-such-fsck, which is not installed");
     assert_ends(&with("PATH=$PATH:$PWD; test -s libf.so || no-such-fsck"), 1, "no-such-fsck: not found");
 }
 

@@ -12,7 +12,7 @@ use crate::{
         actors::{ActorKind, Actors, CommandEnds, Ending, NewClient, Setting, Unfinished, Work},
     },
     test::{CommandKind, Commands, Test},
-    verdict::{Gap, Harm, Judged, Trouble},
+    verdict::{Gap, Harm, Judged, Trouble, Weight},
 };
 use std::{convert::Infallible, io};
 
@@ -100,6 +100,11 @@ impl Actors for CommandRunner<'_> {
 
     fn troubles(&self) -> Vec<Trouble> {
         lock(&self.state).refusals.iter().map(|sentence| Trouble::of_harness(Harm::Nothing, sentence)).collect()
+    }
+
+    fn gaps(&self) -> Vec<Gap> {
+        let remark = |sentence: &String| Gap { weight: Weight::Remark, ..Gap::skipped(sentence.clone(), "") };
+        lock(&self.state).missing_tools.iter().map(remark).collect()
     }
 
     fn ends(&self) -> CommandEnds {

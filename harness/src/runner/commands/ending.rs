@@ -5,9 +5,11 @@ use super::{
     process::{Started, is_killed},
 };
 use crate::{
+    crash,
     disk::refusal,
     history::Outcome,
     lock,
+    mask::plain,
     outcome::Completion,
     runner::crashes::DEADLOCK,
     span::Span,
@@ -16,12 +18,14 @@ use crate::{
     verdict::{EndFacts, Manner, Rule},
 };
 use simulator::guest::{self, Deadlock};
-use std::{fmt, future::pending, process::ExitStatus, time::Duration};
+use std::{fmt, future::pending, process::ExitStatus, slice, time::Duration};
 use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
 const DEADLOCK_POLL: Duration = Duration::from_millis(200);
-const CRASHED_CHILD: &str = "one of its processes died of a signal such as SIGSEGV";
+/// The disk may note an error this much later than the program gets it.
+const SAME_MOMENT: Duration = Duration::from_millis(1);
+const CRASHED_CHILD: &str = "one of its processes crashed";
 
 /// The reason why the runner kills a command.
 #[derive(Clone, Copy)]
@@ -51,6 +55,12 @@ pub(super) struct Finished {
     pub completion: Completion,
     /// The status in words and the facts, unless the command has succeeded without a crash.
     pub failure: Option<(String, EndFacts)>,
+}
+
+struct CrashedChild {
+    words: String,
+    /// Whether it came before the first disk error during its command.
+    is_before_error: bool,
 }
 
 /// The facts about a node that change when a fault hits its programs.
@@ -119,27 +129,41 @@ impl<'a> Started<'a> {
     }
 
     /// `output` is the end of all output, and `lines` are those that explain a failure.
-    pub(super) fn finished(&self, status: ExitStatus, cut: Option<Cut>, output: &str, lines: Vec<String>) -> Finished {
+    pub(super) fn finished(
+        &self,
+        status: ExitStatus,
+        cut: Option<Cut>,
+        output: &str,
+        mut lines: Vec<String>,
+    ) -> Finished {
         let (cluster, pid) = (self.runner.cluster, self.pid());
         let is_denied = cluster.assertions().is_some_and(|all| all.note_refusal(&self.name, output));
         // The calls that the disk has refused to a command excuse no other program.
         let refused = cluster.disk(self.node).and_then(|disk| disk.take_refusal(pid));
         let mut completion =
             Completion { outcome: Outcome::Ok, value: serde_json::Value::Null, error: None, found: None };
-        let has_crashed_child = guest::since_bad_access(pid).is_some();
-        if status.success() && !has_crashed_child {
+        if let Some(tool) = self.launch.skipped_tool(output) {
+            lock(&self.runner.state)
+                .missing_tools
+                .insert(format!("{} called {tool}, which is not installed", self.name));
+        }
+        let child = self.crashed_child(output);
+        if status.success() && child.is_none() {
             return Finished { pid, completion, failure: None };
         }
         let mut facts = self.facts(status, cut, &lines);
-        let hides_crash = has_crashed_child && (status.success() || facts.excuse().is_some());
-        if hides_crash {
+        let hidden = child.filter(|_| status.success() || facts.excuse().is_some());
+        let hidden_words = hidden.as_ref().map(|child| format!("{CRASHED_CHILD}: {}", child.words));
+        if let Some(child) = hidden {
             facts.manner = Manner::BadAccess;
-            if !facts.conditions.contains(&Rule::DiskError) {
+            // The later output of the script does not tell one crash from another.
+            lines = vec![child.words];
+            if child.is_before_error || !facts.conditions.contains(&Rule::DiskError) {
                 facts.conditions.insert(Rule::ChildCrash);
             }
         }
         if status.success() && facts.excuse().is_some() {
-            return Finished { pid, completion, failure: Some((CRASHED_CHILD.to_owned(), facts)) };
+            return Finished { pid, completion, failure: hidden_words.map(|words| (words, facts)) };
         }
         if facts.excuse().is_none() && cut.is_none() && self.is_mistake(status, output) {
             facts.conditions.insert(Rule::SetUp);
@@ -150,11 +174,7 @@ impl<'a> Started<'a> {
         if let (Some(Rule::Whitewater), Some(refused)) = (facts.excuse(), refused) {
             lock(&self.runner.state).refusals.insert(format!("{} failed after {}", self.name, refusal(refused.call)));
         }
-        let words = match cut {
-            _ if hides_crash => CRASHED_CHILD.to_owned(),
-            Some(cut) => cut.to_string(),
-            None => status.to_string(),
-        };
+        let words = hidden_words.or(cut.map(|cut| cut.to_string())).unwrap_or_else(|| status.to_string());
         completion.error = Some(match (facts.excuse(), cut) {
             (Some(rule), None) => format!("it ended {} ({status})", rule.condition()),
             _ => words.clone(),
@@ -166,6 +186,18 @@ impl<'a> Started<'a> {
             completion.value = lines.into();
         }
         Finished { pid, completion, failure: Some((words, facts)) }
+    }
+
+    /// Outside of a simulation, only the line of a shell shows such a crash.
+    fn crashed_child(&self, output: &str) -> Option<CrashedChild> {
+        let Some((words, age)) = guest::last_bad_access(self.pid()) else {
+            let line =
+                output.lines().map(plain).find(|line| crash::has_child_with_bad_access(slice::from_ref(line)))?;
+            return (!self.runner.cluster.test().deterministic)
+                .then_some(CrashedChild { words: line, is_before_error: false });
+        };
+        let error = self.runner.cluster.disk(self.node).and_then(|disk| disk.first_error_since(self.begun));
+        Some(CrashedChild { words, is_before_error: error.is_some_and(|time| time.elapsed() + SAME_MOMENT < age) })
     }
 
     fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {

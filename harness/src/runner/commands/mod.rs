@@ -90,6 +90,8 @@ struct State {
     has_unfinished: bool,
     /// A sentence for each command that has failed after a call that only the served disk refuses.
     refusals: BTreeSet<String>,
+    /// A sentence for each tool that a script has not found.
+    missing_tools: BTreeSet<String>,
     /// The process groups of commands that have left processes behind.
     left_behind: Vec<process::Group>,
 }

@@ -67,6 +67,7 @@ impl TestRun<'_> {
         troubles.extend(troubles::refused_connection(self.refusals));
         troubles.extend(troubles::ended_from_outside(&exits, clock));
         troubles.extend(self.actors.troubles());
+        progress.gaps.extend(self.actors.gaps());
 
         self.watchers.phase(Phase::Check);
         let assertions = assertions::collect(self.cluster, self.kind, progress.was_set_up, self.watchers)

@@ -43,8 +43,9 @@ impl Draw<'_> {
         // Several trials share the CPUs. A system with a low greatest rate spends its time waiting.
         let shared = (greatest / 4.0).max(greatest.min(2.0 * PLAIN_RATE));
         let of_values = VALUE_BYTES_PER_SECOND / value_bytes.unwrap_or(1) as f64;
-        let most = self.space.rate_up_to((shared * self.effort.load).min(of_values)).max(1.0);
-        self.rng.log_uniform(most.min(QUIET_RATE), most).round()
+        let most = self.space.rate_up_to(shared.min(of_values)).max(1.0);
+        let least = most.min(QUIET_RATE);
+        self.rng.log_uniform(least, least.max(most * self.effort.load)).round()
     }
 }
 

@@ -119,12 +119,12 @@ impl Source for CrashStates {
             cases.by_id.entry(*case).or_default().occurrences = *seen;
         }
         let coverage = &mut state.coverage;
-        for TriedState { passing, case, crash, checked_at, .. } in &recording.states {
+        for TriedState { passing, case, crash, .. } in &recording.states {
             cases.by_id.entry(*case).or_default().states += 1;
             if let Some(key) = coverage.points.add(&test.variant, &passing.point, ended.now_s) {
                 coverage.points.count(&key, (*crash).into());
             }
-            if let Some(kind) = checked_at.and(ended.space.kind_for_crash(*crash)) {
+            if let Some(kind) = ended.space.kind_for_crash(*crash) {
                 coverage.faults.entry(kind.full_name()).or_default().add(true);
             }
         }

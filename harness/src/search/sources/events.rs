@@ -50,7 +50,7 @@ impl Source for Events {
             let is_listed = moments.add(sighting, &seen, ended.now_s);
             // A branch lacks the end of its trial, and the pauses in which that has saved crash states.
             let comes_again = sighting.time < test.time_limit_ms * 1_000_000 && test.walk.is_none();
-            if let Some(trial) = ended.in_corpus.filter(|_| is_listed && comes_again && ended.number.is_some()) {
+            if let Some(trial) = ended.in_corpus.filter(|_| is_listed && comes_again) {
                 let situation = Some(seen.situation(sighting));
                 let hit = Hit { trial, time_ns: sighting.time, situation, detail: sighting.clone() };
                 corpus.events.add(sighting.event.to_string(), hit, rng);

@@ -56,6 +56,9 @@ pub struct State {
     /// Whether the search has used its budget, or has ended at a finding.
     #[serde(default)]
     pub is_finished: bool,
+    /// Whether its budget was a number of trials.
+    #[serde(default)]
+    pub counts_trials: bool,
     /// The number of trials that have begun.
     pub trials: u64,
     /// Those of them that a source has proposed.

@@ -108,7 +108,11 @@ impl State {
             return None;
         }
         let budget_s = (self.spent_s + self.unused_s).max(1.0);
-        let needed = whole_seconds(Duration::from_secs_f64(budget_s * all as f64 / tried.max(1) as f64));
+        let factor = all as f64 / tried.max(1) as f64;
+        let needed = match self.counts_trials {
+            true => plural((self.trials as f64 * factor).ceil() as u64, "trial", "trials"),
+            false => whole_seconds(Duration::from_secs_f64(budget_s * factor)).to_string(),
+        };
         let untried = all - tried;
         Some(format!("the budget is too short: {untried} of {all} nemeses were not tested; give it {needed} or more"))
     }

@@ -42,7 +42,7 @@ const CHEAP: Scene = Scene {
 };
 
 /// A system whose trials cost about ten seconds with the full effort.
-const COSTLY: Scene = Scene { cost: |test| 0.2 + 0.008 * test.rate.unwrap(), ..CHEAP };
+const COSTLY: Scene = Scene { cost: |test| 0.4 + 0.02 * test.rate.unwrap(), ..CHEAP };
 
 struct Trial {
     test: Test,

@@ -15,7 +15,7 @@ use crate::{
 };
 use std::{rc::Rc, time::Duration};
 
-const UNCONFIRMED: &str = "a crash state failed its check, and there was no time to repeat that crash";
+const UNCONFIRMED: &str = "a crash state failed its check, and no run with that crash came to its end";
 
 pub(in crate::search) struct FailedState {
     pub source: String,
