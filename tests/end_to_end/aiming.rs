@@ -181,7 +181,7 @@ is_broken, answer = os.path.getsize(DATA + '/starts') > 3, on_disk()
 serve(lambda request: {'type': 'error', 'code': 11} if is_broken else answer(request))",
     );
     let search = "search --system system.toml --workload set --nemesis kill,pause --rate 10 --recovery 2s";
-    system.run(&format!("{search} {REPEATABLE} --trials 4"), 3);
+    system.run(&format!("{search} {REPEATABLE} --trials 8"), 3);
     let finding = &state(system.folder())["findings"][0];
     assert!(finding["faults"].as_u64() <= Some(3) && finding["replays"]["shown"] == 1, "{finding}");
     assert_outage_replays(&system);

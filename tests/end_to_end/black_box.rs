@@ -73,7 +73,10 @@ fn a_search_sends_a_burst_while_the_leader_hands_over() {
     let out = crate::folder();
     // A pause lets the search measure the failover, by which it times the burst.
     let system = "--black-box --bug lease-outlives-transfer --reads lease --nemesis delay,membership,burst,pause";
-    let output = run(&format!("search {system} --deterministic --budget 10m --fail-fast --seed 1"), out.path());
+    let output = run(
+        &format!("search {system} --deterministic --sources scenarios --jobs 1 --trials 300 --fail-fast --seed 1"),
+        out.path(),
+    );
     assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
     assert!(stdout(&output).contains("wrong answers"), "{}", stdout(&output));
 }

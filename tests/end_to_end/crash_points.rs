@@ -24,9 +24,20 @@ fn points(state: &Value) -> &[Value] {
     state["coverage"]["points"].as_array().expect("a list")
 }
 
-/// Returns the summary of a search that has to be valid.
-fn search_without_finding(system: &SmallSystem, options: &str) -> String {
-    system.run(&format!("{SEARCH} {options} --fail-fast"), 0)
+fn is_unchecked(state: &Value, words: &str) -> bool {
+    state["unchecked"].to_string().contains(words)
+}
+
+/// Continues a search until its stored state is complete enough, and returns the summary. The search has to stay valid. Each
+/// build gives a seed other trials, so their number is not known.
+fn search_without_finding(system: &SmallSystem, options: &str, is_enough: impl Fn(&Value) -> bool) -> String {
+    let search = format!("{SEARCH} {options} --trials 6 --fail-fast");
+    let mut said = system.run(&search, 0);
+    while !is_enough(&state(system.folder())) {
+        assert!(state(system.folder())["trials"].as_u64() < Some(100), "{said}");
+        said = system.run(&format!("{search} --resume runs/search"), 0);
+    }
+    said
 }
 
 #[test]
@@ -57,8 +68,7 @@ fn a_correct_store_is_tried_at_each_point_in_each_way() {
     };
     let has_renames = |state: &Value| has_rename(state, "data") && has_rename(state, "index");
     let said =
-        search_without_finding(&system, "--nemesis kill,power,disk --sources crash-states,crash-points --trials 20");
-    assert!(has_renames(&state(system.folder())), "{said}");
+        search_without_finding(&system, "--nemesis kill,power,disk --sources crash-states,crash-points", has_renames);
     assert!(said.contains(&format!("{} crash points: ", points(&state(system.folder())).len())), "{said}");
     assert!(!said.contains("a crash state had"), "{said}");
 }
@@ -96,7 +106,7 @@ fn a_check_that_keeps_its_notes_elsewhere_is_not_accused() {
     // A trial cannot restore these notes, so its crash states seem to have lost counts.
     let system = counter("data index", "/tmp");
     let remark = "a run with the same crash did not";
-    let said = search_without_finding(&system, "--nemesis kill,power --trials 8");
+    let said = search_without_finding(&system, "--nemesis kill,power", |state| is_unchecked(state, remark));
     assert!(said.contains(remark), "{said}");
 }
 
@@ -122,8 +132,7 @@ fn faults_hit_the_creation_of_a_store_only_if_its_file_allows_that() {
     let system = machine("", &scripts);
     let is_tried = |point: &Value| point["kills"] != 0 || point["power_failures"] != 0;
     let is_enough = |state: &Value| !points(state).is_empty() && points(state).iter().all(is_tried);
-    search_without_finding(&system, "--nemesis kill,power --trials 8");
-    assert!(is_enough(&state(system.folder())));
+    search_without_finding(&system, "--nemesis kill,power", is_enough);
 
     let first = "echo 1 >new && sync new && mv new header && sync .";
     let kill = r#"nemesis = "kill", nodes = ["n1"], when = "n1 is about to rename header", start = 0, duration = "1s""#;
@@ -234,7 +243,7 @@ fn a_server_is_struck_in_its_first_start() {
 fn a_search_says_so_if_it_cannot_strike_the_first_start() {
     let system = with_format("open(path, 'w').write('1')").node("setup = ['true']");
     let remark = "faults began after the first start of the nodes";
-    let said = search_without_finding(&system, "--workload set --nemesis kill --trials 8");
+    let said = search_without_finding(&system, "--workload set --nemesis kill", |state| is_unchecked(state, remark));
     assert!(said.contains(remark), "{said}");
 }
 
@@ -243,7 +252,7 @@ fn a_search_says_so_if_it_cannot_strike_the_first_start() {
 fn a_search_says_so_if_its_settings_rule_out_crash_points() {
     let system = counter("data index", "$WHITEWATER_NOTES");
     let remark = "the given settings ruled out crash points";
-    let said = search_without_finding(&system, "--nemesis kill --time-limit 1s --trials 8");
+    let said = search_without_finding(&system, "--nemesis kill --time-limit 1s", |state| is_unchecked(state, remark));
     assert!(said.contains(remark), "{said}");
 }
 

@@ -33,7 +33,8 @@ fn a_program_that_a_power_failure_has_lost_is_a_violation_and_another_missing_on
     let driver = r#"test -e "$WHITEWATER_NOTES/done" || { cp /bin/true new; sync new; mv new tool; }
         touch "$WHITEWATER_NOTES/done"; sleep 0.1"#;
     let system = failed(driver, r#"test ! -e "$WHITEWATER_NOTES/done" || PATH=$PWD tool"#, POWER);
-    let search = "search --system system.toml --deterministic --jobs 1 --nemesis power --fail-fast --seed 1";
+    let search =
+        "search --system system.toml --deterministic --jobs 1 --nemesis power --fail-fast --seed 1 --trials 100";
     assert_has(&system.run(search, 1), &["failed command (eventually_a", "not found"]);
     let said = system.replace("c/eventually_a", " tool", " other").test(&format!("--deterministic {OPTIONS}"), 254);
     assert_has(&said, &["cannot start", "other: not found"]);
