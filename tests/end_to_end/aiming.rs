@@ -226,8 +226,10 @@ fn a_long_outage_that_few_seeds_show_is_a_finding() {
 serve(lambda request: {'type': 'error', 'code': 11} if time.monotonic() < until else answer(request))",
     );
     let options = "--workload set --nemesis kill --rate 10 --concurrency 1 --operation-timeout 1s --jobs 1 --seed 1";
-    let said =
-        system.run(&format!("search --system system.toml --deterministic --trials 300 --fail-fast {options}"), 3);
+    let said = system.run(
+        &format!("search --system system.toml --deterministic --sources episodes --trials 300 --fail-fast {options}"),
+        3,
+    );
     assert!(said.contains("no operation succeeded from"), "{said}");
     assert_outage_replays(&system);
 }

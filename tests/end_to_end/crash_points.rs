@@ -209,7 +209,9 @@ def compacting(request):
     return answer(request)
 serve(compacting)",
     );
-    system.run(&format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast"), 1);
+    let search = format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast");
+    system.run(&format!("{search} --sources crash-loops --out loops"), 1);
+    system.run(&format!("{search} --sources crash-points"), 1);
     let is_hit = |it: &Value| it["point"]["call"] == "rename" && it["point"]["file"] == "log" && it["kills"] == 1;
     let state = state(system.folder());
     assert!(points(&state).iter().any(is_hit), "{:?}", points(&state));
@@ -230,7 +232,8 @@ serve(on_disk())"
 #[ignore = "needs a sandbox and Python"]
 fn a_server_is_struck_in_its_first_start() {
     let system = with_format("open(path, 'w').write('1')");
-    let said = system.run(&format!("{SEARCH} --workload set --nemesis kill --trials 100 --fail-fast"), 1);
+    let said = system
+        .run(&format!("{SEARCH} --workload set --nemesis kill --sources crash-points --trials 100 --fail-fast"), 1);
     assert!(said.contains("the format is unknown"), "{said}");
     system.run("replay runs/search/findings/1/run", 1);
     let saved = fs::read_to_string(system.folder().join("runs/search/findings/1/test.toml")).expect("a file");

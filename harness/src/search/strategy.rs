@@ -24,6 +24,8 @@ const PROGRESS: Duration = Duration::from_secs(10);
 const DRAWS_MAX: u64 = 4;
 /// A simulation that outlasts the budget by this time is interrupted.
 const OVERTIME: Duration = Duration::from_secs(15);
+/// Triage may go so far beyond a given number of trials. Each of its trials can bring new findings.
+const EXTRA_TRIALS_MAX: u64 = 100;
 /// A simulation is cut short if it costs this many times as much as expected, and this part of the budget. Nodes may exchange
 /// messages without a pause, which takes almost no virtual time.
 const OVERRUN: u32 = 8;
@@ -75,7 +77,8 @@ impl Search<'_> {
         if let confirmation @ Some(_) = self.next_confirmation() {
             return Ok(confirmation);
         }
-        if self.budget.left().is_zero() || self.must_leave_simulator() {
+        let extra_trials = self.budget.last_trial.and_then(|last| self.state.trials.checked_sub(last));
+        if self.budget.left().is_zero() || extra_trials >= Some(EXTRA_TRIALS_MAX) || self.must_leave_simulator() {
             return Ok(None);
         }
         if self.state.profile.is_none() {
@@ -87,7 +90,7 @@ impl Search<'_> {
         if let triage @ Some(_) = self.next_refinement()?.or_else(|| self.next_longer()) {
             return Ok(triage);
         }
-        if self.budget.last_trial.is_some_and(|last| self.state.trials >= last) {
+        if extra_trials.is_some() {
             return Ok(None);
         }
         if let Some(trial) = self.next_measurement()? {

@@ -197,9 +197,10 @@ impl<'a> Search<'a> {
         outcome: &Outcome,
     ) -> Result<Outcome, Failure> {
         // The machine may allow only simulations.
-        if self.is_simulating() && !proposal.test.deterministic && outcome.results.is_none() && !self.is_ended() {
+        let has_failed = outcome.results.is_none() || outcome.exit == Exit::Trouble;
+        if self.is_simulating() && !proposal.test.deterministic && has_failed && !self.is_ended() {
             let reason = format!("simulations were not compared with a real run: {}", outcome.reason);
-            return Ok(Outcome { exit: Exit::Nothing, reason, ..outcome.clone() });
+            return Ok(Outcome { exit: Exit::Nothing, reason, results: None, ..outcome.clone() });
         }
         if self.simulated.is_none() || !proposal.test.deterministic {
             return Ok(outcome.clone());
