@@ -1,5 +1,5 @@
-//! The faults of a trial at a crash point. Those after the first make the node matter: a healthy majority would otherwise hide
-//! what it has lost.
+//! The faults of a trial at a crash point. The later faults make the cluster depend on the crashed node, because a healthy
+//! majority would hide its lost data.
 
 use super::sequel::Sequel;
 use crate::{
