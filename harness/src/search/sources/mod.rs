@@ -24,7 +24,7 @@ use std::time::Duration;
 /// to its weight, as long as it has trials.
 pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_states::CrashStates>("crash-states", 1, 8),
-    Entry::of::<breadth::Breadth>("breadth", 4, 2),
+    Entry::of::<breadth::Breadth>("breadth", 4, 1),
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
     Entry::of::<crash_loops::CrashLoops>("crash-loops", 6, 1),
     Entry::of::<episodes::Episodes>("episodes", 5, 2),
