@@ -277,7 +277,7 @@ impl Cluster {
                 Ok(()) => return Ok(()),
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(WorldError::Unprepared(error)),
                 Err(error) if self.now() - start >= limit => return Err(WorldError::NotPrepared { limit, error }),
-                Err(_) => self.sleep(POLL).await,
+                Err(_) => self.sleep(self.poll_pause(start)).await,
             }
         }
     }
@@ -483,7 +483,7 @@ impl Cluster {
                     false => WorldError::NotAnswering { node, address, limit, error, stderr },
                 });
             }
-            self.sleep(POLL).await;
+            self.sleep(self.poll_pause(start)).await;
         }
     }
 

@@ -6,7 +6,7 @@ mod last_words;
 mod marks;
 mod read;
 
-pub(crate) use defect::{Defect, has_child_with_bad_access};
+pub(crate) use defect::{Defect, has_child_with_bad_access, reports_aborted_child};
 pub(crate) use last_words::{last_words, more_telling};
 pub(crate) use marks::{mark, mark_of_lines};
 pub(crate) use read::is_logged;

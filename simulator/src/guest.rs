@@ -56,7 +56,7 @@ pub(crate) enum Request {
     Preempt(PreemptionPlan),
     EndPreemption { number: u64 },
     Deadlock { pid: u32 },
-    LastBadAccess { pid: u32 },
+    LastCrash { pid: u32, kind: CrashKind },
     ShowAs { watch: RawFd, inode: u64, numbers: FileNumbers, changed_ns: i64 },
 }
 
@@ -216,19 +216,26 @@ pub fn deadlock(pid: u32) -> Option<Deadlock> {
     [Deadlock::AtLock, Deadlock::Elsewhere].into_iter().find(|it| *it as i64 == answer)
 }
 
-/// Returns the last end of a child of this process, or of a descendant of that child, by a signal such as SIGSEGV: in words, and
-/// with the time since then. Outside of a simulation, that is not known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[doc(hidden)]
-pub fn last_bad_access(pid: u32) -> Option<(String, Duration)> {
+pub enum CrashKind {
+    BadAccess,
+    Abort,
+}
+
+/// Returns the last such crash of a child of this process, or of a descendant of that child: in words, and with the time since
+/// then. Outside of a simulation, that is not known.
+#[doc(hidden)]
+pub fn last_crash(pid: u32, kind: CrashKind) -> Option<(String, Duration)> {
     let mut words = [0; 200];
-    let ns = is_inside().then(|| Request::LastBadAccess { pid }.send_for_text(&mut words))?.ok()?;
+    let ns = is_inside().then(|| Request::LastCrash { pid, kind }.send_for_text(&mut words))?.ok()?;
     Some((String::from_utf8_lossy(&words).replace('\0', ""), Duration::from_nanos(ns.cast_unsigned())))
 }
 
-/// Returns whether such an end may have caused the end of the child. One that lives on for a second has handled it.
+/// Returns whether a bad access may have caused the end of the child. One that lives on for a second has handled it.
 #[doc(hidden)]
 pub fn has_bad_access(pid: u32) -> bool {
-    last_bad_access(pid).is_some_and(|(_, time)| time < Duration::from_secs(1))
+    last_crash(pid, CrashKind::BadAccess).is_some_and(|(_, time)| time < Duration::from_secs(1))
 }
 
 /// The calls at which a [`Hold`] begins.

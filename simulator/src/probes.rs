@@ -66,6 +66,8 @@ pub struct Observations {
     pub reached: BTreeMap<usize, BTreeSet<u64>>,
     /// The real time that this measurement has taken.
     pub coverage_cost: Duration,
+    /// The share of the system calls that came before the first process listened for its cues.
+    pub start_percent: u32,
     /// The files that got no breakpoints, each with the reason.
     pub unreadable: BTreeMap<PathBuf, String>,
 }

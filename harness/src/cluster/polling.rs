@@ -11,6 +11,7 @@ use std::{
     io,
     net::SocketAddr,
     sync::{Arc, Mutex},
+    time::{Duration, Instant},
 };
 
 /// The poller of each node since its last start. A request takes it out, and puts it back after a success.
@@ -36,6 +37,12 @@ impl Cluster {
             *lock(&slot) = Some(poller);
             Ok(status)
         }))
+    }
+
+    /// Returns the pause before a node is asked again that has not been ready since this time. In the trial of a search, the
+    /// pauses grow, because the questions would take much of the CPU time of a simulation.
+    pub(super) fn poll_pause(&self, since: Instant) -> Duration {
+        if self.test.is_cued() { ((self.now() - since) / 2).clamp(POLL, 10 * POLL) } else { POLL }
     }
 
     pub(super) fn forget_poller(&self, node: &str) {

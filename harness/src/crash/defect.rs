@@ -95,3 +95,8 @@ impl Report {
 pub(crate) fn has_child_with_bad_access(lines: &[String]) -> bool {
     spoken(lines).rev().take(CAUSE_LINES).any(|line| OF_PARENTS.iter().any(|pattern| matches(pattern, line)))
 }
+
+/// Returns whether a shell says in this line that its child has died of SIGABRT.
+pub(crate) fn reports_aborted_child(line: &str) -> bool {
+    ["Aborted", "Aborted (core dumped)", "*: line *: * Aborted  *"].iter().any(|pattern| matches(pattern, line))
+}

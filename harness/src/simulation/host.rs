@@ -33,6 +33,7 @@ const FILES: [(&str, &str); 8] = [
     ("/etc/machine-id", "00000000000040008000000000000001\n"),
     ("/etc/timezone", "UTC\n"),
 ];
+pub(super) const ZONE: &str = "/etc/localtime";
 
 /// Returns the ID of the user and of the group.
 pub(super) fn id(user: User) -> u32 {
@@ -65,7 +66,7 @@ pub(super) fn show_files(user: User) -> io::Result<()> {
     let mut files = Vec::from(FILES.map(|(file, text)| (file, text.to_owned())));
     files.push(("/etc/passwd", accounts("/etc/passwd", users)));
     files.push(("/etc/group", accounts("/etc/group", groups)));
-    files.push(("/etc/localtime", utc()));
+    files.push((ZONE, utc()));
     mounts::cover("/etc", "mode=755", |entry| files.iter().all(|(file, _)| entry != Path::new(file)))?;
     for (path, text) in files {
         let mut file = File::create_new(path)?;

@@ -21,7 +21,11 @@ use std::{
 
 pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
     let (mut test, faults) = record.job.open().map_err(io::Error::other)?;
-    let environment = record.environment.variables(record.user());
+    let mut environment = record.environment.variables(record.user());
+    if !may_have_own_zone(&test) {
+        // Without this variable, glibc examines the file of the zone for each conversion of a time.
+        environment.entry("TZ".into()).or_insert("UTC".into());
+    }
     let system = test.project().map(Path::to_owned);
     let paths = test.binaries.values().chain(test.upgrade_to.values()).chain(&system);
     let values =
@@ -66,6 +70,11 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         appended: Some(crate::assertions::SUFFIX),
         ..Simulation::default()
     })
+}
+
+fn may_have_own_zone(test: &Test) -> bool {
+    let covers_zone = |target: &PathBuf| Path::new(host::ZONE).starts_with(target);
+    test.conventions().layouts.all().any(|layout| layout.root.is_some() || layout.mounts.keys().any(covers_zone))
 }
 
 /// Returns the mount points of the system file that lie in the project or in the home folder, each with its other path.

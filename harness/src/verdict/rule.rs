@@ -65,7 +65,7 @@ impl Rule {
             Rule::OwnDisk | Rule::Announced => matches!(manner, Exit | Panic),
             Rule::NodeStopped | Rule::DamagedFile | Rule::DiskError => matches!(manner, Exit | Panic | Abort),
             Rule::Endless => matches!(manner, Hang | Deadlock),
-            Rule::ChildCrash => manner == BadAccess,
+            Rule::ChildCrash => matches!(manner, Abort | BadAccess),
             Rule::FinalStop | Rule::SetUp | Rule::Whitewater => true,
         }
     }

@@ -172,9 +172,16 @@ fn check_elf(path: &Path, file: &File) -> Result<(), Defect> {
 fn loader(path: &Path, file: &File) -> Result<Option<PathBuf>, Defect> {
     use nix::libc::{ELFCLASS64, EM_386, EM_AARCH64, EM_X86_64, ET_DYN, ET_EXEC, PATH_MAX, PT_INTERP, PT_LOAD};
     let damaged = || Defect::Damaged(path.to_owned());
+    // In a simulation, each system call takes real time. The headers are usually in the first page.
+    let mut page = vec![0; 4096];
+    let page_bytes = file.read_at(&mut page, 0).map_err(|_| damaged())?;
     let number = |offset: u64, length: usize| {
         let mut bytes = [0; 8];
-        file.read_exact_at(&mut bytes[..length], offset).map(|()| u64::from_le_bytes(bytes)).map_err(|_| damaged())
+        match page[..page_bytes].get(offset as usize..).and_then(|rest| rest.get(..length)) {
+            Some(known) => bytes[..length].copy_from_slice(known),
+            None => file.read_exact_at(&mut bytes[..length], offset).map_err(|_| damaged())?,
+        }
+        Ok(u64::from_le_bytes(bytes))
     };
     let machine = number(MACHINE, 2)? as u16;
     let is_foreign = match env::consts::ARCH {

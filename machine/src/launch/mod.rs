@@ -5,6 +5,7 @@
 //! the file, so the caller has to try whether the start also fails without faults.
 
 mod file;
+mod module;
 mod tool;
 
 use crate::{
@@ -57,17 +58,8 @@ const REFUSALS: [(i32, &str); 15] = [
     (1, "' not found (required by "),
 ];
 const QUOTES: [char; 6] = ['\'', '"', '`', '‘', '’', ':'];
-/// The beginnings of the lines with which interpreters end if a module is not installed, and those of the lines after them.
-const MISSING_MODULES: [&str; 5] = [
-    "ModuleNotFoundError: No module named ",
-    "Error: Cannot find module ",
-    "Error [ERR_MODULE_NOT_FOUND]: ",
-    "Can't locate ",
-    "Error: Could not find or load main class ",
-];
 /// The innermost frame of a traceback, if Python's `subprocess` cannot start a program.
 const FAILED_SUBPROCESS: &str = "raise child_exception_type(";
-const AFTER_MODULES: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
 
 /// A program of the user that cannot start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -98,6 +90,8 @@ pub struct Launch {
     folder: PathBuf,
     /// The value of `PATH`, if the command sets one.
     search_path: Option<OsString>,
+    /// The directories in which the command lets interpreters look for modules.
+    module_path: Vec<PathBuf>,
     /// The files that the program sees, if they differ from those of the machine.
     view: Option<Arc<View>>,
 }
@@ -111,6 +105,7 @@ impl Launch {
             program: program::readable(command).into(),
             folder: command.get_current_dir().unwrap_or(Path::new(".")).to_owned(),
             search_path: own_path.map(OsString::from),
+            module_path: module::search_path(command),
             view: None,
         }
     }
@@ -183,14 +178,9 @@ impl Launch {
     }
 
     fn reported_defect(&self, status: ExitStatus, output: &str) -> Option<CannotStart> {
-        let is_missing = |line: &&str| {
-            MISSING_MODULES.iter().any(|start| line.starts_with(start)) && !line.contains("object method")
-        };
-        // Only a few known lines may follow. After others, the program has gone on without the module.
-        let follows = |line: &&str| line.is_empty() || AFTER_MODULES.iter().any(|start| line.starts_with(start));
-        let last = output.lines().rfind(|line| !follows(line)).filter(|_| status.code().is_some_and(|code| code < 128));
+        let last = module::last_line(output).filter(|_| status.code().is_some_and(|code| code < 128));
         let is_of_subprocess = output.lines().nth_back(1).is_some_and(|line| line.contains(FAILED_SUBPROCESS));
-        if let Some(line) = last.filter(|line| is_of_subprocess || is_missing(line)) {
+        if let Some(line) = last.filter(|line| is_of_subprocess || module::named_in(line).is_some()) {
             return Some(self.mistake(line.to_owned()));
         }
         let line = output.lines().map(str::trim).rfind(|line| !line.is_empty())?;
@@ -277,10 +267,11 @@ impl FailedStarts {
             return None;
         }
         let mistake = launch.ended(status, output)?;
-        // A control run would not reach a tool that a script calls only after a fault.
+        // A control run would not reach a tool or a module that a script uses only after a fault.
         let is_about_tool = status.code() == Some(NOT_FOUND) || output.contains(FAILED_SUBPROCESS);
         let lacks_tool = || is_about_tool && output.lines().last().and_then(|line| launch.missing_tool(line)).is_some();
-        if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() && !lacks_tool() {
+        let is_beyond_faults = || launch.has_defect_beyond_faults() || lacks_tool() || launch.lacks_module(output);
+        if self.has_had_fault.load(Relaxed) && !is_beyond_faults() {
             self.after_fault.get_or_init(|| mistake.time);
             return None;
         }

@@ -14,7 +14,7 @@ impl Launch {
         let mut commands = script.split(['\n', ';', '&', '|']).filter_map(|command| command.split_whitespace().next());
         let may_look_elsewhere = script.contains("PATH") || commands.any(|it| [".", "source", "eval"].contains(&it));
         let folders = Vec::from_iter(env::split_paths(&self.search_path()));
-        let is_exposed = folders.iter().any(|folder| folder.is_relative() || self.is_data_program(&folder.join(tool)));
+        let is_exposed = folders.iter().any(|folder| self.is_exposed(folder));
         let is_in_path = !tool.contains('/') || folders.iter().any(|folder| Path::new(tool).parent() == Some(folder));
         let is_beyond_faults = words.contains(&tool) && is_in_path && !may_look_elsewhere && !is_exposed;
         (is_beyond_faults && self.examine(|| self.defect(Path::new(tool))).is_some()).then_some(tool)
@@ -36,7 +36,12 @@ impl Launch {
         })
     }
 
-    fn script(&self) -> Option<String> {
+    /// Returns whether a fault may change the files in this directory of a search path.
+    pub(super) fn is_exposed(&self, folder: &Path) -> bool {
+        folder.is_relative() || self.is_data_program(folder)
+    }
+
+    pub(super) fn script(&self) -> Option<String> {
         let read = || fs::read_to_string(self.folder.join(&self.program)).ok();
         if self.is_data_program(&self.program) { None } else { self.examine(read) }
     }

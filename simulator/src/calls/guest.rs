@@ -103,8 +103,8 @@ impl Kernel {
                 self.write_answer(postcard::to_stdvec(&totals), text, room)?;
             }
             Request::Deadlock { pid } => return Ok(self.deadlock(pid.cast_signed()).map_or(0, |it| it as i64)),
-            Request::LastBadAccess { pid } => {
-                let (time, words) = self.last_bad_access(pid.cast_signed()).ok_or(Errno::ESRCH)?;
+            Request::LastCrash { pid, kind } => {
+                let (time, words) = self.last_crash(pid.cast_signed(), kind).ok_or(Errno::ESRCH)?;
                 self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;
                 return Ok(time);
             }
@@ -159,6 +159,7 @@ impl Kernel {
                     self.open_placeholder(Kind::Counter { is_semaphore: true }, EFD_NONBLOCK)?;
                 self.retain(counter);
                 self.cues.listener = Some((counter, epoch_ns as i64));
+                self.cues.calls_before = self.recorder.so_far.calls;
                 Ok(descriptor)
             }
             NewFile::Appends => {

@@ -15,6 +15,8 @@ pub struct Cues {
     waiting: VecDeque<Cue>,
     /// The counter of the cues that have come, and the true time from which theirs count.
     pub listener: Option<(FileId, i64)>,
+    /// The number of system calls before there was a listener.
+    pub calls_before: u64,
     /// The counters of appends.
     pub counters: Vec<FileId>,
     /// Whether the first process runs until it waits, so that it acts before any other one makes a further call.

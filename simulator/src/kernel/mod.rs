@@ -1,8 +1,8 @@
 //! The state of a simulation, and its life from the first program to the last kill.
 
-mod bad_access;
 mod breakpoint;
 mod call;
+mod crash;
 mod cue;
 mod deadlock;
 mod debugger;
@@ -82,7 +82,7 @@ pub struct Kernel {
     schedule: schedule::Schedule,
     pub cues: cue::Cues,
     holds: BTreeMap<u64, hold::Hold>,
-    bad_accesses: bad_access::BadAccesses,
+    crashes: crash::Crashes,
     breakpoints: breakpoint::Breakpoints,
     preemptions: preemption::Preemptions,
     trails: trail::Trails,
@@ -148,7 +148,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         schedule: schedule::Schedule::new(simulation.stop_at_ns.unwrap_or(NEVER)),
         cues: cue::Cues::new(&simulation.cues),
         holds: BTreeMap::new(),
-        bad_accesses: bad_access::BadAccesses::default(),
+        crashes: crash::Crashes::default(),
         breakpoints: breakpoint::Breakpoints::new(probes),
         preemptions: preemption::Preemptions::default(),
         trails: trail::Trails::default(),
@@ -197,7 +197,11 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     Ok(Probed {
         outcome: Outcome { end, fingerprint: kernel.recorder.fingerprint() },
         stacks: kernel.unwinder.so_far,
-        observations: Observations { pauses: kernel.trails.into_pauses(), ..kernel.breakpoints.so_far },
+        observations: Observations {
+            pauses: kernel.trails.into_pauses(),
+            start_percent: (100 * kernel.cues.calls_before / kernel.recorder.so_far.calls.max(1)) as u32,
+            ..kernel.breakpoints.so_far
+        },
     })
 }
 

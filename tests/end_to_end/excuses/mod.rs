@@ -64,8 +64,11 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
-    let system = machine("", &[("serial_driver_crash", "sh -c 'kill -SEGV $$' | cat"), CHECK]).faults(&[KILL]);
-    assert_ends(&system, 0, "the rule `child-crash` excused a command");
+    for script in ["sh -c 'kill -SEGV $$' | cat", "sh -c 'kill -ABRT $$' | cat"] {
+        let system = machine("", &[("serial_driver_crash", script), CHECK]).faults(&[KILL]);
+        assert_ends(&system, 0, "the rule `child-crash` excused a command");
+    }
+    assert_ends(&driver("abort || true"), 0, "the rule `disk-error` excused 1");
     let before_error = driver("exit; true").replace(
         "c/serial_driver_add",
         "$WHITEWATER",

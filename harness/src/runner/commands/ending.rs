@@ -17,7 +17,7 @@ use crate::{
     threads,
     verdict::{EndFacts, Manner, Rule},
 };
-use simulator::guest::{self, Deadlock};
+use simulator::guest::{self, CrashKind, Deadlock};
 use std::{fmt, future::pending, process::ExitStatus, slice, time::Duration};
 use tokio::time::sleep;
 
@@ -58,6 +58,7 @@ pub(super) struct Finished {
 }
 
 struct CrashedChild {
+    manner: Manner,
     words: String,
     /// Whether it came before the first disk error during its command.
     is_before_error: bool,
@@ -147,7 +148,9 @@ impl<'a> Started<'a> {
                 .missing_tools
                 .insert(format!("{} called {tool}, which is not installed", self.name));
         }
-        let child = self.crashed_child(output);
+        // An abort adds nothing to a failure of the command itself.
+        let aborted = || self.crashed_child(CrashKind::Abort, output).filter(|_| status.success());
+        let child = self.crashed_child(CrashKind::BadAccess, output).or_else(aborted);
         if status.success() && child.is_none() {
             return Finished { pid, completion, failure: None };
         }
@@ -155,7 +158,7 @@ impl<'a> Started<'a> {
         let hidden = child.filter(|_| status.success() || facts.excuse().is_some());
         let hidden_words = hidden.as_ref().map(|child| format!("{CRASHED_CHILD}: {}", child.words));
         if let Some(child) = hidden {
-            facts.manner = Manner::BadAccess;
+            facts.manner = child.manner;
             // The later output of the script does not tell one crash from another.
             lines = vec![child.words];
             if child.is_before_error || !facts.conditions.contains(&Rule::DiskError) {
@@ -189,15 +192,25 @@ impl<'a> Started<'a> {
     }
 
     /// Outside of a simulation, only the line of a shell shows such a crash.
-    fn crashed_child(&self, output: &str) -> Option<CrashedChild> {
-        let Some((words, age)) = guest::last_bad_access(self.pid()) else {
-            let line =
-                output.lines().map(plain).find(|line| crash::has_child_with_bad_access(slice::from_ref(line)))?;
-            return (!self.runner.cluster.test().deterministic)
-                .then_some(CrashedChild { words: line, is_before_error: false });
+    fn crashed_child(&self, kind: CrashKind, output: &str) -> Option<CrashedChild> {
+        let (manner, is_report): (_, fn(&String) -> bool) = match kind {
+            CrashKind::BadAccess => (Manner::BadAccess, |line| crash::has_child_with_bad_access(slice::from_ref(line))),
+            CrashKind::Abort => (Manner::Abort, |line| crash::reports_aborted_child(line)),
+        };
+        let Some((words, age)) = guest::last_crash(self.pid(), kind) else {
+            let words = output.lines().map(plain).find(is_report)?;
+            return (!self.runner.cluster.test().deterministic).then_some(CrashedChild {
+                manner,
+                words,
+                is_before_error: false,
+            });
         };
         let error = self.runner.cluster.disk(self.node).and_then(|disk| disk.first_error_since(self.begun));
-        Some(CrashedChild { words, is_before_error: error.is_some_and(|time| time.elapsed() + SAME_MOMENT < age) })
+        Some(CrashedChild {
+            manner,
+            words,
+            is_before_error: error.is_some_and(|time| time.elapsed() + SAME_MOMENT < age),
+        })
     }
 
     fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {
