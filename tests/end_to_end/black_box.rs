@@ -69,14 +69,17 @@ fn elections_are_counted_without_a_trace() {
 #[test]
 #[cfg(target_arch = "x86_64")]
 #[ignore = "needs a sandbox"]
-fn a_search_sends_a_burst_while_the_leader_hands_over() {
-    let out = crate::folder();
-    // A pause lets the search measure the failover, by which it times the burst.
-    let system = "--black-box --bug lease-outlives-transfer --reads lease --nemesis delay,membership,burst,pause";
-    let output = run(
-        &format!("search {system} --deterministic --sources scenarios --jobs 1 --trials 300 --fail-fast --seed 1"),
-        out.path(),
-    );
-    assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
-    assert!(stdout(&output).contains("wrong answers"), "{}", stdout(&output));
+fn the_sources_for_clusters_find_mistakes_of_their_kinds() {
+    for (source, bug) in [
+        // A pause lets the search measure the failover, by which it times its bursts.
+        ("scenarios", "lease-outlives-transfer --reads lease --nemesis delay,membership,burst,pause"),
+        ("failovers", "skip-log-check --nemesis partition,kill,burst"),
+        ("catch-ups", "skip-behind-snapshot --nemesis partition,kill,disk,burst"),
+    ] {
+        let out = crate::folder();
+        let options = "--deterministic --jobs 1 --trials 300 --fail-fast --seed 1";
+        let output = run(&format!("search --black-box --bug {bug} --sources {source} {options}"), out.path());
+        assert_eq!(output.status.code(), Some(1), "{}\n{}", stdout(&output), stderr(&output));
+        assert!(stdout(&output).contains(&format!("{source})")), "{}", stdout(&output));
+    }
 }

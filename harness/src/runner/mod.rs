@@ -49,7 +49,6 @@ mod troubles;
 mod warnings;
 mod watch;
 
-#[doc(hidden)]
 pub use clients::{Clients, Counts};
 #[doc(hidden)]
 pub use clock::Clock;
@@ -82,3 +81,5 @@ pub use shown::{never_succeeded, untested_operations};
 #[doc(hidden)]
 pub use summary::{OR_MORE, summary};
 pub use test_run::run;
+#[doc(hidden)]
+pub(crate) use watch::role_interval;

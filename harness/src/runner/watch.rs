@@ -8,6 +8,7 @@ use crate::{
     nemesis::{PlannedFault, Schedule, Sink},
     store::{HistoryWriter, RunDir, replace_json},
     system::NodeStatus,
+    test::Test,
 };
 use serde_json::json;
 use std::{
@@ -250,6 +251,13 @@ async fn flush(log: &FaultLog<'_>) -> Infallible {
     }
 }
 
+/// Returns the time between two questions for the roles of nodes without a trace.
+pub(crate) fn role_interval(test: &Test) -> Duration {
+    // The questions would take a large part of the real time of a deterministic trial.
+    let least = if test.is_cued() { test.fail_over() / 12 } else { Duration::ZERO };
+    least.clamp(ROLE_INTERVAL, STATUS_INTERVAL)
+}
+
 async fn ask(
     cluster: &Cluster,
     leadership: &Mutex<(Option<String>, u64)>,
@@ -258,9 +266,7 @@ async fn ask(
 ) -> Infallible {
     let watchers = log.watchers;
     let mut roles = (!cluster.profile().has_trace).then(|| RoleRecord::new(log.run));
-    // The questions would take a large part of the real time of a deterministic trial.
-    let least = if cluster.test().is_cued() { cluster.test().fail_over() / 12 } else { Duration::ZERO };
-    let pause = if roles.is_some() { least.clamp(ROLE_INTERVAL, STATUS_INTERVAL) } else { STATUS_INTERVAL };
+    let pause = if roles.is_some() { role_interval(cluster.test()) } else { STATUS_INTERVAL };
     let mut next_scan = Instant::now();
     let mut saved_exits = 0;
     loop {
@@ -342,7 +348,6 @@ mod tests {
     use crate::history::{Effect, Evidence, Process};
     use crate::nemesis::plan;
     use crate::store::read_events;
-    use crate::test::Test;
 
     fn fault(id: u64, healed: Option<u64>) -> Fault {
         let effect = if healed.is_some() { Effect::Installed } else { Effect::Indeterminate };

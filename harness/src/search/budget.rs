@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 /// The share of the time for triage. One finding needs 10 to 30 trials to be shrunk, and this share has that many from a
 /// budget of a few minutes on.
 pub(super) const TRIAGE_SHARE: f64 = 0.35;
+/// One trial should take at most one of so many parts of the budget.
+pub(super) const TRIAL_PARTS: u32 = 8;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {

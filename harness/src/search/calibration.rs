@@ -6,6 +6,7 @@ use crate::{
     exit::{Exit, Failure},
     history::{self, Effect, Fault, Processes},
     nemesis::{ANSWERING_AFTER, Event, Sighting},
+    runner::role_interval,
     series::{Outcome, Proposal, Series},
     shell::from_here,
     span::Span,
@@ -122,12 +123,14 @@ pub(super) fn fail_over_in(Proposal { test, faults: plan, .. }: &Proposal, outco
         // A command may take any time.
         let mut gaps = results.availability.gaps.iter().filter(|_| test.commands.is_none());
         let gap = gaps.find(|gap| alone.contains(&gap.end) && gap.start.abs_diff(start) < gap.end - start);
+        // A new role is noted up to two questions late, while the end of a gap is exact.
+        let lateness = role_interval(test).as_nanos() as u64 * if gap.is_some() { 2 } else { 1 };
         let elected = || {
             let events: Vec<Sighting> = read_json(&run.events()).ok()?;
             events
                 .iter()
                 .find(|it| it.leads && matches!(it.event, Event::Role(_)) && alone.contains(&it.time))
-                .map(|it| it.time)
+                .map(|it| it.time.saturating_sub(lateness).max(start))
         };
         Some(gap.map(|gap| gap.end).max(elected())? - start)
     })?;
@@ -199,7 +202,8 @@ impl Search<'_> {
 
     /// Returns a further trial without faults, if one is due.
     pub(super) fn next_measurement(&mut self) -> Result<Option<Proposal>, Failure> {
-        if self.state.drawn >= GROWTH
+        let is_half_over = self.has_drawn && self.budget.left() < self.budget.total() / 2;
+        if (self.state.drawn >= GROWTH || is_half_over)
             && let Some(real) = self.comparison.as_mut().and_then(|comparison| comparison.real_run.take())
         {
             return Ok(Some(real));

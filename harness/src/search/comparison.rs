@@ -1,7 +1,7 @@
 //! Compares simulations with real runs, if the search has chosen the simulator by itself. What fails in every simulation
 //! without faults, and in no real run, is a limit of the simulator. It is no finding, and the trials become real.
 
-use super::{Search, cost::Cost, judge::evidence_of, task::Task};
+use super::{Search, cost::Cost, first_trials, judge::evidence_of, task::Task};
 use crate::{
     exit::{Exit, Failure},
     series::{Outcome, Proposal, Series},
@@ -16,8 +16,6 @@ const SIMULATIONS: u64 = 3;
 const REAL_RUNS: usize = 2;
 /// A system that prints ever new lines must not spend the search on comparisons.
 const COMPARISONS_MAX: u32 = 20;
-/// The length of the workload in the first comparison.
-const FIRST_MS: u64 = 1000;
 
 pub(super) struct Comparison {
     series: Series,
@@ -93,7 +91,8 @@ impl Run {
 }
 
 fn shortened(test: &Test) -> Test {
-    let time_limit_ms = FIRST_MS.min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
+    let time_limit_ms =
+        (first_trials::LENGTH.as_millis() as u64).min(test.time_limit_ms).max(test.election_timeout_ms_min + 1);
     Test { time_limit_ms, nemesis: Vec::new(), ..test.clone() }
 }
 

@@ -1,9 +1,13 @@
 //! Estimates the cost of simulations, and fits their load and their length to it.
 //!
 //! The load falls first, because a lower one gives more faults for the same time. Shorter trials give no more faults, only
-//! more workloads and settings, so the length falls only if the budget is small for the system.
+//! more workloads and settings, so the length falls only if the budget is small for the system. If the start of the
+//! cluster costs much, as with a long `setup`, the length grows, so that many faults share one start.
 
-use super::draw::{PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
+use super::{
+    Trial,
+    draw::{PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX},
+};
 use crate::{
     nemesis::{Need, PlannedFault},
     test::Test,
@@ -17,6 +21,8 @@ pub(super) const CHEAP: Duration = Duration::from_secs(2);
 const EFFORT_MIN: f64 = 0.25;
 /// The trials that a budget should hold: about ten for the first tries, and three times as many after that.
 const TRIALS_MIN: u32 = 40;
+/// The faults of a trial should cost so many times as much as its start.
+const STARTS: u32 = 3;
 /// The usual CPU time for one system call of a simulation.
 const CALL: Duration = Duration::from_micros(30);
 
@@ -31,6 +37,14 @@ impl Cost {
     pub fn of_calls(calls: u64) -> Cost {
         let time = CALL.mul_f64(calls as f64);
         Cost { wall: time, cpu: time }
+    }
+
+    fn times(self, factor: f64) -> Cost {
+        Cost { wall: self.wall.mul_f64(factor), cpu: self.cpu.mul_f64(factor) }
+    }
+
+    fn plus(self, other: Cost) -> Cost {
+        Cost { wall: self.wall + other.wall, cpu: self.cpu + other.cpu }
     }
 }
 
@@ -48,8 +62,10 @@ impl Effort {
 /// The cost of the last simulations and their [work](work_per_second). Older trials count less and less.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(super) struct Costs {
+    /// Without their starts.
     spent: Cost,
     work: u64,
+    start: Cost,
 }
 
 /// Returns the operations of a second. The timers of an idle system count as a few of them.
@@ -65,18 +81,19 @@ fn work(test: &Test, faults: &[PlannedFault]) -> f64 {
 }
 
 impl Costs {
-    pub fn note(&mut self, test: &Test, faults: &[PlannedFault], cost: Cost) {
-        self.spent = Cost { wall: self.spent.wall * 3 / 4 + cost.wall, cpu: self.spent.cpu * 3 / 4 + cost.cpu };
+    pub fn note(&mut self, Trial { test, faults, .. }: &Trial, cost: Cost, start_percent: u32) {
+        let start_share = f64::from(start_percent.min(100)) / 100.0;
+        self.start = cost.times(start_share);
+        self.spent = self.spent.times(0.75).plus(cost.times(1.0 - start_share));
         self.work = self.work * 3 / 4 + work(test, faults).ceil() as u64;
     }
 
     fn of_work(&self, work: f64) -> Cost {
-        let factor = work / self.work.max(1) as f64;
-        Cost { wall: self.spent.wall.mul_f64(factor), cpu: self.spent.cpu.mul_f64(factor) }
+        self.spent.times(work / self.work.max(1) as f64)
     }
 
     pub fn of(&self, test: &Test, faults: &[PlannedFault]) -> Cost {
-        self.of_work(work(test, faults))
+        self.start.plus(self.of_work(work(test, faults)))
     }
 
     /// Returns the length with which a test takes this wall time.
@@ -92,6 +109,23 @@ impl Costs {
         };
         let load = CHEAP.div_duration_f64(cpu(1.0)).clamp(EFFORT_MIN, 1.0);
         let length = (budget / TRIALS_MIN).max(CHEAP).div_duration_f64(cpu(load)).clamp(EFFORT_MIN, 1.0);
-        Effort { load, length }
+        let for_start = (self.start.cpu * STARTS).div_duration_f64(cpu(load).max(CALL));
+        Effort { load, length: length.max(for_start.min(1.0 / EFFORT_MIN)) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn costly_faults_shorten_a_trial_and_a_costly_start_lengthens_it() {
+        let trial = Trial::new(Test { rate: Some(QUIET_RATE), time_limit_ms: 10_000, ..Test::example() }, Vec::new());
+        let [of_faults, of_start] = [0, 80].map(|start_percent| {
+            let mut costs = Costs::default();
+            costs.note(&trial, Cost::of_calls(200_000), start_percent);
+            costs.effort(trial.test.rate, Duration::from_secs(10), Duration::from_secs(120)).length
+        });
+        assert_eq!((of_faults, of_start), (0.5, 4.0));
     }
 }

@@ -101,7 +101,7 @@ impl Search<'_> {
         let trial = Trial { test: test.clone(), faults: faults.clone(), is_bearable: task.is_bearable(), prefix_ns };
         let cost = self.counted(finished.cost, outcome);
         if test.deterministic && test.walk.is_none() && !trial.pauses_threads() && !cost.cpu.is_zero() {
-            self.checkpoint.costs.note(test, faults, cost);
+            self.checkpoint.costs.note(&trial, cost, observations.start_percent);
         }
         let is_usual = judged.is_clean && trial.is_bearable && test.fail_over() == space.usual.fail_over();
         if let Some(profile) = self.state.profile.as_mut().filter(|profile| !profile.is_measured && is_usual)

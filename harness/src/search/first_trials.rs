@@ -12,7 +12,7 @@ use crate::{
 use std::time::Duration;
 
 /// Their length, besides the time that a failover may take.
-const LENGTH: Duration = Duration::from_secs(1);
+pub(super) const LENGTH: Duration = Duration::from_secs(1);
 /// The number of commands that the first trial starts on one machine, on average.
 const FIRST_COMMANDS: f64 = 3.0;
 /// The first trials at crash points repeat the first trial. A counter shows each update that a recovery loses or applies twice,

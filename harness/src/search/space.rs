@@ -1,7 +1,10 @@
 //! The choices that a search has for one variant of a system. It never varies an option that the user has given, or that the
 //! variant sets.
 
-use super::{Measurements, Planner, draw::kind_for};
+use super::{
+    Measurements, Planner,
+    draw::{SMALL_CLUSTER, kind_for},
+};
 use crate::{
     disk,
     nemesis::{self, AtCall, FAMILIES, Family, FaultKind, Need, suitable},
@@ -101,6 +104,10 @@ impl Space {
     /// Returns whether trials can go on from the moments of others.
     pub(super) fn can_branch(&self) -> bool {
         self.usual.deterministic && self.usual.elections_max.is_none() && self.varies_length() && self.allows_episodes()
+    }
+
+    pub(super) fn is_simulated_cluster(&self) -> bool {
+        self.profile.has_server && self.usual.first_nodes().len() >= SMALL_CLUSTER && self.can_branch()
     }
 
     pub(super) fn varies_length(&self) -> bool {

@@ -2,6 +2,7 @@
 
 use super::{
     Search, Trial,
+    budget::TRIAL_PARTS,
     calibration::Measured,
     cost::{Cost, Effort},
     draw::Draw,
@@ -26,9 +27,6 @@ const DRAWS_MAX: u64 = 4;
 const OVERTIME: Duration = Duration::from_secs(15);
 /// Triage may go so far beyond a given number of trials. Each of its trials can bring new findings.
 const EXTRA_TRIALS_MAX: u64 = 100;
-/// A simulation is cut short if it costs this many times as much as expected, and this part of the budget. Nodes may exchange
-/// messages without a pause, which takes almost no virtual time.
-const OVERRUN: u32 = 8;
 
 pub(super) struct Running {
     pub task: Task,
@@ -98,6 +96,9 @@ impl Search<'_> {
         }
         let Some((number, trial)) = self.draw()? else { return Ok(None) };
         self.has_drawn = true;
+        if !self.sources.is_empty() {
+            self.state.note_gap(&format!("--sources allowed only {}", self.sources.join(", ")));
+        }
         self.state.branches += u64::from(trial.test.deterministic && trial.prefix_ns.is_some());
         let task = Task::Explore { number, is_bearable: trial.is_bearable };
         Ok(Some((trial.proposal(), task)))
@@ -229,9 +230,11 @@ impl Strategy for Search<'_> {
             // Nothing else would end a simulation that makes no progress.
             return Some(self.budget.total());
         }
+        // A simulation is cut short if it takes more than its part of the budget, and many times its expected time.
+        // Nodes may exchange messages without a pause, which takes almost no virtual time.
         // A busy machine raises the expected time, so it cuts no trial short. Crash states have a limit of their own.
         (trial.task.is_drawn() && test.walk.is_none())
-            .then(|| (trial.expected * OVERRUN).max(self.cpu_budget() / OVERRUN))
+            .then(|| (trial.expected * TRIAL_PARTS).max(self.cpu_budget() / TRIAL_PARTS))
     }
 
     fn is_done(&self) -> bool {

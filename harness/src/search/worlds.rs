@@ -2,7 +2,8 @@
 //! real ones have threads that run at the same time, and the real TCP.
 
 use super::{
-    Search, Variants, calibration::Measured, comparison::Comparison, cost::Cost, task::Task, variants::whole_seconds,
+    Search, Variants, budget::TRIAL_PARTS, calibration::Measured, comparison::Comparison, cost::Cost, task::Task,
+    variants::whole_seconds,
 };
 use crate::{
     exit::{Exit, Failure},
@@ -15,12 +16,11 @@ use std::time::{Duration, Instant};
 
 /// A shorter search has no time to find out whether its system can be simulated.
 pub const SIMULATING_MIN: Duration = Duration::from_secs(60);
-/// A system is too slow in a simulation if the CPU time of a short one is more than this part of the budget, or than this time.
-const PROBE_PARTS: u32 = 8;
+/// A system is too slow in a simulation if the CPU time of a short one is more than its part of the budget, or than this time.
 const PROBE_MAX: Duration = Duration::from_secs(40);
-/// From this budget on, the last of so many parts has real trials.
-const BOTH_MIN: Duration = Duration::from_secs(300);
+/// The last of so many parts of the budget has real trials, if it lasts for [`SIMULATING_MIN`] or more.
 const PARTS: u32 = 5;
+const ONLY_SIMULATED: &str = "the system was simulated, and the search ended before its short real run";
 
 /// Two simulations of one trial.
 struct Probe {
@@ -67,7 +67,7 @@ impl Probe {
     fn new(waiting: Vec<Proposal>, budget: Duration, left: Duration) -> Probe {
         Probe {
             waiting,
-            cpu_limit: PROBE_MAX.min(budget / PROBE_PARTS),
+            cpu_limit: PROBE_MAX.min(budget / TRIAL_PARTS),
             cpu: Duration::ZERO,
             start: Instant::now(),
             deadline: Instant::now() + left,
@@ -116,7 +116,11 @@ impl<'a> Search<'a> {
         self.comparison = Some(Comparison::new(beside, given.first().usual.network));
         self.state.real_because = self.probe(simulated, series)?;
         if self.state.real_because.is_none() {
-            let real = if budget >= BOTH_MIN && !self.budget.counts_trials() { budget / PARTS } else { Duration::ZERO };
+            let real = if budget / PARTS >= SIMULATING_MIN && !self.budget.counts_trials() {
+                budget / PARTS
+            } else {
+                Duration::ZERO
+            };
             let last =
                 if real.is_zero() { String::new() } else { format!(", except in the last {}", whole_seconds(real)) };
             self.say(&format!("the trials are deterministic{last}; --real changes that"));
@@ -124,6 +128,9 @@ impl<'a> Search<'a> {
             self.explore(series)?;
             (self.variants, self.budget.reserved) = (given, Duration::ZERO);
             if self.is_ended() || real.is_zero() && self.state.real_because.is_none() {
+                if self.state.deterministic_trials == self.state.trials && !self.is_ended() {
+                    self.state.unchecked.insert(ONLY_SIMULATED.to_owned(), self.state.trials);
+                }
                 return Ok(());
             }
         }

@@ -129,7 +129,8 @@ impl Timeline {
         self.steps(steps, begin, unit, length)
     }
 
-    fn steps(&mut self, steps: &[Step], begin: Duration, unit: Duration, length: Duration) -> Duration {
+    /// As [`Timeline::episode`], but the nodes keep the roles of the last episode.
+    pub fn steps(&mut self, steps: &[Step], begin: Duration, unit: Duration, length: Duration) -> Duration {
         let mut steps = steps.to_vec();
         steps.retain(|step| !step.is_optional || self.rng.half());
         steps.extend(BURSTS.iter().filter(|_| self.has_bursts && self.rng.seldom()));

@@ -1,7 +1,7 @@
 //! The load of a trial: its rate, its clients, and how long they wait for an answer. Each spans orders of magnitude, because
 //! many bugs depend on how they compare with the timers of the system.
 
-use super::{Chance, Draw, between, has_bursts};
+use super::{Chance, Draw, Timeline, between, has_bursts};
 use crate::search::{Settings, Space, Trial, space::can_serve_disks};
 use rand::RngExt;
 
@@ -11,7 +11,9 @@ pub(in crate::search) const PLAIN_RATE: f64 = 50.0;
 /// A simulation bears any rate, but its CPU time grows with it.
 pub(in crate::search) const SIMULATED_RATE_MAX: f64 = 200.0;
 /// The greatest factor for the usual number of clients. A leader that is cut off takes one request from each.
-pub(in crate::search) const CLIENTS_FACTOR_MAX: usize = 8;
+const CLIENTS_FACTOR_MAX: usize = 8;
+/// Four pages of a disk, so that a power failure can tear a record.
+pub(in crate::search) const LONG_VALUE_BYTES: u64 = 16 << 10;
 const VALUE_BYTES_PER_SECOND: f64 = 16e6;
 
 impl Draw<'_> {
@@ -36,6 +38,22 @@ impl Draw<'_> {
         // File operations are events, too, but watching them makes real writes slower.
         trial.test.awaits_files |= self.rng.seldom() && can_serve_disks(&trial.test);
         Ok(trial)
+    }
+
+    /// Returns the timeline of a trial with many clients, whose operations nearly all come in bursts.
+    pub fn quiet_timeline(&mut self, settings: Settings) -> Result<Timeline, String> {
+        let space = self.space;
+        let clients = Some(space.clients(settings.nodes.unwrap_or(space.usual.nodes), CLIENTS_FACTOR_MAX));
+        let rate = Some(space.rate_up_to(if has_bursts(&self.kinds) { QUIET_RATE } else { PLAIN_RATE }));
+        let value_bytes = settings.value_bytes.map(|bytes| bytes.min(LONG_VALUE_BYTES));
+        let mut trial = space.trial(Settings { clients, rate, value_bytes, election_timeout_ms: None, ..settings })?;
+        if space.is_free("operation_timeout") && self.rng.half() {
+            // These clients wait until a node that was cut off is back.
+            trial.test.operation_timeout_ms += trial.test.fail_over().as_millis() as u64;
+        }
+        let mut timeline = self.timeline(trial);
+        timeline.load = 1.0;
+        Ok(timeline)
     }
 
     fn rate(&mut self, value_bytes: Option<u64>) -> f64 {

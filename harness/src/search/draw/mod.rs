@@ -8,7 +8,7 @@ pub(super) mod patterns;
 mod settings;
 mod timeline;
 
-pub(super) use load::{CLIENTS_FACTOR_MAX, PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
+pub(super) use load::{LONG_VALUE_BYTES, PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
 pub(super) use settings::SMALL_CLUSTER;
 pub(super) use timeline::{Place, Timeline};
 
@@ -21,6 +21,7 @@ use crate::{
     nemesis::{self, AtCall, FaultKind, Need, Purpose},
     seed,
 };
+use pattern::Step;
 use rand::{RngExt, rngs::Xoshiro256PlusPlus, seq::IndexedRandom};
 use std::time::Duration;
 
@@ -113,6 +114,16 @@ impl<'a> Draw<'a> {
             true => length.mul_f64(self.effort.length),
             false => length.min(self.left / PARTS_MIN).max(LENGTH_MIN),
         }
+    }
+
+    /// Returns whether a cluster can have this pattern at exact times, which only a simulation keeps.
+    pub fn allows(&self, steps: &[Step]) -> bool {
+        self.space.is_simulated_cluster() && pattern::is_possible(steps, &self.kinds)
+    }
+
+    /// Leaves out some of the optional steps for a whole trial, as in swarm testing.
+    pub fn some_of(&mut self, steps: &[Step]) -> Vec<Step> {
+        steps.iter().copied().filter(|step| !step.is_optional || self.rng.often()).collect()
     }
 
     /// Draws a trial with episodes of random patterns.

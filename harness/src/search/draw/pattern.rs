@@ -15,6 +15,8 @@ pub enum Group {
     Electors,
     /// All nodes but the [`Group::Laggards`].
     Majority,
+    /// The followers in the [`Group::Majority`].
+    UpToDate,
     FirstFollower,
     Followers,
     All,

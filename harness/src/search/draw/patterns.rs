@@ -12,7 +12,6 @@ const ANY_GROUP: &[Group] = &[Leader, Leader, LeaderSide, Laggards, FirstFollowe
 const ANOTHER: Step = Step::of(Any, ANY_GROUP, &[AtOnce, InElection, AfterElection, BeforeHeal, InRecovery]);
 const FAIL_OVER: Step = Step::main(Removal, &[Leader, Leader, LeaderSide]);
 const LAGGING: Step = Step::main(Removal, &[Laggards]);
-const ABSENCE: Step = Step::main(Absence, &[Leader, Laggards]);
 const ISOLATION: Step = Step::main(Cut, &[Leader]);
 const SOON: &[Phase] = &[AtOnce, InElection];
 
@@ -67,13 +66,38 @@ pub const USUAL: &[&[Step]] = &[
 pub const LONG: &[&[Step]] = &[
     &[Step::any(ANY_GROUP)],
     &[Step::main(Removal, &[Majority, All])],
-    // A node has much to catch up with, and is disturbed meanwhile.
-    &[ABSENCE, Step::of(Slowing, &[Same], &[BeforeHeal]).until(AfterRecovery)],
-    &[ABSENCE, Step::of(Any, &[Same], &[InRecovery]).optional()],
-    &[LAGGING, Step::of(Operation, &[Leader], &[AfterElection]).optional()],
+    CATCH_UP,
     // A partial partition can leave a leader that cannot work.
     &[Step::main(PartialCut, &[Leader, Leader, FirstFollower])],
     &[Step { links: Links::Incoming, ..ISOLATION }],
+];
+
+pub const CATCH_UP: &[Step] = &[
+    Step::main(Removal, &[Laggards, Laggards, Leader]),
+    Step::of(Slowing, &[Same], &[BeforeHeal]).until(AfterRecovery).optional(),
+    Step::of(Any, &[Same, Same, Leader], &[InRecovery]).optional(),
+    Step::of(Operation, &[FirstFollower], &[AtOnce]).optional(),
+    Step::burst(&[InRecovery]).optional(),
+];
+pub const SECOND_START: &[Step] = &[Step::main(LastRestart, &[Same])];
+/// Only the former laggards get the last writes of the leader, so one of them has to replace it.
+pub const PROMOTION: &[Step] = &[Step::main(Absence, &[Leader]), Step::of(Cut, &[UpToDate], &[Before]).until(Start)];
+
+pub const LEADER_CHANGE: &[Step] = &[
+    Step::main(Cut, &[Leader, LeaderSide]),
+    // The last leader and the next one get many writes, few or none.
+    Step::burst(&[AtOnce]).optional(),
+    Step::burst(&[AfterElection]).optional(),
+    Step::of(Silence, &[Electors], &[Start]).until(InRecovery).optional(),
+    Step::of(Restart, &[Leader, FirstFollower, Electors], &[InElection, BeforeHeal]).instant().optional(),
+    Step::of(Any, &[Leader, FirstFollower, Followers], &[AtOnce, BeforeHeal]).optional(),
+];
+
+/// The faults beside a series of crashes. Messages are then still on their way when a node is back.
+pub const BESIDE_CRASHES: &[Step] = &[
+    Step::main(Lag, &[Laggards, Followers]).optional(),
+    BACKGROUND.optional(),
+    Step::of(Operation, &[FirstFollower], &[AtOnce]).optional(),
 ];
 
 /// The only pattern for a system that promises a stable leader while a majority is healthy.
@@ -89,14 +113,14 @@ pub struct Scenario {
     pub data: Data,
 }
 
-/// The size of the log and of its entries, for systems that let a test choose.
+/// The size of the log, for systems that let a test choose.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Data {
     Usual,
     /// Nodes take a snapshot after a few entries.
     ShortLog,
-    /// An entry fills pages of its own, which no later entry writes again.
-    LongValues,
+    /// They hardly ever take one.
+    LongLog,
 }
 
 /// A counter shows an old value in each answer.
@@ -129,31 +153,6 @@ pub const SCENARIOS: &[Scenario] = &[
             ISOLATION,
             Step::main(Slowing, &[Leader]).only(|kind| kind.needs == Need::Clock).optional(),
             Step::burst(&[InElection]),
-        ],
-    ),
-    // The last leader has a longer log than the next one. It restarts, so it misses the first messages, which would repair its
-    // log. Then it catches up slowly.
-    of_logs(
-        "longer-log",
-        Data::ShortLog,
-        &[
-            ISOLATION,
-            Step::burst(&[AtOnce]),
-            Step::burst(&[AfterElection]).optional(),
-            kill(&[Leader], &[BeforeHeal]).instant(),
-            slow_disks(&[Leader], &[Heal]).until(AfterRecovery).optional(),
-            Step::of(Lag, &[Leader], &[BeforeHeal]).until(AfterRecovery).optional(),
-        ],
-    ),
-    // The last leader comes back with entries of its own just when the others have to elect a leader again.
-    of_logs(
-        "second-election",
-        Data::Usual,
-        &[
-            ISOLATION,
-            Step::burst(&[AtOnce]),
-            kill(&[Followers], &[BeforeHeal]).instant(),
-            Step::burst(&[AfterRecovery]),
         ],
     ),
     // The leader goes on after a pause, and cannot learn that it was replaced.
@@ -216,17 +215,6 @@ pub const SCENARIOS: &[Scenario] = &[
             Step { message: Some(VOTE_REQUEST), ..ISOLATION },
         ],
     ),
-    // A sync fails at all nodes, so none has a good copy when the power fails.
-    Scenario {
-        name: "failed-sync",
-        steps: &[
-            Step::main(DiskError, &[All]).only(|kind| kind.traits.loses_unsynced).until(InElection),
-            Step::burst(&[AtOnce]),
-            Step::of(PowerLoss, &[All], &[AfterElection]).instant(),
-        ],
-        workloads: &["register"],
-        data: Data::LongValues,
-    },
     // A node misses a change of the members, learns of it from a snapshot, and then leads.
     of_logs(
         "members-in-snapshot",

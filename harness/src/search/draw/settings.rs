@@ -37,7 +37,7 @@ impl Draw<'_> {
         } else if rng.often() {
             Data::Usual
         } else {
-            Data::LongValues
+            Data::LongLog
         };
         settings.snapshot_bytes = space.snapshot_bytes(data);
         if space.profile.takes_tuning && space.is_free("election_timeout") && rng.half() {
@@ -111,7 +111,7 @@ impl Space {
         self.profile.takes_tuning.then_some(match data {
             Data::Usual => usual,
             Data::ShortLog => usual / 16,
-            Data::LongValues => usual.saturating_mul(128),
+            Data::LongLog => usual.saturating_mul(128),
         })
     }
 

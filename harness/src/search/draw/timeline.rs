@@ -60,7 +60,7 @@ impl Draw<'_> {
             kinds.retain(|kind| kind.needs.equipment().is_none_or(|needed| test.has(needed)));
         }
         // Such faults outlast a shortened trial, and take too much of the budget under longer election timeouts.
-        let has_time = self.rng.random_bool(self.effort.length) && test.fail_over() <= space.usual.fail_over();
+        let has_time = self.rng.random::<f64>() < self.effort.length && test.fail_over() <= space.usual.fail_over();
         let episodes = trial.faults.iter().filter_map(|fault| fault.parameters.name(EPISODE.name)?.parse().ok());
         Timeline {
             rng: seed::rng(self.rng.random(), "timeline"),
@@ -289,6 +289,7 @@ impl Timeline {
             Group::Laggards => count - minority..count,
             Group::Electors => minority..count,
             Group::Majority => 0..count - minority,
+            Group::UpToDate => 1..count - minority,
             Group::FirstFollower => 1..2,
             Group::Followers => 1..count,
             Group::All => 0..count,

@@ -10,7 +10,9 @@ use crate::{
     search::{
         Settings, State, Trial,
         corpus::Corpus,
-        draw::{Chance, Draw, Place, SIMULATED_RATE_MAX, Timeline, kind_for},
+        draw::{
+            Chance, Draw, LONG_VALUE_BYTES, Place, SIMULATED_RATE_MAX, Timeline, kind_for, patterns::BESIDE_CRASHES,
+        },
     },
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -39,19 +41,25 @@ impl Source for CrashLoops {
         }
         // Only a high rate brings about compactions and snapshots.
         let rate = Some(space.rate_up_to(SIMULATED_RATE_MAX.min(draw.profile.greatest_rate).ceil().max(1.0)));
-        let Settings { workload, reads, snapshot_bytes, .. } = draw.settings(None);
-        let trial =
-            space.trial(Settings { workload, reads, snapshot_bytes, rate, ..space.plain_settings(draw.seed) })?;
+        let drawn = draw.settings(None);
+        let most = space.value_bytes_max(&drawn).filter(|_| draw.rng.often());
+        let value_bytes = most.map(|most| most.min(LONG_VALUE_BYTES >> draw.rng.random_range(0..4)));
+        let Settings { workload, reads, snapshot_bytes, .. } = drawn;
+        let plain = space.plain_settings(draw.seed);
+        let trial = space.trial(Settings { workload, reads, snapshot_bytes, value_bytes, rate, ..plain })?;
         let nodes = trial.test.first_nodes();
-        let absent = if nodes.len() > 1 && draw.rng.half() { nodes.choose(&mut draw.rng) } else { None };
+        let absent = if nodes.len() > 1 && draw.rng.seldom() { nodes.choose(&mut draw.rng) } else { None };
         let mut timeline = draw.timeline(trial);
         let end = draw.last_start();
+        let steps = draw.some_of(BESIDE_CRASHES);
+        timeline.episode(&steps, Duration::ZERO, timeline.fail_over, end);
 
         let tried = self.running.entry(draw.number).or_default();
         for node in nodes.iter().filter(|node| absent.is_none_or(|absent| absent == *node)) {
             // A node that has been away gets its faults while it catches up.
             let from = if absent.is_some() { add_absence(&mut timeline, node, end / 2) } else { None };
-            let chosen = events.sample_weighted(&mut draw.rng, FAULTS_PER_NODE, |(_, row)| 1.0 / (1 + row.hit) as f64);
+            let chosen =
+                events.sample_weighted(&mut draw.rng, FAULTS_PER_NODE, |(_, row)| 1.0 / (1 + row.tried) as f64);
             for (event, _) in chosen.map_err(|error| error.to_string())? {
                 let from =
                     from.unwrap_or(Duration::from_millis(timeline.rng.random_range(0..=end.as_millis() as u64 / 2)));
@@ -84,12 +92,14 @@ fn add_absence(timeline: &mut Timeline, node: &str, end: Duration) -> Option<Dur
 /// Adds a crash or an error at the first such event from a time on, and returns its random number.
 fn add_fault(timeline: &mut Timeline, node: &str, event: &FileEvent, from: Duration) -> Option<u64> {
     let crashes = [AtCall::Kill, AtCall::WholeLoss, AtCall::PartialLoss];
-    let is_error = !event.is_done && timeline.rng.seldom();
+    let is_error = !event.is_done && timeline.rng.half();
     let error = if is_error { fault_of(timeline, node, &[AtCall::Error]) } else { None };
     let mut fault = error.or_else(|| fault_of(timeline, node, &crashes))?;
     let (random, is_error) = (fault.random, fault.kind.traits.at_call == Some(AtCall::Error));
     let number = if is_error {
         let call = FileCall::ALL.into_iter().find(|call| call.action() == Some(event.action))?;
+        // Writes are no events, but a file that is synced has them.
+        let call = if call == FileCall::Sync && timeline.rng.half() { FileCall::Write } else { call };
         fault.await_call(&AwaitedCall { node: Some(node), call, file: &event.file, from, passing: 1 }, random);
         let length = timeline.long_time();
         timeline.add(fault, Duration::ZERO, length)

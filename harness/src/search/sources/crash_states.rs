@@ -78,7 +78,7 @@ impl Source for CrashStates {
         let affordable = |cost| (2 * CHEAP).min(draw.left / 2).div_duration_f64(cost) as usize;
         let states_max = self.start_cost.map_or(0, affordable).clamp(STATES_MIN, STATES_MAX);
         let seconds = LENGTHS_S.get(self.trials).or_else(|| LENGTHS_S.choose(rng)).expect("there are lengths");
-        let length = Duration::from_secs(*seconds).mul_f64(draw.effort.length);
+        let length = Duration::from_secs(*seconds).mul_f64(draw.effort.length.min(1.0));
         // The first trials are the cheapest: no driver runs on their states, and no crash comes before them.
         let is_later = self.trials >= 2;
         let runs_drivers = is_later && !self.trials.is_multiple_of(2);

@@ -4,6 +4,7 @@
 use super::{Ended, Source};
 use crate::search::{
     Settings, State, Trial,
+    budget::TRIAL_PARTS,
     corpus::Corpus,
     cost::{Cost, Costs},
     draw::{Chance, Draw, QUIET_RATE, between, has_bursts, patterns},
@@ -12,8 +13,6 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 const LENGTH_MAX: Duration = Duration::from_secs(300);
-/// So many runs of a trial have to fit into the rest of the budget, to confirm and to shrink a finding.
-const REPLAYS: u32 = 16;
 /// The rate of a trial without a load between its bursts. A rate of 0 would mean no limit.
 const IDLE_RATE: f64 = 0.01;
 
@@ -29,7 +28,7 @@ impl Source for LongFaults {
         if !space.can_branch() || !space.profile.has_server {
             return Ok(None);
         }
-        let is_idle = has_bursts(&draw.kinds) && space.varies_rate() && draw.rng.half();
+        let is_idle = has_bursts(&draw.kinds) && space.varies_rate() && draw.rng.seldom();
         let Settings { workload, reads, snapshot_bytes, .. } = draw.settings(None);
         let rate = Some(if is_idle { IDLE_RATE } else { space.rate_up_to(QUIET_RATE) });
         let mut trial =
@@ -38,7 +37,8 @@ impl Source for LongFaults {
         trial.is_bearable = !is_idle;
 
         let shortest = trial.test.fail_over();
-        let affordable = self.costs.unwrap_or(draw.costs).length_for(&trial.test, draw.left / REPLAYS);
+        // A finding needs replays, too.
+        let affordable = self.costs.unwrap_or(draw.costs).length_for(&trial.test, draw.left / TRIAL_PARTS / 2);
         let longest = affordable.min(LENGTH_MAX).max(shortest);
         let length = between(&mut draw.rng, shortest, longest);
         if space.is_free("operation_timeout") && draw.rng.seldom() {
@@ -62,11 +62,8 @@ impl Source for LongFaults {
 
     fn observe(&mut self, ended: &Ended<'_>, _: &mut State, _: &mut Corpus) {
         if ended.is_own {
-            self.costs.get_or_insert_default().note(
-                &ended.trial.test,
-                &ended.trial.faults,
-                Cost { wall: ended.cost, cpu: ended.cost },
-            );
+            let cost = Cost { wall: ended.cost, cpu: ended.cost };
+            self.costs.get_or_insert_default().note(ended.trial, cost, ended.observations.start_percent);
         }
     }
 }

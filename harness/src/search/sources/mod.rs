@@ -1,11 +1,13 @@
 //! The sources of trials. Each is one technique: it proposes trials, observes their outcomes, and owns its state.
 
 mod breadth;
+mod catch_ups;
 mod crash_loops;
 mod crash_points;
 mod crash_states;
 mod episodes;
 mod events;
+mod failovers;
 mod long_faults;
 mod races;
 mod random;
@@ -27,10 +29,12 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<breadth::Breadth>("breadth", 4, 1),
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
     Entry::of::<crash_loops::CrashLoops>("crash-loops", 6, 1),
-    Entry::of::<episodes::Episodes>("episodes", 5, 2),
-    Entry::of::<scenarios::Scenarios>("scenarios", 2, 1),
-    Entry::of::<events::Events>("events", 3, 1),
-    Entry::of::<long_faults::LongFaults>("long-faults", 4, 1),
+    Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1),
+    Entry::of::<failovers::Failovers>("failovers", 5, 1),
+    Entry::of::<episodes::Episodes>("episodes", 3, 2),
+    Entry::of::<scenarios::Scenarios>("scenarios", 5, 1),
+    Entry::of::<events::Events>("events", 1, 1),
+    Entry::of::<long_faults::LongFaults>("long-faults", 3, 1),
     Entry::of::<races::Races>("races", 1, 8),
     Entry::of::<random::Random>("random", 1, 1),
 ];

@@ -8,19 +8,14 @@ use crate::{
         Settings, Space, State, Trial,
         corpus::Corpus,
         draw::{
-            CLIENTS_FACTOR_MAX, Chance, Draw, QUIET_RATE, SMALL_CLUSTER,
+            Chance, Draw, SMALL_CLUSTER,
             pattern::{Step, is_possible},
-            patterns::{Data, SCENARIOS, Scenario},
+            patterns::{SCENARIOS, Scenario},
         },
     },
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-
-/// A scenario counts as untried until it has had so many trials, because each draws other times.
-const FIRST_TRIALS: usize = 8;
-/// Four pages of a disk.
-const LONG_VALUE_BYTES: u64 = 16 << 10;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Scenarios {
@@ -39,20 +34,17 @@ impl Source for Scenarios {
         self.turn += 1;
         self.running.insert(draw.number, scenario.name.to_owned());
 
-        let mut trial = draw.space.trial(settings(scenario, draw))?;
-        if draw.space.is_free("operation_timeout") && draw.rng.half() {
-            // These clients wait until a node that was cut off is back.
-            trial.test.operation_timeout_ms += trial.test.fail_over().as_millis() as u64;
-        }
-        let mut timeline = draw.timeline(trial);
-        timeline.load = 1.0;
+        let settings = settings(scenario, draw);
+        let mut timeline = draw.quiet_timeline(settings)?;
         let mut now = timeline.time(0.5, 1.0);
         loop {
             // The measured failover is only one sample.
             let unit = timeline.time(0.8, 1.2);
-            now = timeline.episode(scenario.steps, now, unit, 2 * unit) + unit;
             // A second change of the members would repair what the first one has left.
-            if now >= draw.last_start() / 2 || changes_members(scenario) {
+            let is_last = now + 3 * unit >= draw.last_start() / 2 || changes_members(scenario);
+            let length = if is_last && draw.rng.seldom() { timeline.judged_time() } else { 2 * unit };
+            now = timeline.episode(scenario.steps, now, unit, length) + unit;
+            if is_last {
                 return Ok(Some(timeline.finish(now)));
             }
         }
@@ -68,13 +60,13 @@ impl Source for Scenarios {
     }
 
     fn has_untried(&self) -> bool {
-        self.turn < FIRST_TRIALS * SCENARIOS.len()
+        self.turn < SCENARIOS.len()
     }
 }
 
 /// Only simulations have scenarios, because real faults do not begin at such exact times.
 fn possible(space: &Space, kinds: &[&'static FaultKind], state: &State) -> Vec<&'static Scenario> {
-    let is_allowed = space.profile.has_server && space.usual.first_nodes().len() >= SMALL_CLUSTER && space.can_branch();
+    let is_allowed = space.is_simulated_cluster();
     let can_wait =
         |step: &Step| step.message.is_none_or(|it| state.coverage.moments.0.contains_key(&Event::Message(it)));
     SCENARIOS.iter().filter(|it| is_allowed && is_possible(it.steps, kinds) && it.steps.iter().all(can_wait)).collect()
@@ -90,16 +82,12 @@ fn settings(scenario: &Scenario, draw: &mut Draw<'_>) -> Settings {
     let drawn = draw.settings(workload.cloned());
     // A change of the members needs a node more, or the cluster could not do without a second one.
     let nodes = SMALL_CLUSTER + usize::from(changes_members(scenario));
-    let has_long_values = scenario.data == Data::LongValues && space.value_bytes_max(&drawn) >= Some(LONG_VALUE_BYTES);
     Settings {
         seed: draw.seed,
         workload: drawn.workload,
         reads: drawn.reads,
         nodes: Some(nodes),
-        clients: Some(space.clients(nodes, CLIENTS_FACTOR_MAX)),
-        rate: Some(space.rate_up_to(QUIET_RATE)),
         snapshot_bytes: space.snapshot_bytes(scenario.data),
-        value_bytes: has_long_values.then_some(LONG_VALUE_BYTES),
         ..Settings::default()
     }
 }

@@ -23,7 +23,14 @@ pub fn read_parts(folders: &[PathBuf], warn: impl Fn(String)) -> Result<Vec<(Sta
             Some((_, first)) => {
                 warn(format!("{} is left out: it is the same search as {}", folder.display(), first.display()))
             }
-            None => searches.push((state, folder)),
+            None => {
+                let sequence = |it: &State| (it.seed, it.slice.map(|slice| (slice.number, slice.of)));
+                if let Some((_, first)) = searches.iter().find(|(known, _)| sequence(known) == sequence(&state)) {
+                    let (folder, first) = (folder.display(), first.display());
+                    warn(format!("{folder} has the seed of {first}, so some trials may count twice"));
+                }
+                searches.push((state, folder));
+            }
         }
     }
     Ok(searches)

@@ -127,7 +127,7 @@ fn each_kind_has_a_try_in_the_first_trial_and_sources_get_time_by_their_weights(
     assert_eq!(trials[0].test.nemesis.len(), 5);
     let sources = stored.state().sources;
     let ratio = sources["episodes"].cpu_s / sources["random"].cpu_s;
-    assert!((3.0..7.0).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");
+    assert!((2.0..4.0).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");
     assert!(trials.iter().any(|trial| trial.test.time_limit_ms > 30_000), "one fault is long");
 }
 
@@ -200,7 +200,8 @@ fn a_trial_that_costs_far_more_than_expected_is_cut_short() {
     let trial = search.propose().unwrap().unwrap();
     assert_eq!(search.cpu_limit(&trial), Some(MINUTE));
     search.running.clear();
-    search.checkpoint.costs.note(&trial.test, &trial.faults, Cost { wall: MINUTE, cpu: Duration::from_secs(1) });
+    let cost = Cost { wall: MINUTE, cpu: Duration::from_secs(1) };
+    search.checkpoint.costs.note(&crate::search::Trial::new(trial.test, trial.faults), cost, 0);
     let trial = search.propose().unwrap().unwrap();
     assert_eq!(search.cpu_limit(&trial), Some(8 * search.cost(&trial)), "all are slow");
 }

@@ -5,7 +5,11 @@ use crate::{
     nemesis::{Aim, Event, FAMILIES, Need, PlannedFault, Schedule, Target, Targets, Wait, earliest, usual_families},
     search::{
         State, Trial,
-        draw::{Draw, pattern::is_possible, patterns::SCENARIOS},
+        draw::{
+            Draw,
+            pattern::is_possible,
+            patterns::{PROMOTION, SCENARIOS},
+        },
     },
     test::Test,
 };
@@ -99,5 +103,20 @@ fn a_limit_on_elections_spares_the_leader_and_its_majority() {
             fault.nodes.iter().all(|node| node == "n3") && fault.links.iter().all(|it| it.from == "n3" || it.to == "n3")
         };
         assert!(faults.len() > 3 && faults.iter().all(is_of_last), "{faults:?}");
+    }
+}
+
+#[test]
+fn only_the_nodes_that_have_caught_up_can_replace_the_leader() {
+    let trials = trials(of_nodes(5), 20, |draw| {
+        let mut timeline = draw.timeline(Trial::new(draw.space.usual.clone(), Vec::new()));
+        let unit = timeline.fail_over;
+        let end = timeline.episode(PROMOTION, unit, unit, unit);
+        timeline.finish(end)
+    });
+    for Trial { faults, .. } in trials {
+        let [cut, removal] = &faults[..] else { panic!("{faults:?}") };
+        assert_eq!(cut.nodes, ["n2", "n3"]);
+        assert!(cut.end_ns.abs_diff(removal.start_ns) <= 1_000_000, "{faults:?}");
     }
 }

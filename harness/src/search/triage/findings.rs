@@ -3,7 +3,7 @@
 use crate::search::{
     Attempt, Case, Observed, Reduction, Search,
     triage::{
-        longer::MORE_FAIL_OVERS,
+        limits::LONG_FAIL_OVERS,
         saved::{self, trial},
     },
 };
@@ -132,7 +132,7 @@ impl Search<'_> {
         // After a repair, the next round could begin too soon for the test to judge availability.
         if finding.cases[position].observed.symptom.checker == AvailabilityRule.name() {
             let whole = round.length * rounds;
-            round.length += test.fail_over() * MORE_FAIL_OVERS;
+            round.length += test.fail_over() * LONG_FAIL_OVERS;
             rounds = (whole.div_duration_f64(round.length) as u32).max(1);
         }
         // A node that stays down until the checks needs time for its commands before the next round.

@@ -2,7 +2,9 @@
 //! and then alone. Until then it is a doubt, and its run is kept.
 
 use crate::search::{
-    Observed, Search, episode_at,
+    Observed, Search, Tally,
+    budget::TRIAL_PARTS,
+    episode_at,
     state::{Doubt, Shown, Undecided},
     triage::saved::{self, trial},
 };
@@ -21,17 +23,13 @@ use std::{fs, path::Path, time::Duration};
 
 /// The number of replays in which a missed limit has to come back, each with no other trial beside it.
 const ALONE: u32 = 2;
-/// After so many replays that proved nothing, a doubt stays without further ones.
-const VAIN_MAX: u32 = 3;
 /// The factor by which replays wait longer for the cluster to recover.
 const MORE_RECOVERY: u64 = 3;
-/// A real replay without faults may take one of so many parts of the rest of the budget.
-const CALM_PARTS: u32 = 10;
 /// The greatest number of doubts in a search that has failed already. Further missed limits are only counted.
 const DOUBTS_MAX: usize = 4;
 
 /// An outage of so many times the limit is no bad luck in an election.
-const LONG_FAIL_OVERS: u32 = 2;
+pub(super) const LONG_FAIL_OVERS: u32 = 2;
 /// Nor is a limit that at least so many trials have missed, if they are at least one of `OFTEN_PARTS`.
 const OFTEN: u64 = 3;
 const OFTEN_PARTS: u64 = 10;
@@ -43,8 +41,8 @@ pub(in crate::search) struct Replays {
     rounds: Vec<Round>,
     /// How often the last of them has missed the limit.
     shown: u32,
-    /// The number of replays that proved nothing.
-    vain: u32,
+    /// The number of replays that proved nothing. After a few, the doubt stays without further ones.
+    vain: u64,
     is_running: bool,
     /// Whether they keep the seed of their simulation. A second replay of the same faults would then show nothing new.
     is_exact: bool,
@@ -114,7 +112,7 @@ impl Search<'_> {
         test.recovery_ms = (self.usual_recovery_ms(&test) * MORE_RECOVERY).min(TIME_LIMIT_MAX.as_millis() as u64);
         let time = doubt.limits.iter().map(|limit| limit.time).min().flatten();
         let episode = time.map(|time| episode_at(&whole, time)).filter(|it| it.faults.len() < whole.faults.len());
-        let has_time = test.deterministic || self.cost_of(&test, &[]) * CALM_PARTS <= self.budget.left();
+        let has_time = test.deterministic || self.cost_of(&test, &[]) * TRIAL_PARTS <= self.budget.left();
         let calm = (has_time && !whole.faults.is_empty()).then(|| Round { faults: Vec::new(), ..whole });
         let rounds = [whole].into_iter().chain(episode).chain(calm).collect();
         let is_exact = test.deterministic && !self.may_be_chance(doubt, &test);
@@ -200,7 +198,7 @@ impl Search<'_> {
         let is_vain = shown.obstacle.as_ref().is_some_and(|(kind, _)| *kind == Undecided::Nothing);
         if again.is_empty() && is_vain && (replays.rounds.len() == 1 || replays.shown > 0) {
             replays.vain += 1;
-            if replays.vain == VAIN_MAX {
+            if replays.vain == Tally::TRIES {
                 return Ok(others);
             }
         } else if again.is_empty() {

@@ -1,7 +1,11 @@
 //! Trials that end during an outage. Only the time under load counts as an outage, so such a trial runs again with a longer
 //! load. Until that has settled the matter, the verdict line names it.
 
-use crate::search::{Search, task::Task, triage::saved};
+use crate::search::{
+    Search,
+    task::Task,
+    triage::{limits::LONG_FAIL_OVERS, saved},
+};
 use crate::{
     checker::{AvailabilityRule, CheckResult, Checker, Verdict, judge::is_judged},
     nemesis::Round,
@@ -12,8 +16,6 @@ use std::time::Duration;
 
 const GAP: &str = "an outage that outlasted the load was not checked";
 const NOT_REPEATED: &str = "an outage that outlasted the load did not come back in a longer replay";
-/// The additional load, in times that a fail-over may take.
-pub(in crate::search) const MORE_FAIL_OVERS: u32 = 2;
 
 fn availability(outcome: &Outcome) -> Option<&CheckResult> {
     outcome.results.as_ref()?.checkers.get(AvailabilityRule.name())
@@ -32,7 +34,7 @@ impl Search<'_> {
         self.state.note_gap(GAP);
         if self.variants.spaces.iter().any(|space| space.usual.variant == test.variant && space.varies_length()) {
             let length =
-                Duration::from_millis(test.time_limit_ms.max(healed / 1_000_000)) + test.fail_over() * MORE_FAIL_OVERS;
+                Duration::from_millis(test.time_limit_ms.max(healed / 1_000_000)) + test.fail_over() * LONG_FAIL_OVERS;
             let trial = saved::trial(test, &Round { faults: faults.clone(), length }, 1);
             self.triage.longer.push((trial, self.state.finder.clone()));
         }
