@@ -4,11 +4,12 @@
 use crate::{
     checker::Results,
     exit::{Exit, Failure},
+    launch::MissingModule,
     nemesis::PlannedFault,
     runner::{Observer, RunEvent, SetupProgress},
     shrink::cut::{beginning_before, retained},
     store::{RunDir, replace_json},
-    test::Test,
+    test::{KeepData, Test},
     verdict::{Evidence, Gap, GapKind, Harm, Trouble, TroubleKind, Weight},
 };
 use std::{
@@ -42,8 +43,12 @@ pub async fn run<F: Future<Output = Ended>>(
         tell(RunEvent::Warning(BEGINNING.to_owned()));
         let (control, faults) = plan(test, &faults, since, &folder);
         let out = control.out.clone();
+        let nodes = control.node_names();
         let ended = run(control, faults, None).await;
-        add(ended.map(|(results, folder)| Evidence::read(&folder, &results)), since, &mut evidence);
+        let uninstalled = evidence.missing_module.clone().filter(|module| {
+            ended.as_ref().is_ok_and(|(_, run)| !nodes.iter().any(|node| module.may_be_in(&run.node_data(node))))
+        });
+        add(ended.map(|(results, folder)| Evidence::read(&folder, &results)), uninstalled, since, &mut evidence);
         let _absent = fs::remove_dir_all(out);
         evidence.conclude(&mut results);
         replace_json(&folder.evidence(), &evidence).map_err(Failure::trouble)?;
@@ -64,6 +69,7 @@ fn plan(test: Test, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -
         time_limit_ms: test.time_limit_ms.min(length.as_millis() as u64),
         end_after_faults_ms: None,
         fail_fast: false,
+        keep_data: KeepData::Always,
         walk: None,
         out: folder.path().join("control"),
         ..test
@@ -72,7 +78,8 @@ fn plan(test: Test, faults: &[PlannedFault], failure_ns: u64, folder: &RunDir) -
 }
 
 /// Adds the outcome of a control run to the evidence of its test. One that has failed or was interrupted accuses no program.
-fn add(control: Result<Evidence, Failure>, since: u64, evidence: &mut Evidence) {
+/// No fault can have destroyed a module that is not among the data of the control run, so that one is `uninstalled`.
+fn add(control: Result<Evidence, Failure>, uninstalled: Option<MissingModule>, since: u64, evidence: &mut Evidence) {
     let obstacle = match control {
         Ok(control) if control.is_interrupted => {
             evidence.is_interrupted = true;
@@ -83,7 +90,7 @@ fn add(control: Result<Evidence, Failure>, since: u64, evidence: &mut Evidence) 
         Err(Failure { text, .. }) => Some((TroubleKind::Harness, text)),
     };
     let harm = Harm::Programs { node: None, since };
-    match obstacle {
+    match obstacle.or(uninstalled.map(|module| (TroubleKind::SetUp, module.mistake))) {
         Some((TroubleKind::SetUp, mistake)) => evidence.troubles.push(Trouble::new(TroubleKind::SetUp, harm, mistake)),
         Some((kind, reason)) => {
             let sentence = format!("a program may have failed to start, and the control run did not say why: {reason}");

@@ -75,8 +75,12 @@ pub fn of<'a>(operations: &'a [Operation], initial: &Value) -> Result<BTreeMap<S
     let keys = keys(operations)?;
     // This is determined from all keys, because a key that was only read does not show whether it is a counter.
     let grows = operations.iter().any(|operation| operation.f == ADD);
+    let has_only_reads = operations.iter().all(|operation| operation.f == "read");
     let versions = keys.into_iter().map(|(key, operations)| match of_key(&operations, initial, grows) {
         Ok(seen) => Ok((key, seen)),
+        Err(_) if has_only_reads => {
+            Err("the history has only reads, which do not show the first value of a key".to_owned())
+        }
         Err(reason) if key == ONLY_KEY => Err(reason),
         Err(reason) => Err(format!("key {key}: {reason}")),
     });

@@ -2,7 +2,7 @@
 
 use super::Cluster;
 use crate::{
-    launch::{CannotStart, FailedStarts},
+    launch::{CannotStart, FailedStarts, MissingModule},
     own_failure::OwnFailure,
 };
 use std::time::{Duration, Instant};
@@ -26,8 +26,8 @@ impl Cluster {
     }
 
     /// Returns when a program first ended after such a fault as if it could not start.
-    pub(crate) fn failed_start_after_fault(&self) -> Option<Instant> {
-        self.all_failed_starts().filter_map(FailedStarts::first_after_fault).min()
+    pub(crate) fn failed_start_after_fault(&self) -> Option<(Instant, Option<MissingModule>)> {
+        self.all_failed_starts().filter_map(FailedStarts::first_after_fault).min_by_key(|(time, _)| *time)
     }
 
     pub(crate) async fn await_cannot_start(&self) -> CannotStart {

@@ -6,6 +6,7 @@ use crate::{
     checker::{Aftermath, CheckResult, Checker},
     cluster::end::NodeEnd,
     history::Fault,
+    launch::MissingModule,
     net::{ProxyCost, Traffic},
     store::{Recorded, RunDir},
     system::{LogRules, Profile},
@@ -54,7 +55,7 @@ pub(super) struct Facts {
     pub(super) node_ends: Vec<NodeEnd>,
     pub(super) command_ends: CommandEnds,
     /// See [`crate::verdict::Evidence::failed_start`].
-    pub(super) failed_start: Option<u64>,
+    pub(super) failed_start: Option<(u64, Option<MissingModule>)>,
     pub(super) assertions: Assertions,
     pub(super) raft_messages: Option<CheckResult>,
     pub(super) log_rules: LogRules,

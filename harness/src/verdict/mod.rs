@@ -61,6 +61,8 @@ pub struct Evidence {
     pub ends: Vec<End>,
     /// The first time after a fault at which a program ended as if it could not start. A control run has to decide why.
     pub failed_start: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) missing_module: Option<crate::launch::MissingModule>,
     pub gaps: Vec<Gap>,
     pub troubles: Vec<Trouble>,
     pub is_interrupted: bool,

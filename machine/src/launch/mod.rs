@@ -17,6 +17,8 @@ use crate::{
 use file::Defect;
 #[doc(hidden)]
 pub use file::{interpreter, words_before_script};
+#[doc(hidden)]
+pub use module::MissingModule;
 use nix::errno::Errno;
 use std::{
     collections::BTreeMap,
@@ -90,8 +92,6 @@ pub struct Launch {
     folder: PathBuf,
     /// The value of `PATH`, if the command sets one.
     search_path: Option<OsString>,
-    /// The directories in which the command lets interpreters look for modules.
-    module_path: Vec<PathBuf>,
     /// The files that the program sees, if they differ from those of the machine.
     view: Option<Arc<View>>,
 }
@@ -105,7 +105,6 @@ impl Launch {
             program: program::readable(command).into(),
             folder: command.get_current_dir().unwrap_or(Path::new(".")).to_owned(),
             search_path: own_path.map(OsString::from),
-            module_path: module::search_path(command),
             view: None,
         }
     }
@@ -237,7 +236,7 @@ pub struct FailedStarts {
     errors: Mutex<BTreeMap<Option<String>, FirstError>>,
     has_had_fault: AtomicBool,
     /// The time of the first end after a fault that would have been a mistake before it.
-    after_fault: OnceLock<Instant>,
+    after_fault: OnceLock<(Instant, Option<MissingModule>)>,
 }
 
 impl FailedStarts {
@@ -267,12 +266,11 @@ impl FailedStarts {
             return None;
         }
         let mistake = launch.ended(status, output)?;
-        // A control run would not reach a tool or a module that a script uses only after a fault.
+        // A control run would not reach a tool that a script calls only after a fault.
         let is_about_tool = status.code() == Some(NOT_FOUND) || output.contains(FAILED_SUBPROCESS);
         let lacks_tool = || is_about_tool && output.lines().last().and_then(|line| launch.missing_tool(line)).is_some();
-        let is_beyond_faults = || launch.has_defect_beyond_faults() || lacks_tool() || launch.lacks_module(output);
-        if self.has_had_fault.load(Relaxed) && !is_beyond_faults() {
-            self.after_fault.get_or_init(|| mistake.time);
+        if self.has_had_fault.load(Relaxed) && !launch.has_defect_beyond_faults() && !lacks_tool() {
+            self.after_fault.get_or_init(|| (mistake.time, launch.missing_module(output, mistake.to_string())));
             return None;
         }
         self.note(Some(mistake))
@@ -284,8 +282,8 @@ impl FailedStarts {
     }
 
     #[doc(hidden)]
-    pub fn first_after_fault(&self) -> Option<Instant> {
-        self.after_fault.get().copied()
+    pub fn first_after_fault(&self) -> Option<(Instant, Option<MissingModule>)> {
+        self.after_fault.get().cloned()
     }
 
     fn note(&self, mistake: Option<CannotStart>) -> Option<CannotStart> {

@@ -1,7 +1,8 @@
-//! Modules that a script imports, and that are not installed.
+//! Modules that an interpreter cannot find.
 
-use super::{Launch, QUOTES, file::interpreter};
-use std::{env, path::PathBuf, process::Command};
+use super::{Launch, QUOTES};
+use serde::{Deserialize, Serialize};
+use std::{fs, path::Path};
 
 /// The beginnings of the lines with which interpreters end if a module is missing, and those of the lines after them.
 const REPORTS: [&str; 5] = [
@@ -12,14 +13,30 @@ const REPORTS: [&str; 5] = [
     "Error: Could not find or load main class ",
 ];
 const AFTER_REPORTS: [&str; 8] = [" ", "\t", "}", "- /", "Require stack:", "Node.js v", "BEGIN failed", "Caused by: "];
-/// The variables that say where modules are, and the words with which a script looks elsewhere.
-const VARIABLES: [&str; 6] = ["PYTHONPATH", "PYTHONHOME", "PYTHONUSERBASE", "NODE_PATH", "PERL5LIB", "HOME"];
-const OWN_SEARCHES: [&str; 8] =
-    ["sys.path", "import path", "addsitedir", "activate_this", "paths", "createRequire", "use lib", "@INC"];
+const IMPORTS: [&str; 3] = ["import", "require", "use "];
+/// The ends of the names of files that contain modules, or say where they are.
+const CONTAINERS: [&str; 8] = [".zip", ".egg", ".whl", ".pyz", ".jar", ".pth", ".egg-link", "pyvenv.cfg"];
 
-pub(super) fn search_path(command: &Command) -> Vec<PathBuf> {
-    let variables = command.get_envs().filter(|(name, _)| VARIABLES.iter().any(|it| it == name));
-    variables.filter_map(|(_, value)| value).flat_map(env::split_paths).collect()
+/// A module that a program's source imports, and that was missing after a fault. A control run may not reach the import.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MissingModule {
+    /// The last part of its name, without an extension.
+    stem: String,
+    /// The sentence for the case that it is not installed.
+    pub mistake: String,
+}
+
+impl MissingModule {
+    /// Returns whether the files in a directory may provide the module.
+    pub fn may_be_in(&self, folder: &Path) -> bool {
+        let Ok(entries) = fs::read_dir(folder) else { return folder.exists() };
+        entries.flatten().any(|entry| {
+            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let is_named = name.split('.').next() == Some(&self.stem);
+            let is_container = path.is_symlink() || CONTAINERS.iter().any(|end| name.ends_with(end));
+            is_named || is_container || path.is_dir() && self.may_be_in(&path)
+        })
+    }
 }
 
 /// Returns the last line but for those that follow a report. After others, the program has gone on without the module.
@@ -34,43 +51,49 @@ pub(super) fn named_in(line: &str) -> Option<&str> {
 }
 
 impl Launch {
-    /// Returns whether the script has ended for lack of a module that it names, and looks for only where no fault reaches.
-    pub(super) fn lacks_module(&self, output: &str) -> bool {
-        let (Some(module), Some(script)) = (last_line(output).and_then(named_in), self.script()) else { return false };
-        let program = self.folder.join(&self.program);
-        // A report names the file of the import. Another interpreter that the script has started may look elsewhere.
-        let is_own_report = program.file_name().is_some_and(|name| output.contains(&format!("/{}", name.display())));
-        let is_named = module.split(['/', '.']).all(|part| !part.is_empty() && script.contains(part));
-        let mut folders = Vec::from_iter(env::split_paths(&self.search_path()));
-        folders.extend(self.examine(|| interpreter(&program)));
-        let is_exposed = folders.iter().chain(&self.module_path).any(|folder| self.is_exposed(folder));
-        is_own_report && is_named && !is_exposed && !OWN_SEARCHES.iter().any(|words| script.contains(words))
+    /// A name that is neither in the script nor in a quoted line of source may come from damaged data.
+    pub(super) fn missing_module(&self, output: &str, mistake: String) -> Option<MissingModule> {
+        let name = named_in(last_line(output)?)?;
+        let stem = name.rsplit(['/', '.']).find(|part| !["js", "mjs", "cjs", "json", "node"].contains(part))?;
+        let script = self.script().unwrap_or_default();
+        let mut source = script.lines().chain(output.lines().filter(|line| line.starts_with("    ")));
+        let has_stem =
+            |line: &str| line.split(|it: char| !it.is_alphanumeric() && !"_-".contains(it)).any(|it| it == stem);
+        let is_imported =
+            !stem.is_empty() && source.any(|line| has_stem(line) && IMPORTS.iter().any(|it| line.contains(it)));
+        is_imported.then(|| MissingModule { stem: stem.to_owned(), mistake })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::fs;
+    use std::process::Command;
 
     #[test]
-    fn a_module_is_beyond_faults_unless_the_script_or_its_environment_looks_among_the_data() {
+    fn a_module_counts_if_source_code_imports_it_and_is_found_by_its_name_or_a_container() {
         let folder = tempfile::tempdir().expect("a folder");
         let check = folder.path().join("check");
-        let lacks = |script: &str, modules: &str, output: &str| {
+        let missing = |script: &str, output: &str| {
             fs::write(&check, script).expect("a file");
-            let variables = [("PATH", "/bin"), ("PYTHONPATH", modules)];
-            Launch::of("it".to_owned(), Command::new(&check).envs(variables)).lacks_module(output)
+            Launch::of("it".to_owned(), &Command::new(&check)).missing_module(output, String::new())
         };
-        let python = "  File \"/c/check\", line 2\nModuleNotFoundError: No module named 'db'\n";
-        assert!(lacks("import db", "/opt", python));
-        assert!(lacks("require('db')", "/opt", "Error: Cannot find module 'db'\nRequire stack:\n- /c/check\n"));
-        assert!(lacks("require My::Db;", "/opt", "Can't locate My/Db.pm in @INC (a: b) at /c/check line 1.\n"));
+        let python = "ModuleNotFoundError: No module named 'my.db'\n";
+        let module = missing("import my.db", python).expect("a module");
+        for (script, output) in [
+            ("import helper", &*format!("    from my.db import f\n{python}")),
+            ("require('./db.js')", "Error: Cannot find module './db.js'\nRequire stack:\n- /c/check\n"),
+            ("require My::db;", "Can't locate My/db.pm in @INC (a: b) at /c/check line 1.\n"),
+        ] {
+            assert_eq!(missing(script, output).as_ref(), Some(&module), "{script}");
+        }
+        assert_eq!(missing("import pickle, dbm", python), None);
 
-        assert!(!lacks("import db", "/run/whitewater/n1/data", python) && !lacks("import db", ".", python));
-        assert!(!lacks("sys.path.append('.'); import db", "/opt", python));
-        assert!(!lacks("#!/run/whitewater/n1/data/python\nimport db", "/opt", python));
-        assert!(!lacks("python3 -c 'import db'", "/opt", &python.replace("/c/check", "<string>")));
-        assert!(!lacks("pickle.load(file)", "/opt", python));
+        for (file, provides) in [("db.py", true), ("all.zip", true), ("my.db", false)] {
+            let data = folder.path().join(file);
+            fs::create_dir_all(data.join("lib")).expect("a folder");
+            fs::write(data.join("lib").join(file), "").expect("a file");
+            assert_eq!(module.may_be_in(&data), provides, "{file}");
+        }
     }
 }

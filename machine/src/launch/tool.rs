@@ -37,7 +37,7 @@ impl Launch {
     }
 
     /// Returns whether a fault may change the files in this directory of a search path.
-    pub(super) fn is_exposed(&self, folder: &Path) -> bool {
+    fn is_exposed(&self, folder: &Path) -> bool {
         folder.is_relative() || self.is_data_program(folder)
     }
 

@@ -64,17 +64,16 @@ fn no_handler_and_no_script_hides_a_bad_access_after_a_disk_error() {
 #[test]
 #[ignore = "needs a sandbox"]
 fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
-    for script in ["sh -c 'kill -SEGV $$' | cat", "sh -c 'kill -ABRT $$' | cat"] {
+    for script in ["sh -c 'kill -SEGV $$' | sleep 0.3", "sh -c 'kill -ABRT $$' | sleep 0.3"] {
         let system = machine("", &[("serial_driver_crash", script), CHECK]).faults(&[KILL]);
         assert_ends(&system, 0, "the rule `child-crash` excused a command");
     }
     assert_ends(&driver("abort || true"), 0, "the rule `disk-error` excused 1");
-    let before_error = driver("exit; true").replace(
-        "c/serial_driver_add",
-        "$WHITEWATER",
-        "sh -c 'kill -SEGV $$'; sleep 0.1; $WHITEWATER",
-    );
-    assert_ends(&before_error, 0, "the rule `child-crash` excused a command");
+    for reaction in ["exit; true", "exit"] {
+        let before_error =
+            driver(reaction).replace("c/serial_driver_add", "$WHITEWATER", "sh -c 'kill -SEGV $$'; $WHITEWATER");
+        assert_ends(&before_error, 0, "the rule `child-crash` excused a command");
+    }
 }
 
 #[test]
@@ -114,6 +113,10 @@ fn a_control_run_tells_a_mistake_in_the_set_up_from_a_loss_with_the_same_words()
             1,
             "no program failed to start in a control run",
         );
+    }
+    for (module, code) in [("libf", 1), ("absent", 254)] {
+        let report = format!("    import {module}\nModuleNotFoundError: No module named '{module}'");
+        assert_ends(&with(&format!("test -s libf.so || ! echo \"{report}\"")), code, module);
     }
     for call in ["no-such-fsck", "/usr/bin/no-such-fsck", "timeout 5 no-such-fsck"] {
         assert_ends(&with(&format!("test -s libf.so || {call}")), 254, "no-such-fsck");

@@ -23,8 +23,8 @@ use tokio::time::sleep;
 
 /// How often to look for a deadlock. At the end of the run, a fault may have killed the command.
 const DEADLOCK_POLL: Duration = Duration::from_millis(200);
-/// The disk may note an error this much later than the program gets it.
-const SAME_MOMENT: Duration = Duration::from_millis(1);
+/// The clock of this process may be this far ahead of that of the simulator.
+const SAME_MOMENT: Duration = Duration::from_micros(10);
 const CRASHED_CHILD: &str = "one of its processes crashed";
 
 /// The reason why the runner kills a command.
@@ -154,7 +154,9 @@ impl<'a> Started<'a> {
         if status.success() && child.is_none() {
             return Finished { pid, completion, failure: None };
         }
-        let mut facts = self.facts(status, cut, &lines);
+        // A command that has gone on after a crash, and has then met a disk error, has not ended because of the crash.
+        let has_gone_on = child.as_ref().is_some_and(|child| child.is_before_error);
+        let mut facts = self.facts(status, cut, &lines, has_gone_on);
         let hidden = child.filter(|_| status.success() || facts.excuse().is_some());
         let hidden_words = hidden.as_ref().map(|child| format!("{CRASHED_CHILD}: {}", child.words));
         if let Some(child) = hidden {
@@ -163,6 +165,8 @@ impl<'a> Started<'a> {
             lines = vec![child.words];
             if child.is_before_error || !facts.conditions.contains(&Rule::DiskError) {
                 facts.conditions.insert(Rule::ChildCrash);
+                let name = (child.manner == Manner::BadAccess).then(|| self.name.clone());
+                lock(&self.runner.state).crashed_without_error.extend(name);
             }
         }
         if status.success() && facts.excuse().is_some() {
@@ -199,10 +203,12 @@ impl<'a> Started<'a> {
         };
         let Some((words, age)) = guest::last_crash(self.pid(), kind) else {
             let words = output.lines().map(plain).find(is_report)?;
+            // The line has no time. But a command that has had the crash without a disk error does not need one for it.
+            let is_before_error = lock(&self.runner.state).crashed_without_error.contains(&self.name);
             return (!self.runner.cluster.test().deterministic).then_some(CrashedChild {
                 manner,
                 words,
-                is_before_error: false,
+                is_before_error,
             });
         };
         let error = self.runner.cluster.disk(self.node).and_then(|disk| disk.first_error_since(self.begun));
@@ -213,7 +219,7 @@ impl<'a> Started<'a> {
         })
     }
 
-    fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String]) -> EndFacts {
+    fn facts(&self, status: ExitStatus, cut: Option<Cut>, lines: &[String], has_gone_on: bool) -> EndFacts {
         let Started { runner, name, before, .. } = self;
         let (manner, may_be_endless) = match cut {
             Some(Cut::Stopped(_)) => (Manner::Exit, false),
@@ -222,7 +228,10 @@ impl<'a> Started<'a> {
             Some(Cut::Timeout(_)) => (Manner::Hang, !has_timeout(name) && !self.has_to_end()()),
             None => {
                 let rules = runner.cluster.system().log_rules();
-                (Manner::of(status, guest::has_bad_access(self.pid()), &lines.join("\n"), &rules), false)
+                let mut lines = lines.to_vec();
+                lines.retain(|line| !has_gone_on || !crash::has_child_with_bad_access(slice::from_ref(line)));
+                let has_bad_access = !has_gone_on && guest::has_bad_access(self.pid());
+                (Manner::of(status, has_bad_access, &lines.join("\n"), &rules), false)
             }
         };
         let now = runner.node_state(self.place, self.node);

@@ -83,6 +83,8 @@ struct State {
     has_failed: bool,
     /// The names of the commands that have succeeded.
     succeeded: BTreeSet<String>,
+    /// The commands that have ignored a bad access which no disk error came before.
+    crashed_without_error: BTreeSet<String>,
     has_driven: bool,
     /// Whether a disk has a crash state of a walk.
     is_walking: bool,

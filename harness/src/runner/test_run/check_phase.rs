@@ -88,7 +88,7 @@ impl TestRun<'_> {
             leaders: (profile.names_leader || !leaders.0.is_empty()).then_some(leaders),
             node_ends,
             command_ends: self.actors.ends(),
-            failed_start: self.cluster.failed_start_after_fault().map(|time| clock.time(time)),
+            failed_start: self.cluster.failed_start_after_fault().map(|(time, module)| (clock.time(time), module)),
             assertions,
             raft_messages: raft_messages::judge(self.cluster, clock, &mut progress.gaps).await,
             log_rules: self.system.log_rules(),
