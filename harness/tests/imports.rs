@@ -49,7 +49,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("control", "checker exit nemesis runner shrink store test verdict"),
     (
         "search",
-        "checker disk exit history nemesis points series shrink simulation source_lines store system test verdict",
+        "checker disk exit history nemesis points runner series shrink simulation source_lines store system test verdict",
     ),
 ];
 

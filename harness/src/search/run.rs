@@ -155,7 +155,13 @@ impl<'a> Search<'a> {
             self.say("checkpoint.json is missing, damaged or for other settings, so the sources of trials begin anew");
             self.state.unchecked.insert(OTHER_SETTINGS.to_owned(), self.state.trials);
         }
+        let drawn_before = self.state.drawn;
         self.search_worlds(series)?;
+        let used = Vec::from_iter(self.sources.iter().filter(|name| self.state.sources.contains_key(*name)).cloned());
+        if !used.is_empty() {
+            let gap = format!("--sources was given, and only these had a trial: {}", used.join(", "));
+            *self.state.unchecked.entry(gap).or_default() += self.state.drawn - drawn_before;
+        }
         self.state.is_finished = !self.listener.is_interrupted();
         self.state.unused_s = if self.budget.counts_trials() { 0.0 } else { self.budget.left().as_secs_f64() };
         self.save_all()

@@ -89,7 +89,11 @@ impl Space {
 
     /// Returns whether the search may choose the targets and the times of faults.
     pub(super) fn allows_episodes(&self) -> bool {
-        OWN_RULES.iter().all(|it| self.is_free(it))
+        self.own_rules().next().is_none()
+    }
+
+    pub(super) fn own_rules(&self) -> impl Iterator<Item = &str> {
+        OWN_RULES.into_iter().filter(|it| !self.is_free(it))
     }
 
     /// Returns whether the search tries crash points.

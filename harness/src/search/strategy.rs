@@ -96,9 +96,6 @@ impl Search<'_> {
         }
         let Some((number, trial)) = self.draw()? else { return Ok(None) };
         self.has_drawn = true;
-        if !self.sources.is_empty() {
-            self.state.note_gap(&format!("--sources allowed only {}", self.sources.join(", ")));
-        }
         self.state.branches += u64::from(trial.test.deterministic && trial.prefix_ns.is_some());
         let task = Task::Explore { number, is_bearable: trial.is_bearable };
         Ok(Some((trial.proposal(), task)))
@@ -138,8 +135,9 @@ impl Search<'_> {
             }
         }
         if !self.sources.is_empty() && !self.has_drawn && self.cheapest.is_none() {
-            let text =
-                format!("--sources {}: they have no trial for this system and these options", self.sources.join(","));
+            let rules = self.variants.first().own_rules().map(|name| format!("; `{name}` rules out most sources"));
+            let (sources, rules) = (self.sources.join(","), String::from_iter(rules));
+            let text = format!("--sources {sources}: they have no trial for this system and these options{rules}");
             self.failure = Some(Failure::bad_input(text));
         }
         Ok(None)

@@ -32,7 +32,6 @@ pub enum Links {
     /// All or some of those between its nodes and the others.
     Around,
     Incoming,
-    With(Group),
 }
 
 /// A period around the main fault.

@@ -195,17 +195,6 @@ pub const SCENARIOS: &[Scenario] = &[
             Step::burst(&[AtOnce]).until(InElection),
         ],
     ),
-    // A follower with a complete log asks for votes again and again. The other one restarts just as the leader is cut off.
-    of_reads(
-        "early-vote",
-        &[
-            Step::main(Silence, &[All]),
-            Step { links: Links::With(Laggards), ..Step::of(Cut, &[Leader], &[InElection]).until(InRecovery) },
-            Step::of(Cut, &[Leader], &[Heal]).until(InRecovery),
-            kill(&[FirstFollower], &[Heal]).instant(),
-            Step::burst(&[InRecovery]),
-        ],
-    ),
     // All nodes lose their power at a vote, and another node has to ask for votes in the same term.
     of_reads(
         "lost-votes",

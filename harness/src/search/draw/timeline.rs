@@ -177,11 +177,6 @@ impl Timeline {
                 Place::Chosen(Aim::Nodes(Target::All))
             }
             (Aims::Links(_), _, Links::Incoming) => Place::Links(self.links_to(&nodes)),
-            (Aims::Links(_), _, Links::With(others)) => {
-                nodes.extend(self.nodes_of(others));
-                let links = nodes.chunks(1).flat_map(|node| self.links_to(node));
-                Place::Links(links.filter(|link| nodes.contains(&link.from)).collect())
-            }
             (Aims::Links(_), ..) if is_partial || nodes.len() == self.trial.test.nodes => {
                 Place::Links(self.links(&nodes))
             }

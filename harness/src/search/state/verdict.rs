@@ -161,6 +161,9 @@ impl State {
             None if faults().count() > 0 && faults().all(|tally| tally.worked == 0) => {
                 Some("no fault took effect".to_owned())
             }
+            None if self.account.passed == 0 && self.drawn == 0 && self.counts_trials => {
+                Some("the trials only measured the system; give it more".to_owned())
+            }
             None if self.account.passed == 0 => Some("none of the drawn trials was clean".to_owned()),
             None if self.are_checks_vain() => Some("none of the commands that check has succeeded".to_owned()),
             None => self.coverage.workloads.iter().chain(&self.variants).find_map(|(name, tally)| {

@@ -126,8 +126,8 @@ fn each_kind_has_a_try_in_the_first_trial_and_sources_get_time_by_their_weights(
     let (stored, trials) = Scene { cost: |_| 0.01, source: None, ..CHEAP }.search();
     assert_eq!(trials[0].test.nemesis.len(), 5);
     let sources = stored.state().sources;
-    let ratio = sources["episodes"].cpu_s / sources["random"].cpu_s;
-    assert!((2.0..4.0).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");
+    let ratio = sources["failovers"].cpu_s / sources["episodes"].cpu_s;
+    assert!((1.25..2.25).contains(&ratio) && sources["breadth"].trials == 1, "{sources:?}");
     assert!(trials.iter().any(|trial| trial.test.time_limit_ms > 30_000), "one fault is long");
 }
 
