@@ -28,15 +28,15 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_states::CrashStates>("crash-states", 1, 8),
     Entry::of::<breadth::Breadth>("breadth", 4, 1),
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
-    Entry::of::<crash_loops::CrashLoops>("crash-loops", 6, 1),
+    Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1),
     Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1),
     Entry::of::<failovers::Failovers>("failovers", 5, 1),
     Entry::of::<episodes::Episodes>("episodes", 3, 2),
-    Entry::of::<scenarios::Scenarios>("scenarios", 5, 1),
+    Entry::of::<scenarios::Scenarios>("scenarios", 3, 1),
     Entry::of::<events::Events>("events", 1, 1),
     Entry::of::<long_faults::LongFaults>("long-faults", 3, 1),
     Entry::of::<races::Races>("races", 1, 8),
-    Entry::of::<random::Random>("random", 1, 1),
+    Entry::of::<random::Random>("random", 3, 1),
 ];
 /// The factor for the weight of a source that has untried targets.
 const UNTRIED_FACTOR: u32 = 3;
