@@ -198,11 +198,11 @@ fn postgres_without_synchronous_commit_loses_commits() {
 #[test]
 #[ignore = "needs a sandbox and etcd"]
 fn the_gateway_of_etcd_is_linearizable_unless_reads_are_serializable() {
-    let test =
-        "test --system examples/etcd-gateway.toml --deterministic --rate 30 --time-limit 12s --fail-fast --seed 1";
+    let test = "test --system examples/etcd-gateway.toml --deterministic --fail-fast --seed 1";
     let out = crate::folder();
-    assert_exit(&run(test, out.path()), 0);
-    assert_exit(&run(&format!("{test} --variant serializable"), out.path()), 1);
+    assert_exit(&run(&format!("{test} --rate 30 --time-limit 12s"), out.path()), 0);
+    // Not each partition leads to a stale read, and the run ends at the first one.
+    assert_exit(&run(&format!("{test} --rate 100 --time-limit 2m --variant serializable"), out.path()), 1);
 }
 
 #[test]
