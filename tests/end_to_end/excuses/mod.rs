@@ -68,6 +68,9 @@ fn a_crash_that_a_script_ignores_without_a_disk_error_gets_a_remark() {
         let system = machine("", &[("serial_driver_crash", script), CHECK]).faults(&[KILL]);
         assert_ends(&system, 0, "the rule `child-crash` excused a command");
     }
+    let killed =
+        [("parallel_driver_crash", "sh -c 'kill -ABRT $$'; sleep 999"), ("parallel_driver_idle", "true"), CHECK];
+    assert_ends(&machine("", &killed).faults(&[KILL]), 0, "the rule `child-crash` excused a command");
     assert_ends(&driver("abort || true"), 0, "the rule `disk-error` excused 1");
     for reaction in ["exit; true", "exit"] {
         let before_error =

@@ -149,7 +149,7 @@ impl<'a> Started<'a> {
                 .insert(format!("{} called {tool}, which is not installed", self.name));
         }
         // An abort adds nothing to a failure of the command itself.
-        let aborted = || self.crashed_child(CrashKind::Abort, output).filter(|_| status.success());
+        let aborted = || self.crashed_child(CrashKind::Abort, output).filter(|_| status.success() || is_killed(status));
         let child = self.crashed_child(CrashKind::BadAccess, output).or_else(aborted);
         if status.success() && child.is_none() {
             return Finished { pid, completion, failure: None };
