@@ -1,6 +1,10 @@
 //! Tests of clusters whose members change while clients write.
 
-use super::nodes::{Client, Node, Reply, ask_leader, assert_safe, eventually, leader};
+use super::{
+    latest, needs_simulator,
+    nodes::{Client, Node, Reply, ask_leader, assert_safe, eventually, leader},
+    results, schedule, simulate,
+};
 use std::{
     sync::atomic::{AtomicBool, AtomicI64, Ordering},
     thread,
@@ -129,4 +133,21 @@ fn a_member_that_was_away_follows_a_leader_that_it_never_heard_of() {
     eventually("n3 has it all", || (reader.ask(&["GET", "k"]) == Some(Reply::text("v"))).then_some(()));
     assert_eq!(nodes[2].status("leader"), "n4");
     assert_safe(nodes);
+}
+
+#[test]
+fn a_removed_node_is_added_again_after_a_long_outage() {
+    needs_simulator!();
+    let out = crate::folder();
+    let faults = "
+        { nemesis = 'membership', kind = 'shrink', nodes = ['n3'], start = '100ms', duration = '3s' },
+        { nemesis = 'kill', nodes = ['n1'], start = '2s', duration = '30s' }";
+    let faults = schedule(faults, out.path());
+    simulate(
+        &format!("test --workload follower-reads --nodes 3 {faults} --time-limit 35s --rate 30 --seed 1"),
+        out.path(),
+        0,
+    );
+    let removal = &results(&latest(out.path()))["faults"][0];
+    assert!(removal["healed"].as_u64() > Some(32_000_000_000), "{removal}");
 }

@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause between two attempts.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How long undoing a change may take. Nodes that other faults have killed have to return first.
+/// How long undoing a change may take after the other faults. Nodes that they have killed have to return first.
 const UNDO_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) const FAMILY: Family = Family {
@@ -147,8 +147,14 @@ async fn change_members(context: &NemesisContext<'_>, wish: Wish, planned: &Plan
         return;
     }
 
-    let undoing = cluster.now();
-    let restored = operator.reach(&founders, || cluster.now() - undoing < UNDO_TIMEOUT).await;
+    let mut since = cluster.now();
+    let has_time = || {
+        if context.has_planned_time() {
+            since = cluster.now();
+        }
+        cluster.now() - since < UNDO_TIMEOUT
+    };
+    let restored = operator.reach(&founders, has_time).await;
     *are_changed = restored.is_err();
     operator.rejoiner.iter().for_each(|rejoiner| rejoiner.report(fault));
     fault.healed = restored.is_ok().then(|| context.now());
@@ -251,7 +257,7 @@ impl<'a> Operator<'a> {
     /// Requests one change after the other until exactly the wanted nodes vote, and there are no other members. Nodes
     /// are removed before others are added. This keeps the number of voters low, so a majority of the nodes that stay
     /// is always sufficient.
-    async fn reach(&mut self, wanted: &Members, has_time: impl Fn() -> bool) -> Result<(), String> {
+    async fn reach(&mut self, wanted: &Members, mut has_time: impl FnMut() -> bool) -> Result<(), String> {
         if let Some(rejoiner) = &mut self.rejoiner {
             let reached = rejoiner.reach(wanted).await;
             self.requests = rejoiner.requests;

@@ -209,7 +209,8 @@ impl<'a> Patience<'a> {
         let is_held = |node: &&String| context.is_held_down(node);
         let is_one_down =
             cluster.nodes().iter().filter(is_held).any(|node| node != self.node && !cluster.is_changing(node));
-        let is_hindered = !context.is_over() && (is_one_down || !cluster.links().links_cut().is_empty());
+        let is_split = is_one_down || !cluster.links().links_cut().is_empty();
+        let is_hindered = context.has_planned_time() || !context.is_over() && is_split;
         let passed = cluster.now() - std::mem::replace(&mut self.since, cluster.now());
         self.left = self.left.saturating_sub(if is_hindered { Duration::ZERO } else { passed });
         !self.left.is_zero()

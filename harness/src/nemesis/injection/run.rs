@@ -374,6 +374,13 @@ impl<'a> NemesisContext<'a> {
         *self.stop.borrow()
     }
 
+    /// Returns whether the planned faults may still be in force. They may stop the cluster for minutes, so a repair must not be
+    /// given up before. A paced run has short faults, and waits for each repair.
+    pub fn has_planned_time(&self) -> bool {
+        let test = self.cluster.test();
+        !self.is_over() && test.pacing.is_none() && self.now() / 1_000_000 < test.time_limit_ms
+    }
+
     /// Returns the time in ns since the start of the run.
     pub fn now(&self) -> u64 {
         (self.cluster.now() - self.epoch).as_nanos() as u64
