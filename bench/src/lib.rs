@@ -17,6 +17,7 @@
 extern crate harness;
 
 mod connection;
+mod coordination;
 mod cpu;
 mod delay;
 mod election;

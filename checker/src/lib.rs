@@ -110,6 +110,8 @@ pub use invariants::{
     AtLeastOnce, Bank, BankTotal, Broadcast, FifoQueue, LongFork, MessageLog, RecordCheck, SessionGuarantees, Sessions,
     SetFull, TotalQueue, UniqueIds, WriteCycles,
 };
+#[doc(hidden)]
+pub use invariants::{ChangeStream, Jobs, Leases, Patience};
 pub use judge::judge;
 pub use linearizability::{Call, Linearizability, Specification, check};
 pub use raft_safety::{RaftSafety, parse};

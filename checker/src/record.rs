@@ -73,7 +73,8 @@ impl Record {
 }
 
 fn shows_data(operation: &Operation) -> bool {
-    const UPDATES: [&str; 8] = ["write", "put", "append", "add", "remove", "enqueue", "increment", "decrement"];
+    const UPDATES: [&str; 9] =
+        ["write", "delete", "put", "append", "add", "remove", "enqueue", "increment", "decrement"];
     let is_read = |step: &Value| step[0] == "r" || step[0] == "read";
     match (operation.outcome, operation.f.as_str()) {
         (Outcome::Ok, "txn") => operation.input.as_array().is_some_and(|steps| steps.iter().any(is_read)),

@@ -1,7 +1,7 @@
 //! The result of a checker: its verdict, and the violations that support it.
 
 use super::witness::{Witness, WitnessOperation, WitnessOrder};
-use crate::objects::WrongAnswer;
+use crate::{objects::WrongAnswer, text::time};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -178,5 +178,22 @@ impl Violation {
         let (context, order) = (Vec::new(), WitnessOrder::default());
         let witness = Witness::Operations { key, initial, minimal: true, operations, context, order };
         Violation { property: property.to_owned(), summary, explanation, time, witness }
+    }
+
+    /// As [`Violation::shown`], with an explanation that lists the operations in order. One that is given twice keeps its
+    /// first text.
+    pub(crate) fn listing(
+        property: &str,
+        object: (&str, &str),
+        summary: String,
+        mut operations: Vec<WitnessOperation>,
+    ) -> Violation {
+        crate::sort::by_number(&mut operations, |operation| operation.index);
+        operations.dedup_by_key(|operation| operation.index);
+        let told = |WitnessOperation { process, text, node, start, .. }: &WitnessOperation| {
+            let node = node.as_ref().map_or_else(String::new, |node| format!(" at {node},"));
+            format!("Process {process} did `{text}`{node} at {}.", time(*start))
+        };
+        Violation::shown(property, object, summary, operations.iter().map(told).collect(), operations)
     }
 }

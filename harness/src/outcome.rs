@@ -107,6 +107,11 @@ impl Completion {
         Completion { outcome: Outcome::Fail, value, error: Some(MISMATCH.to_owned()), found: Some(found) }
     }
 
+    /// The same for an operation that does not tell which value it found.
+    pub(crate) fn unmet(value: Value) -> Completion {
+        Completion { found: None, ..Completion::mismatch(value, Value::Null) }
+    }
+
     /// Creates the completion for a reply that does not fit the request. It is unknown whether the request was
     /// executed.
     pub fn unexpected(value: Value, reply: &impl std::fmt::Debug) -> Completion {

@@ -7,6 +7,7 @@ use crate::{
         resp::{RespMapping, StandardMapping},
     },
     generator::{Generator, Invocation},
+    history::Event,
     outcome::Completion,
     test::Test,
 };
@@ -39,6 +40,16 @@ pub trait Workload: Send + Sync {
     /// Returns the functions of the operations.
     fn functions(&self) -> &'static [&'static str] {
         self.data().functions()
+    }
+    /// Returns those of the functions that a system has to offer with `System::offers_extra`.
+    #[doc(hidden)]
+    fn extra_functions(&self) -> &'static [&'static str] {
+        &[]
+    }
+    /// Returns an operation with which the same process goes on after this final operation.
+    #[doc(hidden)]
+    fn after_final(&self, _completion: &Event) -> Option<Invocation> {
+        None
     }
     /// Returns this workload without the operations of one function, for a system that does not offer them. Returns
     /// `None` if the workload needs them.

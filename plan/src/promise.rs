@@ -3,7 +3,7 @@
 use crate::registry;
 use harness::{
     checker::{
-        AtLeastOnce, Bank, BankTotal, Checker, Durability, WriteCycles, WriteOrder,
+        AtLeastOnce, Bank, BankTotal, ChangeStream, Checker, Durability, WriteCycles, WriteOrder,
         objects::ObjectKind,
         promise::{Eventual, Promise, Sequential},
         transactions::{Isolation, KeyType, models::Model},
@@ -23,6 +23,7 @@ enum Data {
     Transactions(KeyType),
     Bank,
     LongFork,
+    Changes,
 }
 
 /// What a checker needs to know besides the history.
@@ -46,8 +47,8 @@ impl Data {
     fn of_model(name: &str) -> Option<Data> {
         let objects = ObjectKind::ALL.map(|kind| (kind.name(), Data::Object(kind)));
         let transactions = KeyType::ALL.map(|kind| (kind.name(), Data::Transactions(kind)));
-        let mut all =
-            objects.into_iter().chain(transactions).chain([("bank", Data::Bank), ("long-fork", Data::LongFork)]);
+        let others = [("bank", Data::Bank), ("long-fork", Data::LongFork), ("watch", Data::Changes)];
+        let mut all = objects.into_iter().chain(transactions).chain(others);
         all.find(|(known, _)| *known == name).map(|(_, data)| data)
     }
 
@@ -57,7 +58,7 @@ impl Data {
             (Data::Object(kind), Promise::Linearizable) => kind != Queue,
             (Data::Object(CasRegister), Promise::Sequential)
             | (Data::Object(CasRegister | Set | Counter), Promise::Eventual)
-            | (Data::Object(Queue), Promise::Fifo | Promise::AtLeastOnce)
+            | (Data::Object(Queue) | Data::Changes, Promise::Fifo | Promise::AtLeastOnce)
             | (Data::Transactions(_), Promise::Isolation(_)) => true,
             // A wrong total is a G-single cycle, and a long fork is a G-nonadjacent one.
             (Data::Bank | Data::LongFork, Promise::Isolation(model)) if model.implies(Model::RepeatableRead) => true,
@@ -72,6 +73,9 @@ impl Data {
         Some(match (self, promise) {
             (_, Promise::Sequential) => Box::new(Sequential { initial, reconnects }),
             (Data::Object(kind), Promise::Eventual) => Box::new(Eventual { kind, initial, recovery }),
+            (Data::Changes, Promise::AtLeastOnce) => {
+                Box::new(ChangeStream { patience: registry::patience(recovery), may_repeat: true })
+            }
             (_, Promise::AtLeastOnce) => Box::new(AtLeastOnce { recovery }),
             (Data::Transactions(kind), Promise::Isolation(model)) if model != Model::StrictSerializable => {
                 Box::new(Isolation { kind, model, reconnects })
@@ -87,7 +91,7 @@ impl Data {
     fn durability(self, promise: Option<Promise>, recovery: Duration, may_lose: bool) -> Option<Durability> {
         let order = match (self, promise) {
             (_, Some(Promise::Sequential)) => WriteOrder::Sessions,
-            (Data::Object(_), _) => return None,
+            (Data::Object(_) | Data::Changes, _) => return None,
             // Any node answers its reads, and each key is written once.
             (Data::LongFork, _) => WriteOrder::Dependencies,
             (_, Some(Promise::Isolation(model))) if !model.implies(Model::StrongSessionSnapshotIsolation) => {
@@ -181,7 +185,8 @@ pub fn checker_of(model: &str, initial: Value, promise: Promise) -> Result<Box<d
         return Err(format!("--initial {initial}: at-least-once knows only queues that are empty at first"));
     }
     let usual = registry::checker_of(model, initial.clone())?;
-    Ok(data.checker(promise, Setting { initial, ..Setting::default() }).unwrap_or(usual))
+    let recovery = if matches!(data, Data::Changes) { registry::RECORDED_RECOVERY } else { Duration::ZERO };
+    Ok(data.checker(promise, Setting { initial, recovery, ..Setting::default() }).unwrap_or(usual))
 }
 
 #[cfg(test)]

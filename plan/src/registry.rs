@@ -4,12 +4,14 @@
 use crate::TestOptions;
 use harness::{
     checker::{
-        Bank, Checker, FifoQueue, Linearizability, LongFork, SessionGuarantees, Sessions, SetFull, TotalQueue,
-        Transactions, UniqueIds, objects::ObjectKind, promise::Promise, transactions::KeyType,
+        Bank, ChangeStream, Checker, FifoQueue, Jobs, Leases, Linearizability, LongFork, Patience, SessionGuarantees,
+        Sessions, SetFull, TotalQueue, Transactions, UniqueIds, objects::ObjectKind, promise::Promise,
+        transactions::KeyType,
     },
     client::DataType,
+    history::Fault,
     nearest,
-    nemesis::{FAMILIES, Target},
+    nemesis::{FAMILIES, Family, Need, Target},
     net::grudge::Shape,
     system::{
         System,
@@ -69,6 +71,11 @@ pub const WORKLOADS: Names = names(&[
     ("bank", "move money between accounts, and read all accounts; the total must never change"),
     ("lock", "take locks, write with their fencing tokens, and release them; checked for mutual exclusion"),
     ("long-fork", "write each key once, and read groups of keys from any node; checked for long forks"),
+    ("delete", "write keys, delete some, and read them; checked for linearizability"),
+    ("remove", "the same with the elements of sets"),
+    ("watch", "write and delete keys, and follow the changes; each has to come once, and in order"),
+    ("lease", "take and renew leases on keys; each has to last for its time, have one holder, and end"),
+    ("jobs", "submit jobs, take them, and acknowledge them later; each has to be delivered until then"),
     ("broadcast", "add elements to one set at any node, and read it; every node has to end with every element"),
     ("kafka", "send messages to logs, poll them and commit offsets; checked for lost, doubled and skipped messages"),
     ("echo", "send texts; each has to come back"),
@@ -103,6 +110,9 @@ pub const CHECKERS: Names = names(&[
     ("long-fork", "all reads agree on the order of two writes"),
     ("broadcast", "no element is invented or doubled, and every node has every element after recovery"),
     ("message-log", "each offset has one message, none is lost, doubled or skipped, and committed offsets hide none"),
+    ("change-stream", "watchers get each acknowledged change, in order, once, and nothing else"),
+    ("leases", "a lease does not end early, has one holder, and ends once it is left alone"),
+    ("jobs", "each accepted job is delivered until it is acknowledged, and none is invented"),
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
     ("commands", "no file of --commands fails by itself"),
@@ -144,7 +154,7 @@ pub fn fault_kinds() -> Names {
 }
 
 /// The models that are not checked for linearizability or as transactions.
-const OTHER_MODELS: [(&str, &str); 9] = [
+const OTHER_MODELS: [(&str, &str); 12] = [
     ("set-full", "`add`, `read` of all elements: none is lost or duplicated; measures how late they are seen"),
     (
         "total-queue",
@@ -164,6 +174,15 @@ const OTHER_MODELS: [(&str, &str); 9] = [
         "long-fork",
         "`write` of [[w key value]], once per key; `read` of [[r key nil] …]: no two reads see two writes in opposite orders",
     ),
+    (
+        "watch",
+        "`write` and `delete` of keys, `watch` of {after}, which returns [[position key value] …]: each change comes once, and in order",
+    ),
+    (
+        "lease",
+        "`grant` and `renew` of [holder ttl_ms] on keys, `read` of the holder: each lease lasts for its time, alone, and ends",
+    ),
+    ("jobs", "`submit`, `take` and `ack` of jobs on keys: each is delivered until it is acknowledged"),
     (
         "raft-trace",
         "not a history: the trace files of all nodes of a Raft system, checked for Raft's safety properties",
@@ -198,6 +217,9 @@ pub fn checker_of(model: &str, initial: Value) -> Result<Box<dyn Checker>, Strin
             return Ok(Box::new(Bank { total, may_overdraw: false }));
         }
         "long-fork" => Box::new(LongFork),
+        "watch" => Box::new(ChangeStream { patience: patience(RECORDED_RECOVERY), may_repeat: false }),
+        "lease" => Box::new(Leases(patience(RECORDED_RECOVERY))),
+        "jobs" => Box::new(Jobs(patience(RECORDED_RECOVERY))),
         "set-full" => Box::new(SetFull),
         "total-queue" => Box::new(TotalQueue),
         "fifo-queue" => Box::new(FifoQueue),
@@ -215,6 +237,14 @@ pub fn checker_of(model: &str, initial: Value) -> Result<Box<dyn Checker>, Strin
     } else {
         Err(format!("--initial {initial}: the model {model} knows no initial value"))
     }
+}
+
+/// The time for recovery in a recorded history of watches, leases or jobs.
+pub(crate) const RECORDED_RECOVERY: Duration = Duration::from_secs(10);
+
+pub(crate) fn patience(recovery: Duration) -> Patience {
+    let changes_clocks = |fault: &Fault| Family::find(&fault.nemesis).is_some_and(|family| family.needs(Need::Clock));
+    Patience { recovery, changes_clocks }
 }
 
 /// Returns the names of the seeded bugs.
@@ -309,6 +339,11 @@ pub fn workload(name: &str, test: &Test) -> Option<Box<dyn Workload>> {
         "bank" => Some(Box::new(workloads::Bank)),
         "lock" => Some(Box::new(workloads::Lock)),
         "long-fork" => Some(Box::new(workloads::LongFork)),
+        "delete" => Some(Box::new(workloads::Deletions(workloads::Items::Keys))),
+        "remove" => Some(Box::new(workloads::Deletions(workloads::Items::Elements))),
+        "watch" => Some(Box::new(workloads::Watch(patience(whole_recovery)))),
+        "lease" => Some(Box::new(workloads::Lease(patience(whole_recovery)))),
+        "jobs" => Some(Box::new(workloads::Jobs(patience(whole_recovery)))),
         "broadcast" => Some(Box::new(workloads::Broadcast { data: DataType::Broadcast, recovery })),
         "g-set" => Some(Box::new(workloads::Broadcast { data: DataType::GrowingSet, recovery })),
         "g-counter" => Some(Box::new(workloads::Sum { may_fall: false, recovery })),

@@ -111,7 +111,9 @@ impl<'a> Sentence<'a> {
             _ => (None, value),
         };
         let (key, argument) = split(input);
-        let result = output.map(|output| split(output).1).filter(|result| *result != argument || f == "read");
+        // A watch has no key, and may return two changes.
+        let result = output.map(|output| if f == "watch" { output } else { split(output).1 });
+        let result = result.filter(|result| *result != argument || f == "read");
         let argument = match argument.as_array().map(Vec::as_slice) {
             Some([old, new]) if is_cas => Some(format!("{} → {}", plain(old), plain(new))),
             _ => Some(plain(argument)).filter(|_| !argument.is_null()),

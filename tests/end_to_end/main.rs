@@ -19,6 +19,7 @@ mod comebacks;
 #[cfg(target_arch = "x86_64")]
 mod commands;
 mod compare;
+mod coordination;
 #[cfg(target_arch = "x86_64")]
 mod crash_points;
 mod described_system;

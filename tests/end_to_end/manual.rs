@@ -1,7 +1,7 @@
 //! The manual's tables of names agree with the code, and its links lead somewhere.
 
 use super::{stdout, whitewater};
-use harness::{client::program::REQUESTS, exit::Exit};
+use harness::{client::program::all_requests, exit::Exit};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
@@ -87,7 +87,12 @@ fn the_schema_describes_each_field_of_the_results() {
 
 #[test]
 fn the_table_of_operations_is_exact() {
-    assert_column("client-protocol.md", "| workload | request |", 1, &REQUESTS.map(str::to_owned).into());
+    assert_column(
+        "client-protocol.md",
+        "| workload | request |",
+        1,
+        &all_requests().into_iter().map(str::to_owned).collect(),
+    );
 }
 
 #[test]

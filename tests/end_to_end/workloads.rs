@@ -35,6 +35,8 @@ macro_rules! valid {
 
 valid! {
     set "set" "linearizability" Some("set");
+    delete "delete" "linearizability" Some("cas-register");
+    remove "remove" "linearizability" Some("set");
     counter "counter" "linearizability" Some("counter");
     append "append" "transactions" Some("list-append");
     rw_register "rw-register" "transactions" Some("rw-register");

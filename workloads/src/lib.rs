@@ -10,10 +10,13 @@ pub mod bank;
 mod broadcast;
 mod commands;
 pub mod counter;
+mod deletions;
 mod echo;
 pub mod follower_reads;
+mod jobs;
 mod kafka;
 mod keys;
+mod lease;
 pub mod lock;
 pub mod long_fork;
 mod maelstrom;
@@ -30,6 +33,8 @@ mod sum;
 mod testing;
 mod transactions;
 pub mod unique_ids;
+mod updates;
+mod watch;
 
 pub use append::Append;
 pub use bank::Bank;
@@ -53,3 +58,5 @@ pub use set::Set;
 pub use stale_read::StaleRead;
 pub use sum::Sum;
 pub use unique_ids::UniqueIds;
+#[doc(hidden)]
+pub use {deletions::Deletions, jobs::Jobs, lease::Lease, updates::Items, watch::Watch};

@@ -4,6 +4,7 @@ use harness::{
     checker::Checker,
     client::{Command, DataType, ReadConsistency, Reply},
     generator::{Generator, Invocation},
+    history::Event,
     outcome::Completion,
     test::Test,
     workload::Workload,
@@ -44,6 +45,14 @@ macro_rules! with_checker {
 
             fn functions(&self) -> &'static [&'static str] {
                 self.workload.functions()
+            }
+
+            fn extra_functions(&self) -> &'static [&'static str] {
+                self.workload.extra_functions()
+            }
+
+            fn after_final(&self, completion: &Event) -> Option<Invocation> {
+                self.workload.after_final(completion)
             }
 
             fn without(&self, function: &str) -> Option<Box<dyn Workload>> {

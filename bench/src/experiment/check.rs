@@ -1,5 +1,4 @@
-//! `whitewater bench check`: measures how long the checkers of linearizability and of transactions take, by the size
-//! and the kind of the history.
+//! `whitewater bench check`: measures how long the checkers take, by the size and the kind of the history.
 
 use super::{
     Measured,
@@ -7,7 +6,7 @@ use super::{
     options::CheckOptions,
     table::spread,
 };
-use crate::{GeneratedHistory, TransactionRecipe, transactions};
+use crate::{GeneratedHistory, TransactionRecipe, coordination, transactions};
 use harness::{
     checker::{Budget, Verdict, transactions::judge},
     exit::Failure,
@@ -123,6 +122,10 @@ pub fn run(options: &CheckOptions) -> Result<Measured, Failure> {
     for &count in options.operations.iter().filter(|count| **count <= TRANSACTIONS_MAX) {
         eprintln!("{count} transactions on lists, keys at a time: {KEYS}");
         rows.push(measure_transactions(count, options)?);
+        for sort in &coordination::SORTS {
+            eprintln!("{count} operations: {}", sort.name);
+            rows.push(measure_coordination(sort, count, options)?);
+        }
     }
     let report = Report {
         version: 1,
@@ -159,16 +162,33 @@ fn measure_transactions(count: u64, options: &CheckOptions) -> Result<Row, Failu
     let (clients, seed) = (CLIENTS, options.seed);
     let recipe = TransactionRecipe { transactions: count, keys: KEYS, appends: APPENDS, clients, unknown: 0.01, seed };
     let history = transactions(recipe);
+    let sort = "transactions of 1 to 4 on lists, 1 % unknown";
+    timed(sort, (KEYS, history.len()), options, || judge(&history, Budget::default()).verdict())
+}
+
+fn measure_coordination(sort: &coordination::Sort, count: u64, options: &CheckOptions) -> Result<Row, Failure> {
+    let checker = plan::registry::checker_of(sort.model, serde_json::Value::Null).map_err(Failure::trouble)?;
+    let record = sort.record(count);
+    timed(sort.name, (coordination::KEYS, record.operations.len()), options, || {
+        checker.check(&record, Budget::default()).verdict
+    })
+}
+
+fn timed(
+    sort: &'static str,
+    (keys, operations): (u32, usize),
+    options: &CheckOptions,
+    judge: impl Fn() -> Verdict,
+) -> Result<Row, Failure> {
     let (mut ms, mut verdict) = (Vec::new(), Verdict::Unknown);
     forget_peak().map_err(Failure::trouble)?;
     for _ in 0..options.rounds {
         let start = Instant::now();
-        verdict = judge(&history, Budget::default()).verdict();
+        verdict = judge();
         ms.push(start.elapsed().as_secs_f64() * 1e3);
     }
     let peak_bytes = peak_bytes(std::process::id()).map_err(Failure::trouble)?;
-    let sort = "transactions of 1 to 4 on lists, 1 % unknown";
-    Ok(Row { sort, keys: KEYS, operations: history.len(), verdict, reason: None, ms, peak_bytes })
+    Ok(Row { sort, keys, operations, verdict, reason: None, ms, peak_bytes })
 }
 
 /// Returns the number of events per second that are read from a file.

@@ -47,9 +47,11 @@ impl Operation {
         self.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"))
     }
 
-    /// Returns whether the operation is a read, or a transaction of reads.
+    /// Returns whether the operation is a read, a watch, or a transaction of reads.
     pub fn only_reads(&self) -> bool {
-        self.f == "read" || self.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"))
+        self.f == "read"
+            || self.f == "watch"
+            || self.input.as_array().is_some_and(|steps| steps.iter().all(|step| step[0] == "r"))
     }
 }
 

@@ -2,9 +2,13 @@
 
 mod bank;
 mod broadcast;
+mod change_stream;
 mod fifo_queue;
+mod jobs;
+mod leases;
 mod long_fork;
 mod message_log;
+mod patience;
 mod record_check;
 mod session_guarantees;
 mod set_full;
@@ -15,9 +19,13 @@ mod write_cycles;
 
 pub use bank::{Bank, BankTotal};
 pub use broadcast::Broadcast;
+pub use change_stream::ChangeStream;
 pub use fifo_queue::FifoQueue;
+pub use jobs::Jobs;
+pub use leases::Leases;
 pub use long_fork::LongFork;
 pub use message_log::MessageLog;
+pub use patience::Patience;
 pub use record_check::RecordCheck;
 pub use session_guarantees::{SessionGuarantees, Sessions};
 pub use set_full::SetFull;

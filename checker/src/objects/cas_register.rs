@@ -2,6 +2,7 @@
 //!
 //! The value of an operation is `[key, value]`. The conversion depends on the outcome:
 //! - A `read` that completed saw its value. Any other `read` says nothing and is omitted.
+//! - A `delete` is a `write` of nil.
 //! - A `write` or `cas` of unknown outcome may take effect at any later time, or never.
 //! - A failed `cas` that reports the current value in `found` is a read of that value.
 //! - A failed `cas` with the error `mismatch`, but without `found`, saw some other value than it expected.
@@ -84,6 +85,7 @@ impl Object for CasRegister {
             "read" if call.is_ok() => Ok(Some(RegisterOp::Read(self.intern(call.answered()?)))),
             "read" => Ok(None),
             "write" => Ok(call.may_count().then(|| RegisterOp::Write(self.intern(call.argument)))),
+            "delete" => Ok(call.may_count().then(|| RegisterOp::Write(self.intern(&Value::Null)))),
             "cas" => {
                 let (old, new) = keyed(call.argument).ok_or("does not have a value [key, [old, new]]")?;
                 let (old, new) = (self.intern(old), self.intern(new));

@@ -19,7 +19,7 @@ enum Role {
     Other,
 }
 
-const ASKING: [&str; 6] = ["read", "get", "dequeue", "drain", "acquire", "release"];
+const ASKING: [&str; 7] = ["read", "get", "delete", "dequeue", "drain", "acquire", "release"];
 const SAYING: [&str; 10] =
     ["write", "cas", "add", "remove", "increment", "decrement", "add-and-get", "enqueue", "append", "put"];
 

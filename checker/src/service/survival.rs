@@ -65,6 +65,9 @@ struct Access<'a> {
 
 fn each_access<'a>(operation: &'a Operation, see: &mut impl FnMut(Access<'a>)) {
     match (&*operation.input, &*operation.output) {
+        (_, Value::Array(changes)) if operation.f == "watch" => {
+            changes.iter().for_each(|change| see(Access { key: &change[1], given: &Value::Null, told: &change[2] }));
+        }
         (Value::Array(given), Value::Array(told)) if given.first().is_some_and(Value::is_array) => {
             for (given, told) in given.iter().zip(told) {
                 see(Access { key: &given[1], given: &given[2], told: &told[2] });

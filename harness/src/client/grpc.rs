@@ -1,9 +1,12 @@
-//! A minimal gRPC client, with the features that calls of etcd need: one request message and one response message over
+//! A minimal gRPC client, with the features that calls of etcd need: one request message and its responses over
 //! an unencrypted HTTP/2 connection, and the necessary part of the Protocol Buffers encoding.
 
 use crate::{client::connect, outcome};
 use bytes::{BufMut, Bytes, BytesMut};
-use h2::client::SendRequest;
+use h2::{
+    RecvStream, SendStream,
+    client::{ResponseFuture, SendRequest},
+};
 use http::{HeaderMap, Request, Uri, Version, header};
 use std::{io, net::SocketAddr};
 use tokio::task::AbortHandle;
@@ -83,21 +86,7 @@ impl Channel {
     /// # Errors
     /// Returns an error if there is no answer, or if the server reports an error.
     pub async fn call(&mut self, method: &str, message: &[u8]) -> Result<Vec<u8>, CallError> {
-        let uri = Uri::builder().scheme("http").authority(self.authority.as_str()).path_and_query(method).build();
-        let request = uri.and_then(|uri| {
-            let post = Request::post(uri).version(Version::HTTP_2);
-            post.header(header::CONTENT_TYPE, "application/grpc").header(header::TE, "trailers").body(())
-        });
-        let request = request.map_err(|_| CallError::Garbled("the method has no proper name"))?;
-
-        std::future::poll_fn(|context| self.requests.poll_ready(context)).await?;
-        let (response, mut body) = self.requests.send_request(request, false)?;
-        let mut frame = BytesMut::with_capacity(PREFIX_BYTES + message.len());
-        frame.put_u8(0);
-        frame.put_u32(message.len() as u32);
-        frame.put_slice(message);
-        body.send_data(frame.freeze(), true)?;
-
+        let (response, _request) = self.send(method, message, true).await?;
         let (head, mut body) = response.await?.into_parts();
         let mut answer = Vec::new();
         while let Some(chunk) = body.data().await {
@@ -112,6 +101,65 @@ impl Channel {
         }
         unframe(&mut answer)?;
         Ok(answer)
+    }
+
+    /// Calls a method that keeps answering. Answers that are not read hold up the other calls of this channel.
+    pub(crate) async fn stream(&mut self, method: &str, message: &[u8]) -> Result<Stream, CallError> {
+        let (response, request) = self.send(method, message, false).await?;
+        let (head, body) = response.await?.into_parts();
+        Ok(Stream { _request: request, headers: head.headers, body, received: Vec::new() })
+    }
+
+    async fn send(
+        &mut self,
+        method: &str,
+        message: &[u8],
+        is_last: bool,
+    ) -> Result<(ResponseFuture, SendStream<Bytes>), CallError> {
+        let uri = Uri::builder().scheme("http").authority(self.authority.as_str()).path_and_query(method).build();
+        let request = uri.and_then(|uri| {
+            let post = Request::post(uri).version(Version::HTTP_2);
+            post.header(header::CONTENT_TYPE, "application/grpc").header(header::TE, "trailers").body(())
+        });
+        let request = request.map_err(|_| CallError::Garbled("the method has no proper name"))?;
+
+        std::future::poll_fn(|context| self.requests.poll_ready(context)).await?;
+        let (response, mut body) = self.requests.send_request(request, false)?;
+        let mut frame = BytesMut::with_capacity(PREFIX_BYTES + message.len());
+        frame.put_u8(0);
+        frame.put_u32(message.len() as u32);
+        frame.put_slice(message);
+        body.send_data(frame.freeze(), is_last)?;
+        Ok((response, body))
+    }
+}
+
+/// The answers of a call. Dropping it cancels the call.
+pub(crate) struct Stream {
+    _request: SendStream<Bytes>,
+    headers: HeaderMap,
+    body: RecvStream,
+    received: Vec<u8>,
+}
+
+impl Stream {
+    /// Waits for the next answer. No data is lost if the future is dropped.
+    pub async fn next(&mut self) -> Result<Vec<u8>, CallError> {
+        loop {
+            if let Some(&[_, length @ ..]) = self.received.first_chunk::<PREFIX_BYTES>()
+                && let end = PREFIX_BYTES + u32::from_be_bytes(length) as usize
+                && end <= self.received.len()
+            {
+                let mut answer = self.received.drain(..end).collect();
+                return unframe(&mut answer).map(|()| answer);
+            }
+            let Some(chunk) = self.body.data().await.transpose()? else {
+                check_status(self.body.trailers().await?.as_ref().unwrap_or(&self.headers))?;
+                return Err(CallError::Garbled("the server has ended the stream"));
+            };
+            self.body.flow_control().release_capacity(chunk.len())?;
+            self.received.extend_from_slice(&chunk);
+        }
     }
 }
 

@@ -8,8 +8,8 @@ use crate::{
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Stands for the offset that the last `send` has returned.
-const OFFSET: &str = "{offset}";
+/// Stands for the offset of the last `send`, or the delivery of the last `take`.
+const KEPT: &str = "{kept}";
 
 /// An operation, and the value of its completion.
 pub struct Try {
@@ -23,6 +23,10 @@ enum Expected {
     Mismatch,
     /// Any offset, which the later tries use.
     Offset,
+    /// Any job, which the next try uses.
+    Delivery,
+    /// Changes among which this key is deleted.
+    Deletion(&'static str),
 }
 
 /// The name of a kind of data, and its operations in order.
@@ -55,11 +59,30 @@ fn all() -> Vec<Kind> {
     let log = vec![
         with("send", json!(["1", 7]), Expected::Offset),
         with("send", json!(["1", 8]), Expected::Offset),
-        gives("poll", json!({"1": OFFSET}), json!({"1": [[OFFSET, 8]]})),
-        does("commit_offsets", json!({"1": OFFSET})),
-        gives("list_committed_offsets", json!(["1"]), json!({"1": OFFSET})),
+        gives("poll", json!({"1": KEPT}), json!({"1": [[KEPT, 8]]})),
+        does("commit_offsets", json!({"1": KEPT})),
+        gives("list_committed_offsets", json!(["1"]), json!({"1": KEPT})),
     ];
     let broadcast = vec![does("broadcast", json!(["b1", 1])), reads("read", "b1", json!([1]))];
+    let delete =
+        vec![does("write", json!(["d1", 1])), does("delete", json!(["d1", null])), reads("read", "d1", Value::Null)];
+    let remove = vec![does("add", json!(["s2", 1])), does("remove", json!(["s2", 1])), reads("read", "s2", json!([]))];
+    let watch = vec![
+        does("write", json!(["k1", 1])),
+        does("delete", json!(["k1", null])),
+        with("watch", json!({"after": 0, "wait_ms": 250}), Expected::Deletion("k1")),
+    ];
+    let lease = vec![
+        does("grant", json!(["k2", [1, 60_000]])),
+        with("grant", json!(["k2", [2, 60_000]]), Expected::Mismatch),
+        does("renew", json!(["k2", [1, 60_000]])),
+        reads("read", "k2", json!(1)),
+    ];
+    let jobs = vec![
+        does("submit", json!(["j1", 1])),
+        with("take", json!(["j1", null]), Expected::Delivery),
+        does("ack", json!(["j1", KEPT])),
+    ];
     vec![
         ("register", DataType::Register, register),
         ("set", DataType::Set, vec![does("add", json!(["s1", 1])), reads("read", "s1", json!([1]))]),
@@ -72,6 +95,11 @@ fn all() -> Vec<Kind> {
         ("echo", DataType::Echo, vec![does("echo", json!("hello"))]),
         ("broadcast", DataType::Broadcast, broadcast),
         ("kafka", DataType::Log, log),
+        ("delete", DataType::Register, delete),
+        ("remove", DataType::Set, remove),
+        ("watch", DataType::Register, watch),
+        ("lease", DataType::Register, lease),
+        ("jobs", DataType::Queue, jobs),
     ]
 }
 
@@ -117,13 +145,11 @@ pub fn update(data: DataType, number: usize) -> Option<Invocation> {
     Some(Invocation::new(f, value))
 }
 
-fn with_offset(value: &Value, offset: i64) -> Value {
+fn with_kept(value: &Value, kept: &Value) -> Value {
     match value {
-        Value::Array(items) => items.iter().map(|item| with_offset(item, offset)).collect(),
-        Value::Object(fields) => {
-            fields.iter().map(|(name, field)| (name.clone(), with_offset(field, offset))).collect()
-        }
-        _ if value == OFFSET => json!(offset),
+        Value::Array(items) => items.iter().map(|item| with_kept(item, kept)).collect(),
+        Value::Object(fields) => fields.iter().map(|(name, field)| (name.clone(), with_kept(field, kept))).collect(),
+        _ if value == KEPT => kept.clone(),
         _ => value.clone(),
     }
 }
@@ -136,9 +162,9 @@ pub struct Miss {
 }
 
 impl Try {
-    /// `offset` is that of the last `send`.
-    pub async fn with(&self, client: &mut dyn Client, limit: Duration, offset: &mut i64) -> Result<(), Miss> {
-        let operation = Invocation { value: with_offset(&self.operation.value, *offset), ..self.operation.clone() };
+    /// `kept` is the value of [`KEPT`].
+    pub async fn with(&self, client: &mut dyn Client, limit: Duration, kept: &mut Value) -> Result<(), Miss> {
+        let operation = Invocation { value: with_kept(&self.operation.value, kept), ..self.operation.clone() };
         let answer = client.call(&operation, limit).await;
         let (completion, Invocation { f, value }) = (answer.completion, &operation);
         let error = completion.error.unwrap_or_default();
@@ -148,10 +174,21 @@ impl Try {
             (Expected::AnyValue, Outcome::Fail) if f == "cas" && has_differed => return Ok(()),
             (Expected::AnyValue, Outcome::Ok) => return Ok(()),
             (Expected::Offset, Outcome::Ok) => {
-                *offset = completion.value[1][0].as_i64().unwrap_or_default();
+                *kept = completion.value[1][0].clone();
                 return Ok(());
             }
-            (Expected::Value(expected), Outcome::Ok) => match with_offset(expected, *offset) {
+            (Expected::Delivery, Outcome::Ok) if completion.value[1].is_null() => "gave no job".to_owned(),
+            (Expected::Delivery, Outcome::Ok) => {
+                *kept = completion.value[1].clone();
+                return Ok(());
+            }
+            (Expected::Deletion(key), Outcome::Ok) => {
+                if completion.value.as_array().into_iter().flatten().any(|it| it[1] == *key && it[2].is_null()) {
+                    return Ok(());
+                }
+                format!("gave {}, without the deletion of {key}", completion.value)
+            }
+            (Expected::Value(expected), Outcome::Ok) => match with_kept(expected, kept) {
                 expected if completion.value == expected => return Ok(()),
                 expected => format!("gave {}, and not {expected}", completion.value),
             },
@@ -159,8 +196,9 @@ impl Try {
             (_, Outcome::Fail) => format!("failed: {error}"),
             (_, Outcome::Info) => format!("has an unknown outcome: {error}"),
         };
-        let finds_nothing = f == "dequeue" && completion.outcome == Outcome::Ok && completion.value[1].is_null();
-        let only_reads = ["read", "poll", "list_committed_offsets"].contains(&f.as_str())
+        let finds_nothing =
+            (f == "dequeue" || f == "take") && completion.outcome == Outcome::Ok && completion.value[1].is_null();
+        let only_reads = ["read", "watch", "poll", "list_committed_offsets"].contains(&f.as_str())
             || f == "txn" && value[0][0] == "r"
             || finds_nothing;
         let sentence = format!("`{f}` of {value} at {} {wrong}", answer.node);
@@ -171,7 +209,7 @@ impl Try {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::program::REQUESTS;
+    use crate::client::program::all_requests;
 
     /// Returns the requests that are tried if a system's file lists these.
     fn tried(listed: &[&str]) -> Vec<String> {
@@ -182,8 +220,8 @@ mod tests {
     #[test]
     fn each_request_of_the_protocol_is_tried_with_all_others_and_alone() {
         // The question for the leader is a step of its own.
-        for request in REQUESTS.into_iter().filter(|request| *request != "leader") {
-            assert!(tried(&REQUESTS).iter().any(|it| it == request), "{request}");
+        for request in all_requests().into_iter().filter(|request| *request != "leader") {
+            assert!(tried(&all_requests()).iter().any(|it| it == request), "{request}");
             assert!(tried(&[request]).iter().any(|it| it == request), "{request} alone");
         }
         assert_eq!(tried(&["add", "read"]), ["add", "read"]);

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     checker::Verdict,
-    client::{Client, ClientSpec, DataType, Endpoint, ReadConsistency, resp::StandardMapping},
+    client::{Client, ClientSpec, DataType, Endpoint, ReadConsistency, program::EXTRA_REQUESTS, resp::StandardMapping},
     cluster::Cluster,
     runner::{NotUp, await_cluster, offered, wait_for_service},
     span::Span,
@@ -65,7 +65,10 @@ pub async fn examine(
     is_wrong: &Cell<bool>,
 ) {
     let lines = &Lines { print, is_wrong };
-    let (kinds, parts) = operations::offered(|data, function| system.offers(data, function));
+    let (kinds, parts) = operations::offered(|data, function| match EXTRA_REQUESTS.contains(&function) {
+        true => system.offers_extra(function),
+        false => system.offers(data, function),
+    });
     if let Some(workload) = usual.take_if(|_| test.commands.is_some()) {
         lines.say("commands", super::commands::try_all(test, Arc::clone(&system), workload, run).await);
         if kinds.is_empty() {
@@ -173,14 +176,14 @@ impl Subject<'_> {
     /// An operation that changed nothing is repeated at the next node, because a follower may refuse it or be behind.
     async fn try_operations(&self, data: DataType, tries: &[operations::Try]) -> Result<String, String> {
         let (homes, client) = (self.nodes.len(), |process| self.client(data, process));
-        let (mut process, mut current, mut times, mut offset) = (0, client(0), Vec::new(), 0);
+        let (mut process, mut current, mut times, mut kept) = (0, client(0), Vec::new(), 0.into());
         for one in tries {
             let (first, begun) = (process, Instant::now());
             loop {
                 current.prepare().await;
                 // The first operation on a key may have to create a table or a queue.
                 let (start, limit) = (Instant::now(), self.timeout().max(self.cluster.profile().fail_over));
-                let Err(miss) = one.with(&mut *current, limit, &mut offset).await else {
+                let Err(miss) = one.with(&mut *current, limit, &mut kept).await else {
                     break times.push(format!("{} {}", one.operation.f, since(start)));
                 };
                 if !miss.is_harmless || process - first >= homes as u64 && begun.elapsed() > 2 * self.timeout() {
@@ -233,7 +236,8 @@ impl Subject<'_> {
         let data = if cluster.system().offers(DataType::Register, "write") { DataType::Register } else { self.data };
         let connect = |process| self.client(data, process);
         let others = (0..).zip(&*self.nodes).filter(|(_, other)| other.name != *node).map(|(number, _)| number);
-        let mut keys = match can_fail_over && test.demands_service() {
+        let has_update = operations::update(data, 0).is_some_and(|update| cluster.system().offers(data, &update.f));
+        let mut keys = match can_fail_over && has_update && test.demands_service() {
             true => Keys::prepare(data, (others.collect(), &connect), self.timeout(), limit).await,
             false => None,
         };

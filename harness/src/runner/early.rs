@@ -3,7 +3,7 @@
 use super::traces::Traces;
 use crate::{
     checker::{
-        AtLeastOnce, Budget, Checker, Linearizability, Record, Verdict,
+        AtLeastOnce, Budget, ChangeStream, Checker, Jobs, Linearizability, Record, Verdict,
         judge::ask,
         promise::{Eventual, Sequential},
         raft_safety,
@@ -31,8 +31,15 @@ impl Early {
     /// Creates a check for a run of this test.
     pub(super) fn new(test: &Test, run: &RunDir, workload: &dyn Workload, profile: &Profile) -> Early {
         let mut checkers = workload.checkers();
-        let names =
-            [Linearizability::default().name(), Sequential::NAME, Eventual::NAME, AtLeastOnce::NAME, Commands::NAME];
+        let names = [
+            Linearizability::default().name(),
+            Sequential::NAME,
+            Eventual::NAME,
+            AtLeastOnce::NAME,
+            ChangeStream::NAME,
+            Jobs::NAME,
+            Commands::NAME,
+        ];
         checkers.retain(|checker| names.contains(&checker.name()));
         Early { traces: profile.has_trace.then(|| Traces::of(test, run)), checkers, schedule: run.schedule() }
     }

@@ -3,9 +3,9 @@
 
 use super::{Clients, clients::told};
 use crate::{
-    client::home,
+    client::{Client, home},
     future::join_all,
-    history::{EventType, Invocation, Operation, Outcome, ProcessId},
+    history::{Event, EventType, Invocation, Operation, Outcome, ProcessId},
     lock,
 };
 use serde_json::Value;
@@ -101,10 +101,7 @@ impl<'a> FinalReads<'a> {
                 () = self.clients.prepare(&mut *client) => {}
             }
             let Some(position) = lock(asking).left.reads.pop_front() else { break };
-            let read = &self.reads[position];
-            self.clients.invoke(process, read)?;
-            let timeout = super::recovery::patient(self.clients.timeouts[0], self.patience);
-            let (event, is_unavailable) = self.clients.call(&mut *client, process, read, timeout).await?;
+            let (event, is_unavailable) = self.perform(&mut *client, process, &self.reads[position]).await?;
             if event.kind == EventType::Ok {
                 lock(&self.unread).remove(&position);
                 let mut asking = lock(asking);
@@ -127,6 +124,22 @@ impl<'a> FinalReads<'a> {
             sleep(PAUSE_MAX.min(PAUSE_STEP * failures)).await;
         }
         Ok(())
+    }
+
+    /// Performs a read, and the operation that the workload adds to it. Returns the last completion, and whether the node
+    /// was unavailable.
+    async fn perform(
+        &self,
+        client: &mut dyn Client,
+        process: ProcessId,
+        read: &Invocation,
+    ) -> io::Result<(Event, bool)> {
+        let timeout = super::recovery::patient(self.clients.timeouts[0], self.patience);
+        self.clients.invoke(process, read)?;
+        let answer = self.clients.call(client, process, read, timeout).await?;
+        let Some(next) = self.clients.workload.after_final(&answer.0) else { return Ok(answer) };
+        self.clients.invoke(process, &next)?;
+        self.clients.call(client, process, &next, timeout).await
     }
 
     fn gives_up(&self, reader: &Reader, asking: &Asking) -> bool {

@@ -34,6 +34,9 @@ pub fn with_long_values(workload: Box<dyn Workload>, most: Option<u64>) -> Resul
     if workload.data() != DataType::Register || !workload.functions().contains(&"write") {
         return Err(format!("--value-bytes needs a workload of single registers, and {} is none", workload.name()));
     }
+    if let Some(function) = workload.extra_functions().first() {
+        return Err(format!("--value-bytes does not work with `{function}`, which {} needs", workload.name()));
+    }
     Ok(Box::new(LongValues(workload, most)))
 }
 

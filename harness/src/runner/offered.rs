@@ -8,7 +8,11 @@ use crate::{system::System, workload::Workload};
 /// If the workload needs one of them. The error is a sentence that names it.
 pub fn offered(mut workload: Box<dyn Workload>, system: &dyn System) -> Result<Box<dyn Workload>, String> {
     for function in workload.functions() {
-        if !system.offers(workload.data(), function) {
+        let is_offered = match workload.extra_functions().contains(function) {
+            true => system.offers_extra(function),
+            false => system.offers(workload.data(), function),
+        };
+        if !is_offered {
             workload = workload.without(function).ok_or_else(|| {
                 let (workload, system) = (workload.name(), system.name());
                 format!("the workload {workload} needs `{function}`, which {system} does not offer")

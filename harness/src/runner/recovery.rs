@@ -16,6 +16,8 @@ use tokio::{sync::mpsc, time::sleep};
 
 /// The key for the test operations. No workload uses it.
 pub(super) const KEY: &str = "whitewater:probe";
+/// No workload has so many holders of leases.
+const FIRST_HOLDER: u64 = 1_000_000_000;
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// How long an operation after the workload may take at least. Much more would look like a standstill of the machine.
@@ -79,7 +81,7 @@ pub(super) async fn await_service(
                 let (is_ready, took) = (client.prepare().await, begun.elapsed());
                 starting = if is_ready { starting.max(took) } else { starting };
                 let timeout = timeout.min((limit + starting).saturating_sub(start.elapsed()).max(PAUSE));
-                match serves(&mut *client, &operations(data, attempt * concurrency + process), timeout).await {
+                match serves(&mut *client, &operations(system, data, attempt * concurrency + process), timeout).await {
                     Ok(()) => drop(success.send(start.elapsed().saturating_sub(starting))),
                     Err(error) => {
                         last = error;
@@ -124,8 +126,14 @@ async fn serves(client: &mut dyn Client, operations: &[Invocation], timeout: Dur
 }
 
 /// Returns operations that show whether the system serves, and that do not affect those of a workload.
-fn operations(data: DataType, attempt: u64) -> Vec<Invocation> {
+fn operations(system: &dyn System, data: DataType, attempt: u64) -> Vec<Invocation> {
+    let has_instead = |extra, usual| system.offers_extra(extra) && !system.offers(data, usual);
     let (f, value) = match data {
+        DataType::Register if has_instead("watch", "read") => ("write", json!([KEY, attempt])),
+        DataType::Register if has_instead("grant", "write") => {
+            ("grant", json!([format!("{KEY}{attempt}"), [FIRST_HOLDER + attempt, 1000]]))
+        }
+        DataType::Queue if has_instead("submit", "enqueue") => ("submit", json!([KEY, attempt])),
         DataType::Register => {
             return vec![Invocation::new("write", json!([KEY, attempt])), Invocation::new("read", json!([KEY, null]))];
         }

@@ -86,6 +86,12 @@ pub trait System: Send + Sync {
     fn offers(&self, data: DataType, _function: &str) -> bool {
         data.is_standard()
     }
+    /// The same for a function that is no part of a [`DataType`], such as `delete`. A system may offer a type of data
+    /// without looking at the function, so [`System::offers`] cannot answer this.
+    #[doc(hidden)]
+    fn offers_extra(&self, _function: &str) -> bool {
+        false
+    }
     /// Takes the handle with which clients reach nodes on pipes, before the first one starts.
     fn use_pipes(&self, _post: Post) {}
     /// Returns the commands of a node's other processes, if it consists of several, each with a name.

@@ -15,6 +15,9 @@ pub fn fitting(operations: &[Operation]) -> Option<&'static str> {
     let is_list = |operation: &Operation| operation.output.get(1).is_some_and(|value| value.is_array());
     let shows_lists = operations.iter().any(|operation| &*operation.f == "read" && is_list(operation));
     let by_function = [
+        ("watch", "watch"),
+        ("grant", "lease"),
+        ("submit", "jobs"),
         ("transfer", "bank"),
         ("generate", "unique-ids"),
         ("acquire", "mutex"),

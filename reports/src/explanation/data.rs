@@ -55,6 +55,11 @@ pub fn written(operation: &Operation) -> Vec<Item<'_>> {
     if value.is_null() { Vec::new() } else { vec![Item { key, value, kind }] }
 }
 
+pub fn may_delete(Operation { f, input, outcome, .. }: &Operation, item: &Item<'_>) -> bool {
+    let is_deletion = f == "delete" || f == "remove" && is_same(&input[1], item.value);
+    is_deletion && input[0] == *item.key && *outcome != Outcome::Fail
+}
+
 /// Returns each key that an operation saw, with its value. A transaction sees a register only before it writes it.
 pub fn seen(operation: &Operation) -> Vec<(&Value, &Value)> {
     let key = &operation.input[0];

@@ -1,7 +1,9 @@
 //! Finds out from the history whether a violation is a missing write, and when the write was there and when not.
 
 use super::{
-    data::{Item, Kind, is_about, is_final, is_same, named_in, names, seen, seen_at, times, writers, written},
+    data::{
+        Item, Kind, is_about, is_final, is_same, may_delete, named_in, names, seen, seen_at, times, writers, written,
+    },
     records::Records,
     sign::Answer,
 };
@@ -76,6 +78,10 @@ pub fn find<'a>(
     let mut earlier: Vec<&WitnessOperation> = operations.iter().filter(is_before).collect();
     earlier.sort_by_key(|it| (!is_update(it), Reverse(it.end)));
     let read = records.operation(last);
+    if read.is_some_and(|read| read.f == "take") {
+        // A queue may have lost a job, or only skipped it, and no answer shows when.
+        return None;
+    }
     let is_loss = violation.property.starts_with("Lost ");
     let mut unjudged = None;
     for known in earlier.into_iter().take(CANDIDATES_MAX) {
@@ -119,6 +125,8 @@ impl<'a> Subject<'a> {
             }
         }
         items.retain(|item| seen_at(read, item.key).is_some() || item.kind == Kind::Count);
+        // An answer may rightly lack an item that a client has deleted.
+        items.retain(|item| !operations.iter().any(|operation| may_delete(operation, item)));
         let subject = |item: Item<'a>| {
             let mut values: BTreeMap<String, Vec<&Operation>> = BTreeMap::default();
             let effective = operations.iter().filter(|it| item.kind == Kind::Value && it.outcome != Outcome::Fail);

@@ -9,7 +9,6 @@ use crate::{
     history::{Invocation, Operation, Outcome},
     promise::Ending,
     remark::Survivor,
-    text::time,
 };
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::{Value, json};
@@ -175,15 +174,9 @@ impl<'a> Log<'a> {
 
     /// Always returns a violation.
     fn accuse(&self, property: &str, what: &str, operations: &[&Operation]) -> Judged {
-        let mut shown: Vec<_> = operations.iter().map(|it| WitnessOperation::of(it, self.text(it))).collect();
-        crate::sort::by_number(&mut shown, |operation| operation.index);
-        shown.dedup();
-        let told = |WitnessOperation { process, text, node, start, .. }: &WitnessOperation| {
-            let node = node.as_ref().map_or_else(String::new, |node| format!(" at {node},"));
-            format!("Process {process} did `{text}`{node} at {}.", time(*start))
-        };
-        let (summary, explanation) = (format!("in the log `{}`, {what}", self.key), shown.iter().map(told).collect());
-        Err(Box::new(Violation::shown(property, (self.key, "[]"), summary, explanation, shown)))
+        let shown = operations.iter().map(|it| WitnessOperation::of(it, self.text(it))).collect();
+        let summary = format!("in the log `{}`, {what}", self.key);
+        Err(Box::new(Violation::listing(property, (self.key, "[]"), summary, shown)))
     }
 
     /// Describes the part of an operation that concerns this log.

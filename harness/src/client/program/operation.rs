@@ -9,7 +9,7 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 
-/// The types of requests that a program may support.
+/// The types of the requests for the standard operations, and for the leader.
 pub const REQUESTS: [&str; 19] = [
     "read",
     "write",
@@ -31,6 +31,14 @@ pub const REQUESTS: [&str; 19] = [
     "commit_offsets",
     "list_committed_offsets",
 ];
+
+/// Those for the functions that are no part of a [`DataType`].
+pub(crate) const EXTRA_REQUESTS: [&str; 8] = ["delete", "remove", "watch", "grant", "renew", "submit", "take", "ack"];
+
+/// Returns the types of requests that a program may support.
+pub fn all_requests() -> Vec<&'static str> {
+    [&REQUESTS[..], &EXTRA_REQUESTS].concat()
+}
 
 /// Returns the type of the request for an operation, or `None` if the protocol has none.
 pub fn request_type(data: DataType, function: &str) -> Option<&str> {
@@ -59,12 +67,15 @@ pub(crate) fn fields_with_kind(data: DataType, operation: &Invocation) -> Value 
 pub(crate) fn field_names(request: &str) -> (&'static [&'static str], Option<&'static str>) {
     match request {
         "read" => (&["key", "kind"], Some("value")),
-        "write" | "enqueue" => (&["key", "value"], None),
+        "write" | "enqueue" | "submit" | "ack" => (&["key", "value"], None),
         "cas" => (&["key", "from", "to"], None),
         "txn" => (&["txn"], Some("txn")),
-        "add" => (&["key", "element"], None),
+        "add" | "remove" => (&["key", "element"], None),
         "add-and-get" => (&["key", "delta"], Some("value")),
-        "dequeue" => (&["key"], Some("value")),
+        "delete" => (&["key"], None),
+        "watch" => (&["after", "wait_ms"], Some("changes")),
+        "grant" | "renew" => (&["key", "holder", "ttl_ms"], None),
+        "dequeue" | "take" => (&["key"], Some("value")),
         "generate" => (&[], Some("id")),
         "open" => (&["account", "balance"], None),
         "transfer" => (&["from", "to", "amount"], None),
@@ -87,7 +98,7 @@ pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
         Some("open") if let Some((account, balance)) = operation.value.as_object().and_then(|it| it.iter().next()) => {
             json!({"account": account, "balance": balance})
         }
-        Some("transfer") => operation.value.clone(),
+        Some("transfer" | "watch") => operation.value.clone(),
         Some("txn") => json!({"txn": operation.value}),
         Some("generate") => json!({}),
         Some("echo") => json!({"echo": operation.value}),
@@ -98,9 +109,11 @@ pub(super) fn fields(data: DataType, operation: &Invocation) -> Value {
         Some("read") if !data.is_standard() => json!({}),
         Some("add") if data == DataType::GrowingSet => json!({"element": argument}),
         Some("add") if !data.is_standard() => json!({"delta": argument}),
-        Some("read" | "dequeue") => json!({"key": key}),
+        Some("grant" | "renew") => json!({"key": key, "holder": argument[0], "ttl_ms": argument[1]}),
+        Some("ack") if argument.is_array() => json!({"key": key, "value": argument[0], "receipt": argument[1]}),
+        Some("read" | "dequeue" | "delete" | "take") => json!({"key": key}),
         Some("cas") => json!({"key": key, "from": argument[0], "to": argument[1]}),
-        Some("add") => json!({"key": key, "element": argument}),
+        Some("add" | "remove") => json!({"key": key, "element": argument}),
         Some("add-and-get") => json!({"key": key, "delta": argument}),
         _ => json!({"key": key, "value": argument}),
     }
@@ -114,14 +127,16 @@ pub(crate) fn completion(data: DataType, operation: &Invocation, reply: Reply) -
         // These have no keys. A node may pass on an error of its store.
         (_, Reply::Error(error)) if !data.is_standard() => return Err(error.into()),
         // This is a result. If it counted as a failure, a system that has lost every key would look correct.
-        (Some("read" | "dequeue"), Reply::Error(ErrorReply { code: Some(KEY_DOES_NOT_EXIST), .. })) => {
-            Map::from_iter([("value".to_owned(), Value::Null)])
-        }
+        (
+            Some("read" | "dequeue" | "take" | "delete" | "remove"),
+            Reply::Error(ErrorReply { code: Some(KEY_DOES_NOT_EXIST), .. }),
+        ) => Map::from_iter([("value".to_owned(), Value::Null)]),
         (Some("cas"), Reply::Error(ErrorReply { code: Some(KEY_DOES_NOT_EXIST), .. })) if !value[1][0].is_null() => {
             return Ok(Completion::mismatch(value.clone(), Value::Null));
         }
-        (Some("cas"), Reply::Error(ErrorReply { code: Some(PRECONDITION_FAILED), .. })) => {
-            return Ok(Completion { found: None, ..Completion::mismatch(value.clone(), Value::Null) });
+        (Some("cas" | "grant" | "renew"), Reply::Error(ErrorReply { code: Some(PRECONDITION_FAILED), .. }))
+        | (Some("renew"), Reply::Error(ErrorReply { code: Some(KEY_DOES_NOT_EXIST), .. })) => {
+            return Ok(Completion::unmet(value.clone()));
         }
         (_, Reply::Error(error)) => return Err(error.into()),
     };
@@ -155,9 +170,23 @@ fn result(data: DataType, operation: &Invocation, fields: &Map<String, Value>) -
         (DataType::Log, function) => of_log(function, &operation.value, fields)?,
         (DataType::Counter, "read") if value()?.is_null() => json!([key, 0]),
         (DataType::Counter, "add-and-get") => json!([key, [argument, element(value().filter(|sum| !sum.is_null())?)]]),
+        (_, "watch") => elements(fields.get("changes")?).as_array()?.iter().map(change).collect::<Option<_>>()?,
+        (_, "take") => json!([key, delivery(element(value()?), fields.get("receipt").unwrap_or(&Value::Null))]),
         (_, "read" | "dequeue") => json!([key, element(value()?)]),
         _ => operation.value.clone(),
     })
+}
+
+/// Returns an element of the answer to a watch, or `None` if it is malformed.
+fn change(change: &Value) -> Option<Value> {
+    let [position, key, value] = change.as_array()?.as_slice() else { return None };
+    let position = element(position).as_u64().filter(|position| *position > 0 || key.is_null())?;
+    Some(json!([position, key, element(value)]))
+}
+
+fn delivery(job: Value, receipt: &Value) -> Value {
+    // A list is no job, and must not be taken for one with a receipt.
+    if job.is_null() || receipt.is_null() && !job.is_array() { job } else { json!([job, receipt]) }
 }
 
 /// Returns the result of an operation on logs. It has each key that was asked for, and no other.
@@ -287,6 +316,10 @@ mod tests {
         let wrong = json!([null, [], [["w", "k", 1], ["r", "l", 1]], [["w", "k", 1], ["r", "k"]], [7, 7]]);
         let wrong = wrong.as_array().expect("a list").iter();
         cases.extend(wrong.map(|answer| (DataType::RwRegister, "txn", steps.clone(), json!({"txn": answer}))));
+        let changes = json!([7, "none", [7], [[1, "k"]], [[0, "k", 1]], [[-1, "k", 1]], [["a", "k", 1]], [{"k": 1}]]);
+        let changes = changes.as_array().expect("a list").iter();
+        cases.extend(changes.map(|it| (DataType::Register, "watch", json!({"after": 0}), json!({"changes": it}))));
+        cases.push((DataType::Queue, "take", json!(["k", null]), json!({"receipt": 1})));
         for (data, f, value, answer) in cases {
             let completion = completion(data, &Invocation::new(f, value), done(&answer)).expect("a completion");
             assert_eq!(completion.outcome, Outcome::Info, "{answer}");

@@ -79,13 +79,16 @@ pub async fn perform(
     is_done.then_some(completion).ok_or_else(conflict)
 }
 
-async fn until<T>(deadline: Instant, answer: impl Future<Output = Result<T, CallError>>) -> Result<T, CallError> {
+pub(crate) async fn until<T>(
+    deadline: Instant,
+    answer: impl Future<Output = Result<T, CallError>>,
+) -> Result<T, CallError> {
     timeout_at(deadline, answer).await.unwrap_or(Err(CallError::Timeout))
 }
 
 /// Parses a value, which is null if the key does not exist. Text that no operation wrote is kept, so that the checker
 /// can report it.
-fn parse(bytes: &[u8]) -> Value {
+pub(crate) fn parse(bytes: &[u8]) -> Value {
     if bytes.is_empty() {
         return Value::Null;
     }

@@ -2,7 +2,7 @@
 
 use super::{command::CommandLine, http::Api, ready::Ready, template::Template};
 use crate::{
-    client::program::REQUESTS,
+    client::program::all_requests,
     nearest::find_named,
     span::Span,
     system::{ActionTarget, Endings, LogRules},
@@ -316,7 +316,7 @@ impl TryFrom<String> for OperationName {
     type Error = String;
 
     fn try_from(name: String) -> Result<OperationName, String> {
-        find_named("operation", &name, REQUESTS, |known| known).map(|_| OperationName(name))
+        find_named("operation", &name, all_requests(), |known| known).map(|_| OperationName(name))
     }
 }
 

@@ -29,7 +29,7 @@ use crate::{
     client::{
         Client, ClientSpec, DataType, Endpoint, HostNames,
         program::{ClientLog, request_type},
-        resp::RespMapping,
+        resp::{RespMapping, StandardMapping},
     },
     launch::FailedStarts,
     lock,
@@ -289,6 +289,13 @@ impl System for DescribedSystem {
             Some(_) if !data.is_standard() && !matches!(client.access, Access::Program(_)) => false,
             Some(_) => request_type(data, function).is_some_and(|request| client.offers(request)),
         }
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        let client = &self.description.client;
+        let is_known =
+            !matches!(client.access, Access::Protocol(..)) || StandardMapping::EXTRA_FUNCTIONS.contains(&function);
+        is_known && client.offers(function)
     }
 
     fn roles(&self) -> Vec<Role> {

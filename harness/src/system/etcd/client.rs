@@ -1,13 +1,17 @@
-//! Operations as requests to etcd: a range for a read of one key, and transactions for everything else. The field
+//! Operations as requests to etcd: a range for a read of one key, and transactions for most others. The field
 //! numbers are those in etcd's `rpc.proto` and `kv.proto`.
 
-use super::message::{Message, bytes, number};
+use super::{
+    lease,
+    message::{Message, bytes, number},
+    watch::{self, Watch},
+};
 use crate::{
     client::{
         ClientSpec, Connection, DataType, ReadConsistency,
         grpc::Channel,
         resp::RespMapping,
-        versioned::{self, Found, Versioned, VersionedStore},
+        versioned::{self, Found, Versioned, VersionedStore, until},
     },
     history::Invocation,
     outcome::{CallError, Completion},
@@ -16,7 +20,8 @@ use std::{collections::BTreeMap, sync::Arc};
 use tokio::time::Instant;
 
 const RANGE: &str = "/etcdserverpb.KV/Range";
-const TXN: &str = "/etcdserverpb.KV/Txn";
+const DELETE: &str = "/etcdserverpb.KV/DeleteRange";
+pub(super) const TXN: &str = "/etcdserverpb.KV/Txn";
 /// The target of a comparison: the revision in which the key was last changed, or 0 if it does not exist.
 const MOD_REVISION: u64 = 2;
 
@@ -27,13 +32,14 @@ pub(super) struct EtcdConnection {
     data: DataType,
     /// Whether the member answers reads with its own state, which may be old. etcd calls this serializable.
     is_stale: bool,
+    watch: Option<Watch>,
 }
 
 impl Connection for EtcdConnection {
     async fn open(spec: &ClientSpec, _: &Arc<dyn RespMapping>, home: usize) -> Result<EtcdConnection, CallError> {
         let channel = Channel::open(spec.nodes[home].address).await.map_err(CallError::NotConnected)?;
         let is_stale = spec.reads == ReadConsistency::Stale;
-        Ok(EtcdConnection { channel, node: home, data: spec.data, is_stale })
+        Ok(EtcdConnection { channel, node: home, data: spec.data, is_stale, watch: None })
     }
 
     fn node(&self) -> usize {
@@ -45,8 +51,23 @@ impl Connection for EtcdConnection {
     }
 
     async fn perform(&mut self, operation: &Invocation, deadline: Instant) -> Result<Completion, CallError> {
-        let data = self.data;
-        versioned::perform(self, data, operation, deadline).await
+        let Invocation { f, value } = operation;
+        let (channel, data) = (&mut self.channel, self.data);
+        if f == "watch" {
+            let changes = watch::changes(channel, &mut self.watch, value, deadline).await;
+            return changes.map(Completion::ok).map_err(CallError::before_writing);
+        }
+        // Its unread changes would hold up the answer.
+        self.watch = None;
+        let key = value[0].as_str().unwrap_or_default();
+        let [holder, ttl_ms] = [0, 1].map(|part| value[1][part].as_u64().unwrap_or_default());
+        let is_done = match f.as_str() {
+            "delete" => until(deadline, delete(channel, key)).await.map(|()| true)?,
+            "grant" => until(deadline, lease::grant(channel, key, holder, ttl_ms)).await?,
+            "renew" => until(deadline, lease::renew(channel, holder)).await?,
+            _ => return versioned::perform(self, data, operation, deadline).await,
+        };
+        Ok(if is_done { Completion::ok(value.clone()) } else { Completion::unmet(value.clone()) })
     }
 }
 
@@ -74,6 +95,17 @@ impl VersionedStore for EtcdConnection {
     }
 }
 
+async fn delete(channel: &mut Channel, key: &str) -> Result<(), CallError> {
+    channel.call(DELETE, &bytes(1, key.as_bytes())).await?;
+    Ok(())
+}
+
+/// Encodes the condition of a `TxnRequest` that a key was last changed in this revision.
+pub(super) fn comparison(key: &str, revision: u64) -> Vec<u8> {
+    // The comparison is `EQUAL` by default.
+    bytes(1, &[number(2, MOD_REVISION), bytes(3, key.as_bytes()), number(6, revision)].concat())
+}
+
 /// Encodes a `RangeRequest` for one key.
 fn range_request(key: &str, is_stale: bool) -> Vec<u8> {
     [bytes(1, key.as_bytes()), number(7, is_stale.into())].concat()
@@ -88,9 +120,7 @@ fn read_request(keys: &[String], is_stale: bool) -> Vec<u8> {
 fn write_request(found: &Found, values: &BTreeMap<String, Vec<u8>>) -> Vec<u8> {
     let mut request = Vec::new();
     for (key, found) in found {
-        // The comparison is `EQUAL` by default.
-        let compare = [number(2, MOD_REVISION), bytes(3, key.as_bytes()), number(6, found.version)].concat();
-        request.extend(bytes(1, &compare));
+        request.extend(comparison(key, found.version));
     }
     for (key, value) in values {
         let put = [bytes(1, key.as_bytes()), bytes(2, value)].concat();

@@ -1,7 +1,14 @@
 //! The messages of etcd, in the encoding of Protocol Buffers.
 
 pub(super) use crate::client::grpc::Message;
-use crate::client::grpc::{put_bytes, put_number};
+use crate::{
+    client::grpc::{put_bytes, put_number},
+    outcome::CallError,
+};
+
+pub(super) fn parsed(message: &[u8]) -> Result<Message<'_>, CallError> {
+    Message::parse(message).ok_or_else(|| CallError::Garbled("the answer is no message".to_owned()))
+}
 
 /// Encodes a field of bytes, text, or an embedded message. A message is a sequence of fields.
 pub(super) fn bytes(field: u64, bytes: &[u8]) -> Vec<u8> {

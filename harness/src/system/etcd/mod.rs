@@ -4,9 +4,11 @@
 //! be no proxies between them.
 
 mod client;
+mod lease;
 mod message;
 mod operator;
 mod status;
+mod watch;
 mod wire;
 
 pub use wire::EtcdWireSystem;
@@ -111,6 +113,10 @@ impl System for EtcdSystem {
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<EtcdConnection>::new(spec, mapping))
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        ["delete", "watch", "grant", "renew"].contains(&function)
     }
 
     fn actions(&self) -> Vec<Action> {

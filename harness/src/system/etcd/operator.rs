@@ -139,5 +139,5 @@ async fn call(channel: &mut Channel, method: &str, request: &[u8]) -> io::Result
 }
 
 fn parsed(message: &[u8]) -> io::Result<Message<'_>> {
-    Message::parse(message).ok_or_else(|| io::Error::other("the answer is no message"))
+    super::message::parsed(message).map_err(io::Error::other)
 }

@@ -48,6 +48,10 @@ impl System for EtcdWireSystem {
         EtcdSystem.client(spec, mapping)
     }
 
+    fn offers_extra(&self, function: &str) -> bool {
+        EtcdSystem.offers_extra(function)
+    }
+
     fn actions(&self) -> Vec<Action> {
         EtcdSystem.actions()
     }

@@ -1,11 +1,14 @@
 //! Operations on a stream that keeps the last message of each subject.
 
-use super::connection::NatsConnection;
+use super::{
+    connection::NatsConnection,
+    jobs::{self, Queues},
+};
 use crate::{
     client::{
         ClientSpec, Connection, DataType, ReadConsistency,
         resp::RespMapping,
-        versioned::{self, Found, Versioned, VersionedStore},
+        versioned::{self, Found, Versioned, VersionedStore, until},
     },
     history::Invocation,
     outcome::{CallError, Completion},
@@ -17,7 +20,7 @@ use tokio::time::{Instant, timeout_at};
 
 pub(super) const STREAM: &str = "KV";
 /// The beginning of the subjects of keys.
-const KEYS: &str = "kv.";
+pub(super) const KEYS: &str = "kv.";
 /// The subject of messages without content. Such a message only makes the leader prove that it has a majority.
 const SYNC: &str = "sync";
 /// The greatest number of copies of a stream.
@@ -44,13 +47,21 @@ pub(super) struct StreamConnection {
     data: DataType,
     /// Whether reads may be old.
     is_stale: bool,
+    queues: Queues,
 }
 
 impl Connection for StreamConnection {
     async fn open(spec: &ClientSpec, _: &Arc<dyn RespMapping>, home: usize) -> Result<StreamConnection, CallError> {
         let connection = NatsConnection::open(spec.nodes[home].address).await.map_err(CallError::NotConnected)?;
         let is_stale = spec.reads == ReadConsistency::Stale;
-        Ok(StreamConnection { connection, node: home, servers: spec.nodes.len(), data: spec.data, is_stale })
+        Ok(StreamConnection {
+            connection,
+            node: home,
+            servers: spec.nodes.len(),
+            data: spec.data,
+            is_stale,
+            queues: Queues::default(),
+        })
     }
 
     fn node(&self) -> usize {
@@ -63,7 +74,10 @@ impl Connection for StreamConnection {
 
     async fn perform(&mut self, operation: &Invocation, deadline: Instant) -> Result<Completion, CallError> {
         let data = self.data;
-        let performed = versioned::perform(self, data, operation, deadline).await;
+        let performed = match jobs::FUNCTIONS.contains(&operation.f.as_str()) {
+            true => until(deadline, self.queues.perform(&mut self.connection, operation)).await.map(Completion::ok),
+            false => versioned::perform(self, data, operation, deadline).await,
+        };
         if performed.as_ref().is_err_and(CallError::is_unavailable) {
             // The operation has failed, whatever becomes of the stream.
             let _ = timeout_at(deadline, self.create_lost_stream()).await;
@@ -181,7 +195,7 @@ fn value(answer: &[u8]) -> Result<Versioned, CallError> {
 }
 
 /// Returns whether a message was written, according to the answer of the leader.
-fn is_written(answer: &[u8]) -> Result<bool, CallError> {
+pub(super) fn is_written(answer: &[u8]) -> Result<bool, CallError> {
     let (answer, text) = parse(answer)?;
     match (answer["error"]["err_code"].as_u64(), answer["seq"].as_u64()) {
         (Some(code), _) if WRONG_LAST_SEQUENCE.contains(&code) => Ok(false),
@@ -191,7 +205,7 @@ fn is_written(answer: &[u8]) -> Result<bool, CallError> {
 }
 
 /// Parses an answer, and returns it also as text.
-fn parse(answer: &[u8]) -> Result<(Value, String), CallError> {
+pub(super) fn parse(answer: &[u8]) -> Result<(Value, String), CallError> {
     let text = String::from_utf8_lossy(answer).into_owned();
     match serde_json::from_slice(answer) {
         Ok(answer) => Ok((answer, text)),

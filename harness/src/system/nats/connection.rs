@@ -27,12 +27,20 @@ pub(super) struct NatsConnection {
     pub version: Vec<u32>,
 }
 
+pub(super) struct Answer {
+    pub status: Option<u16>,
+    /// The subject for a reply to it.
+    pub reply: Option<String>,
+    pub content: Vec<u8>,
+}
+
 /// The meaning of a line from the server.
 #[derive(Debug, PartialEq, Eq)]
 enum Line<'a> {
     /// A message on this subject follows, of `bytes` bytes, which begin with the headers.
     Message {
         subject: &'a str,
+        reply: Option<&'a str>,
         header_bytes: usize,
         bytes: usize,
     },
@@ -64,19 +72,30 @@ impl NatsConnection {
 
     /// Sends a message, and waits for an answer. Each line in `headers` has a line end.
     pub async fn request(&mut self, subject: &str, headers: &str, content: &[u8]) -> Result<Vec<u8>, CallError> {
+        Ok(self.exchange(subject, headers, content, None).await?.content)
+    }
+
+    /// The same with the whole answer. A consumer answers with a message of its stream, whose subject begins with `delivered`.
+    pub async fn exchange(
+        &mut self,
+        subject: &str,
+        headers: &str,
+        content: &[u8],
+        delivered: Option<&str>,
+    ) -> Result<Answer, CallError> {
         self.requests += 1;
         let inbox = format!("{}.{}", self.inbox, self.requests);
         send(self.stream.get_mut(), &request(subject, &inbox, headers, content)).await?;
         loop {
             let line = self.line().await.map_err(CallError::Lost)?;
             match parse(&line).ok_or_else(|| CallError::Garbled(line.clone()))? {
-                Line::Message { subject, header_bytes, bytes } => {
+                Line::Message { subject, reply, header_bytes, bytes } => {
                     let (headers, content) = self.message(header_bytes, bytes).await.map_err(CallError::Lost)?;
                     match status(&headers) {
-                        _ if subject != inbox => {}
+                        _ if subject != inbox && !delivered.is_some_and(|start| subject.starts_with(start)) => {}
                         // The server knows no recipient for this subject.
                         Some(503) => return Err(CallError::Unavailable("no responders".to_owned())),
-                        _ => return Ok(content),
+                        status => return Ok(Answer { status, reply: reply.map(str::to_owned), content }),
                     }
                 }
                 Line::Ping => send(self.stream.get_mut(), b"PONG\r\n").await.map_err(|_| closed())?,
@@ -126,9 +145,9 @@ fn request(subject: &str, inbox: &str, headers: &str, content: &[u8]) -> Vec<u8>
 /// Returns `None` if the line announces a message, but is not well-formed.
 fn parse(line: &str) -> Option<Line<'_>> {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
-    let (header_bytes, bytes) = match words.as_slice() {
-        ["MSG", _, _, .., bytes] => ("0", bytes),
-        ["HMSG", _, _, .., header_bytes, bytes] => (*header_bytes, bytes),
+    let (reply, header_bytes, bytes) = match words.as_slice() {
+        ["MSG", _, _, reply @ .., bytes] => (reply, "0", bytes),
+        ["HMSG", _, _, reply @ .., header_bytes, bytes] => (reply, *header_bytes, bytes),
         ["MSG" | "HMSG", ..] => return None,
         ["PING"] => return Some(Line::Ping),
         ["-ERR", ..] => return Some(Line::Error(line)),
@@ -136,7 +155,7 @@ fn parse(line: &str) -> Option<Line<'_>> {
     };
     let (header_bytes, bytes) = (header_bytes.parse().ok()?, bytes.parse().ok()?);
     let is_valid = header_bytes <= bytes && bytes <= MESSAGE_BYTES_MAX;
-    is_valid.then_some(Line::Message { subject: words[1], header_bytes, bytes })
+    is_valid.then_some(Line::Message { subject: words[1], reply: reply.first().copied(), header_bytes, bytes })
 }
 
 #[cfg(test)]
@@ -146,11 +165,11 @@ mod tests {
 
     #[test]
     fn a_line_announces_a_message() {
-        let message = |subject, header_bytes, bytes| Some(Line::Message { subject, header_bytes, bytes });
-        assert_eq!(parse("MSG _INBOX.A.7.1 1 42"), message("_INBOX.A.7.1", 0, 42));
-        assert_eq!(parse("MSG kv.k1 1 _INBOX.A.7.1 42"), message("kv.k1", 0, 42));
-        assert_eq!(parse("HMSG _INBOX.A.7.1 1 30 42"), message("_INBOX.A.7.1", 30, 42));
-        assert_eq!(parse("HMSG kv.k1 1 _INBOX.A.7.1 30 42"), message("kv.k1", 30, 42));
+        let message = |subject, reply, header_bytes, bytes| Some(Line::Message { subject, reply, header_bytes, bytes });
+        assert_eq!(parse("MSG _INBOX.A.7.1 1 42"), message("_INBOX.A.7.1", None, 0, 42));
+        assert_eq!(parse("MSG kv.k1 1 _INBOX.A.7.1 42"), message("kv.k1", Some("_INBOX.A.7.1"), 0, 42));
+        assert_eq!(parse("HMSG _INBOX.A.7.1 1 30 42"), message("_INBOX.A.7.1", None, 30, 42));
+        assert_eq!(parse("HMSG kv.k1 1 _INBOX.A.7.1 30 42"), message("kv.k1", Some("_INBOX.A.7.1"), 30, 42));
         for wrong in ["MSG", "MSG a 1 x", "HMSG a 1 2", "HMSG a 1 43 42", "MSG a 1 99999999999"] {
             assert_eq!(parse(wrong), None, "{wrong}");
         }

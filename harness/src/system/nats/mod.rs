@@ -3,6 +3,7 @@
 
 mod client;
 mod connection;
+mod jobs;
 mod status;
 
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
@@ -74,6 +75,10 @@ impl System for NatsSystem {
         // A message has one subject, so an operation can only write one key.
         use DataType::{Counter, Lock, Queue, Register, Set, UniqueIds};
         matches!(data, Register | Counter | Set | Queue | UniqueIds | Lock)
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        jobs::FUNCTIONS.contains(&function)
     }
 
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {

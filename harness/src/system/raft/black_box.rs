@@ -32,6 +32,10 @@ macro_rules! as_any_program {
             RaftSystem.offers(data, function)
         }
 
+        fn offers_extra(&self, function: &str) -> bool {
+            RaftSystem.offers_extra(function)
+        }
+
         fn program_names(&self) -> BTreeSet<String> {
             RaftSystem.program_names()
         }

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     client::{
         Client, ClientSpec, Command, DataType, Reply,
-        resp::{OperationClient, RespConnection, RespMapping},
+        resp::{OperationClient, RespConnection, RespMapping, StandardMapping},
     },
     future::within,
     program,
@@ -121,6 +121,10 @@ impl System for RaftSystem {
     fn client(&self, spec: ClientSpec, workload: Arc<dyn RespMapping>) -> Box<dyn Client> {
         let mapping = RaftMapping { data: spec.data, reads: spec.reads, workload };
         Box::new(OperationClient::new(spec, Arc::new(mapping)))
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        StandardMapping::EXTRA_FUNCTIONS.contains(&function)
     }
 
     fn offers(&self, data: DataType, _function: &str) -> bool {

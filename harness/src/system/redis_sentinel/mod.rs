@@ -11,7 +11,10 @@ mod status;
 
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
-    client::{Client, ClientSpec, Endpoint, resp::RespMapping},
+    client::{
+        Client, ClientSpec, Endpoint,
+        resp::{RespMapping, StandardMapping},
+    },
     future::within,
     test::{Test, VALUE_BYTES},
 };
@@ -81,6 +84,10 @@ impl System for RedisSentinelSystem {
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(RedisClient::new(spec, mapping))
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        StandardMapping::EXTRA_FUNCTIONS.contains(&function)
     }
 
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {

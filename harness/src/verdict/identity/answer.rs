@@ -12,7 +12,7 @@ pub(super) fn class(checker: &str, violation: &Violation) -> Option<WrongAnswer>
     }
     Some(match violation.property.as_str() {
         "Linearizability" if checker == "mutual-exclusion" => Duplicated,
-        "Lost Commit" | "Lost Write" | "Lost Element" | "Lost Addition" | "Lost Message" => Lost,
+        "Lost Commit" | "Lost Write" | "Lost Element" | "Lost Addition" | "Lost Message" | "Lost Job" => Lost,
         "Linearizability" | "Sequential Consistency" | "Monotonic Reads" | "Read Your Writes" => Missed,
         "Undelivered Element" | "Skipped Message" | "Committed Offset" | "Held until Released" => Missed,
         IMPOSSIBLE_VALUE | "Unexpected Element" | "Echo" | "garbage-read" | "future-read" => Invented,

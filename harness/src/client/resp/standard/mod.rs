@@ -22,6 +22,10 @@ pub struct StandardMapping {
     pub reads: ReadConsistency,
 }
 
+impl StandardMapping {
+    pub(crate) const EXTRA_FUNCTIONS: [&str; 2] = ["delete", "remove"];
+}
+
 impl RespMapping for StandardMapping {
     fn greeting(&self) -> Option<Command> {
         // No command of Redis makes any node answer linearizable reads, so these are left to the leader.

@@ -18,8 +18,10 @@ pub(super) fn command(data: DataType, operation: &Invocation) -> Option<Command>
         (DataType::Register, "cas") => {
             Command::new(["SET", &key, &word(&argument[1]), "IFEQ", &word(&argument[0]), "GET"])
         }
+        (DataType::Register, "delete") => Command::new(["DEL", &key]),
         (DataType::Counter, "add-and-get") => Command::new(["INCRBY", &key, &word(argument)]),
         (DataType::Set, "add") => Command::new(["SADD", &key, &word(argument)]),
+        (DataType::Set, "remove") => Command::new(["SREM", &key, &word(argument)]),
         (DataType::Set, "read") => Command::new(["SMEMBERS", &key]),
         (DataType::Queue, "enqueue") => Command::new(["RPUSH", &key, &word(argument)]),
         (DataType::Queue, "dequeue") => Command::new(["LPOP", &key]),
@@ -53,6 +55,9 @@ pub(super) fn completion(data: DataType, operation: &Invocation, reply: &Reply) 
         (DataType::Counter, "read", _) => json!([key, number(reply)?]),
         // Every element is added once, so the reply 0 ("already present") is unexpected.
         (DataType::Set, "add", Reply::Integer(1)) => value.clone(),
+        (DataType::Register, "delete", Reply::Integer(0 | 1)) | (DataType::Set, "remove", Reply::Integer(0 | 1)) => {
+            value.clone()
+        }
         (DataType::Set, "read", _) => json!([key, elements(reply)?]),
         // The reply to `RPUSH` is the new length of the queue.
         (DataType::Queue, "enqueue", Reply::Integer(1..)) => value.clone(),

@@ -101,11 +101,12 @@ pub fn unclear(why: &str, response: &Response) -> CallError {
 impl Request {
     pub(super) fn meaning(&self, response: &Response) -> Result<Meaning, CallError> {
         let usual: Conditions = Either::Other(Condition(Parts::default()));
+        let may_be_missing = ["read", "dequeue", "cas", "delete", "remove", "take"].contains(&&*self.name);
         let rules = [
             (Meaning::NotExecuted, self.not_executed.as_ref()),
             (Meaning::Conflict, self.conflict.as_ref().filter(|_| self.name != "read")),
-            (Meaning::Missing, self.missing.as_ref().filter(|_| ["read", "dequeue", "cas"].contains(&&*self.name))),
-            (Meaning::Mismatch, self.mismatch.as_ref().filter(|_| self.name == "cas")),
+            (Meaning::Missing, self.missing.as_ref().filter(|_| may_be_missing)),
+            (Meaning::Mismatch, self.mismatch.as_ref().filter(|_| self.is_conditional())),
             (Meaning::Done, self.done.as_ref().or(Some(&usual))),
         ];
         let mut met = Vec::new();

@@ -6,7 +6,7 @@ use super::{
     table::Request,
     url,
 };
-use crate::client::program::{REQUESTS, field_names};
+use crate::client::program::{all_requests, field_names};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde::Deserialize;
@@ -39,7 +39,7 @@ impl Fields {
 pub struct Text(Template);
 
 fn all_fields() -> impl Iterator<Item = &'static str> {
-    REQUESTS.into_iter().flat_map(|request| field_names(request).0).copied()
+    all_requests().into_iter().flat_map(|request| field_names(request).0).copied()
 }
 
 /// Returns the placeholders of a text that begin with this prefix and go on with a name.
@@ -179,7 +179,10 @@ impl Request {
             return Some(format!("the request `{name}` has no `{{{other}}}`; its fields are: {}", own.join(", ")));
         }
         // A server can do without these. The `read` of a broadcast has no key.
-        let is_needed = |field: &str| name != "read" && field != "accounts" && !optional.contains(&field);
+        let is_needed = |field: &str| match (name.as_str(), field) {
+            ("read", _) | (_, "accounts" | "wait_ms") | ("renew" | "ack", "key" | "ttl_ms") => false,
+            _ => !optional.contains(&field),
+        };
         if let Some(unused) = own.iter().find(|field| is_needed(field) && !self.sends(field)) {
             return Some(format!("the request `{name}` does not send its `{{{unused}}}`"));
         }

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     client::{
         DataType,
-        program::{KINDS, REQUESTS, field_names, request_type},
+        program::{KINDS, all_requests, field_names, request_type},
     },
     nearest::find_named,
 };
@@ -136,7 +136,7 @@ pub struct Api(BTreeMap<String, Request>);
 
 impl<'de> Deserialize<'de> for Api {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Api, D::Error> {
-        let shared = Table(&REQUESTS).deserialize(deserializer)?;
+        let shared = Table(&all_requests()).deserialize(deserializer)?;
         // The question for the leader has little in common with operations.
         let of_leader = Request { port: shared.port, headers: shared.headers.clone(), ..Request::default() };
         let mut all = BTreeMap::new();
@@ -206,6 +206,10 @@ impl Request {
         }
     }
 
+    pub(super) fn is_conditional(&self) -> bool {
+        ["cas", "grant", "renew"].contains(&self.name.as_str())
+    }
+
     pub(super) fn mistake(&self) -> Option<String> {
         let name = &self.name;
         let needed = [
@@ -216,7 +220,7 @@ impl Request {
                 "`value`: the place of the result, such as \"/data/value\", or \"\" for the whole body",
             ),
             (
-                self.mismatch.is_none() && name == "cas" && self.read_first.is_none(),
+                self.mismatch.is_none() && self.is_conditional() && self.read_first.is_none(),
                 "`mismatch`: the status or the text of a failed comparison",
             ),
         ];

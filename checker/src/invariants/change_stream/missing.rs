@@ -1,0 +1,112 @@
+//! Judges the acknowledged changes that no watcher got. The position of such a change is not known, but it is after the
+//! changes that ended before it began, and before those that began after its end.
+
+use super::{
+    rules::{Entry, Judged, Log, SKIPPED, attempt, sighting, violation},
+    stream::{Stream, Update, Watch},
+};
+use crate::{
+    Violation, Witness, WitnessOperation,
+    history::{EventIndex, Operation},
+    invariants::Patience,
+    promise::Ending,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Default)]
+pub struct Missing {
+    /// The changes that may be in an announced gap.
+    pub in_gaps: u64,
+    /// Those that more watches may find, and the positions after which these have to begin.
+    pub waiting: u64,
+    pub unread: BTreeSet<u64>,
+}
+
+pub fn judge(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patience) -> Judged<Missing> {
+    let bounds = Bounds::of(&log.entries);
+    let empty = empty_watches(stream, ending);
+    let mut missing = Missing::default();
+    for (update, _) in stream.updates.iter().zip(&log.times).filter(|(_, times)| **times == 0) {
+        let Some(acknowledged) = update.acknowledged else { continue };
+        let after = bounds.last_before(update.first).map_or(0, |entry| entry.position);
+        let (known, passed) = (log.known.end_after(after), log.passed.end_after(after));
+        match (bounds.first_after(acknowledged), empty.get(&passed)) {
+            (Some(next), _) if known >= next.position => return Err(skipped(update, acknowledged, next)),
+            (Some(next), _) if passed >= next.position => missing.in_gaps += 1,
+            (None, Some(_)) if known < passed => missing.in_gaps += 1,
+            (None, Some([first, last])) if patience.is_over(first.operation.call_time, last.operation) => {
+                let summary = format!(
+                    "`{}` was acknowledged, but no watcher got it: after the time for recovery, the stream still ends at \
+                     position {passed}",
+                    update.change
+                );
+                let proof = vec![attempt(update, acknowledged), sighting(first, passed), sighting(last, passed)];
+                return Err(with_excerpt("Undelivered Change", summary, proof));
+            }
+            _ => {
+                missing.waiting += 1;
+                missing.unread.insert(passed);
+            }
+        }
+    }
+    Ok(missing)
+}
+
+/// Returns the first and the last of the final watches that got nothing new, by the position after which they began.
+fn empty_watches<'a>(stream: &'a Stream<'a>, ending: Ending) -> BTreeMap<u64, [&'a Watch<'a>; 2]> {
+    let mut empty = BTreeMap::new();
+    for watch in stream.watches.iter().filter(|watch| ending.is_final(watch.operation)) {
+        if watch.items.iter().all(|(position, _)| *position <= watch.after) {
+            empty.entry(watch.after).or_insert([watch; 2])[1] = watch;
+        }
+    }
+    empty
+}
+
+fn skipped(update: &Update<'_>, acknowledged: &Operation, next: &Entry<'_>) -> Box<Violation> {
+    let summary = format!(
+        "`{}` was acknowledged, but no watcher got it, although the stream went on without a gap to the later `{}` at \
+         position {}",
+        update.change, next.update.change, next.position
+    );
+    let proof = vec![attempt(update, acknowledged), attempt(next.update, next.update.first), next.sighting()];
+    with_excerpt(SKIPPED, summary, proof)
+}
+
+/// Returns a violation whose witness leaves out the other watches, which all lack the change.
+fn with_excerpt(property: &str, summary: String, operations: Vec<WitnessOperation>) -> Box<Violation> {
+    let mut violation = violation(property, summary, operations);
+    if let Witness::Operations { minimal, .. } = &mut violation.witness {
+        *minimal = false;
+    }
+    violation
+}
+
+/// Finds the entries around an operation by binary search.
+struct Bounds<'a> {
+    entries: &'a [Entry<'a>],
+    /// For each entry, the last start up to it, and the first end from it on.
+    starts: Vec<EventIndex>,
+    ends: Vec<EventIndex>,
+}
+
+impl<'a> Bounds<'a> {
+    fn of(entries: &'a [Entry<'a>]) -> Bounds<'a> {
+        let (mut starts, mut ends): (Vec<_>, Vec<_>) = entries.iter().map(|it| (it.began(), it.ended())).unzip();
+        for at in 1..entries.len() {
+            starts[at] = starts[at].max(starts[at - 1]);
+        }
+        for at in (1..entries.len()).rev() {
+            ends[at - 1] = ends[at - 1].min(ends[at]);
+        }
+        Bounds { entries, starts, ends }
+    }
+
+    fn last_before(&self, operation: &Operation) -> Option<&Entry<'a>> {
+        self.entries[..self.ends.partition_point(|end| *end < operation.call)].last()
+    }
+
+    fn first_after(&self, operation: &Operation) -> Option<&Entry<'a>> {
+        self.entries.get(self.starts.partition_point(|start| Some(*start) < operation.ret))
+    }
+}

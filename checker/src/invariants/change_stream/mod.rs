@@ -1,0 +1,102 @@
+//! Checks the stream of changes that watchers of a key-value store get: it has each acknowledged change, in order, once, and
+//! nothing else. The check takes time linear in the length of the history, times a logarithm.
+//!
+//! | operation | value | result |
+//! | --- | --- | --- |
+//! | `write` | `[key, value]` | |
+//! | `delete` | `[key, null]` | |
+//! | `watch` | `{"after": position}` | `[[position, key, value], …]` |
+//!
+//! Positions are above 0, and need not be consecutive. The value of a deletion is null. An element whose key is null
+//! announces a *gap*: the changes up to its position are no longer available.
+
+mod missing;
+mod rules;
+mod stream;
+
+use super::Patience;
+use crate::{Budget, CheckResult, Checker, Record, Remark, Rounds, history::Invocation, promise::Ending};
+use missing::Missing;
+use rules::Judged;
+use serde_json::json;
+use stream::Stream;
+
+/// How long a final watch waits for a change. Its client is new, so the server has to find the position first.
+const FINAL_WAIT_MS: u64 = 250;
+
+#[derive(Clone, Copy, Debug)]
+pub struct ChangeStream {
+    pub patience: Patience,
+    /// Whether a change may come again, at its position or at a later one.
+    pub may_repeat: bool,
+}
+
+struct Judgement {
+    changes: u64,
+    repeats: u64,
+    missing: Missing,
+}
+
+impl ChangeStream {
+    pub const NAME: &str = "change-stream";
+
+    pub fn watch(after: u64, wait_ms: u64) -> Invocation {
+        Invocation::new("watch", json!({"after": after, "wait_ms": wait_ms}))
+    }
+
+    pub fn final_watch(after: u64) -> Invocation {
+        ChangeStream::watch(after, FINAL_WAIT_MS)
+    }
+
+    fn ending(&self, record: &Record) -> Ending {
+        Ending::of(record, self.patience.recovery, |operation| operation.f != "watch")
+    }
+
+    fn judge(&self, stream: &Stream<'_>, record: &Record) -> Judged<Judgement> {
+        let log = rules::log_of(stream, self.may_repeat)?;
+        let missing = missing::judge(stream, &log, self.ending(record), self.patience)?;
+        Ok(Judgement { changes: log.entries.len() as u64, repeats: log.repeats, missing })
+    }
+}
+
+impl Checker for ChangeStream {
+    fn name(&self) -> &'static str {
+        ChangeStream::NAME
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        let judged = Stream::read(&record.operations).map(|stream| self.judge(&stream, record));
+        let Judgement { changes, repeats, missing } = match judged {
+            Ok(Ok(judgement)) => judgement,
+            Ok(Err(violation)) => return CheckResult::of(vec![*violation], [], String::new),
+            Err(reason) => return CheckResult::unfit(reason),
+        };
+        let counts = [("changes", changes), ("waiting", missing.waiting)];
+        let summary = || format!("the watchers agree on {changes} changes, and none is invented or out of order");
+        let reason = format!("{} acknowledged changes had reached no watcher by the end", missing.waiting);
+        CheckResult::of(Vec::new(), counts, summary)
+            .unknown_if(missing.waiting > 0, reason)
+            .not_judged_unless(changes > 0, "no watcher got a change")
+            .allowing([("repeats", repeats), ("changes_in_gaps", missing.in_gaps)])
+    }
+
+    fn rounds(&self) -> Rounds {
+        Rounds::UntilDecided
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<Invocation> {
+        let Ok(stream) = Stream::read(&record.operations) else { return Vec::new() };
+        let Ok(judgement) = self.judge(&stream, record) else { return Vec::new() };
+        let mut positions = judgement.missing.unread;
+        positions.extend(stream.final_gaps(record.end_of_workload()));
+        positions.into_iter().map(ChangeStream::final_watch).collect()
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        let updates = Stream::read(&record.operations).map(|stream| stream.updates).unwrap_or_default();
+        let repeated = updates.iter().filter(|it| it.attempts > 1 && it.first.call_time < record.end_of_workload());
+        let count = repeated.count();
+        let sentence = format!("{count} of the changes were made several times, and only the first time is demanded");
+        Vec::from_iter((count > 0).then(|| Remark { sentence, example: String::new(), is_decisive: false }))
+    }
+}

@@ -1,0 +1,191 @@
+//! The rules for the changes that watchers got. Answers that keep them are parts of one log.
+
+use super::stream::{Change, Stream, Update, Watch};
+use crate::{
+    IMPOSSIBLE_VALUE, Violation, WitnessOperation,
+    history::{EventIndex, Operation, merged},
+};
+use std::collections::BTreeMap;
+
+pub const SKIPPED: &str = "Skipped Change";
+const REPEATED: &str = "Repeated Change";
+
+pub type Judged<T = ()> = Result<T, Box<Violation>>;
+/// The change at each position, with the first watch that got it there.
+type Positions<'a> = BTreeMap<u64, (Change<'a>, &'a Watch<'a>)>;
+
+#[derive(Default)]
+pub struct Log<'a> {
+    /// In the order of their positions.
+    pub entries: Vec<Entry<'a>>,
+    /// The number of entries of each update of the stream.
+    pub times: Vec<usize>,
+    /// The positions whose changes are all known, and the same together with the gaps.
+    pub known: Ranges,
+    pub passed: Ranges,
+    pub repeats: u64,
+}
+
+pub struct Entry<'a> {
+    pub position: u64,
+    pub update: &'a Update<'a>,
+    watch: &'a Watch<'a>,
+    /// The acknowledgement, if it is certainly that of this entry.
+    acknowledged: Option<&'a Operation>,
+}
+
+/// Disjoint ranges of positions in ascending order. Each begins after its first number.
+#[derive(Default)]
+pub struct Ranges(Vec<(u64, u64)>);
+
+impl Ranges {
+    /// Returns the position up to which all after this one are in a range.
+    pub fn end_after(&self, position: u64) -> u64 {
+        let begun = &self.0[..self.0.partition_point(|(after, _)| *after <= position)];
+        begun.last().map_or(position, |(_, end)| position.max(*end))
+    }
+}
+
+impl Entry<'_> {
+    pub fn began(&self) -> EventIndex {
+        self.update.first.call
+    }
+
+    /// Returns the event by which the change was certainly made.
+    pub fn ended(&self) -> EventIndex {
+        let operations = self.acknowledged.into_iter().chain([self.watch.operation]);
+        operations.filter_map(|operation| operation.ret).min().unwrap_or(EventIndex::MAX)
+    }
+
+    pub fn sighting(&self) -> WitnessOperation {
+        sighting(self.watch, self.position)
+    }
+}
+
+pub fn sighting(watch: &Watch<'_>, position: u64) -> WitnessOperation {
+    WitnessOperation::of(watch.operation, watch.text(position))
+}
+
+pub fn attempt(update: &Update<'_>, operation: &Operation) -> WitnessOperation {
+    WitnessOperation::of(operation, update.change.to_string())
+}
+
+pub fn violation(property: &str, summary: String, operations: Vec<WitnessOperation>) -> Box<Violation> {
+    Box::new(Violation::listing(property, ("changes", "[]"), summary, operations))
+}
+
+pub fn log_of<'a>(stream: &'a Stream<'a>, may_repeat: bool) -> Judged<Log<'a>> {
+    let positions = positions(stream)?;
+    let mut log = Log { times: vec![0; stream.updates.len()], ..Log::default() };
+    log.add_ranges(stream, &positions, may_repeat)?;
+    log.add_entries(stream, &positions, may_repeat)?;
+    log.check_order()?;
+    Ok(log)
+}
+
+fn positions<'a>(stream: &'a Stream<'a>) -> Judged<Positions<'a>> {
+    let mut positions = Positions::new();
+    for watch in &stream.watches {
+        for (position, change) in watch.items.iter().filter_map(|&(position, change)| Some((position, change?))) {
+            let (other, first) = *positions.entry(position).or_insert((change, watch));
+            if other != change {
+                let summary = format!("watchers got both `{other}` and `{change}` at position {position}");
+                let proof = vec![sighting(first, position), sighting(watch, position)];
+                return Err(violation("Inconsistent Position", summary, proof));
+            }
+        }
+    }
+    Ok(positions)
+}
+
+impl<'a> Log<'a> {
+    /// Each answer has to go on where its watcher was, without leaving out a change that another one got.
+    fn add_ranges(&mut self, stream: &Stream<'_>, positions: &Positions<'_>, may_repeat: bool) -> Judged {
+        let (mut known, mut passed) = (Vec::new(), Vec::new());
+        for watch in &stream.watches {
+            let mut last = watch.after;
+            for &(position, change) in &watch.items {
+                match change {
+                    None => {}
+                    Some(_) if position > last => {
+                        check_step(watch, (last, position), positions)?;
+                        known.push((last, position));
+                    }
+                    Some(_) if may_repeat => self.repeats += 1,
+                    Some(change) => {
+                        let summary = format!("a watcher at position {last} went back to `{change}` at {position}");
+                        return Err(violation(REPEATED, summary, vec![sighting(watch, position)]));
+                    }
+                }
+                last = last.max(position);
+            }
+            passed.push((watch.after, last));
+        }
+        [self.known, self.passed] = [known, passed].map(|ranges| Ranges(merged(ranges.into_iter())));
+        Ok(())
+    }
+
+    /// Each entry needs an operation that made it.
+    fn add_entries(&mut self, stream: &'a Stream<'a>, positions: &Positions<'a>, may_repeat: bool) -> Judged {
+        for (&position, &(change, watch)) in positions.iter().filter(|(_, (change, _))| !change.is_of_harness()) {
+            let has_begun = |index: &usize| Some(stream.updates[*index].first.call) < watch.operation.ret;
+            let Some(index) = stream.indices.get(&change).copied().filter(has_begun) else {
+                let summary = format!("a watcher got `{change}`, but no client had begun that, or it failed");
+                return Err(violation(IMPOSSIBLE_VALUE, summary, vec![sighting(watch, position)]));
+            };
+            let update = &stream.updates[index];
+            self.times[index] += 1;
+            // An earlier copy of the change may be in a gap.
+            let is_single = update.attempts == 1 && !may_repeat;
+            let is_first = self.times[index] == 1 && (is_single || self.known.end_after(0) >= position);
+            // A deletion that a watcher got has had an effect, even if the key was not known to exist.
+            let only = Some(update.first).filter(|first| update.attempts == 1 && first.ret.is_some());
+            let acknowledged = update.acknowledged.or(only).filter(|_| is_first);
+            self.entries.push(Entry { position, update, watch, acknowledged });
+            if self.times[index] > update.attempts {
+                if !may_repeat {
+                    return Err(self.duplicate(update));
+                }
+                self.repeats += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn duplicate(&self, Update { change, attempts, .. }: &Update<'_>) -> Box<Violation> {
+        let copies = self.entries.iter().filter(|entry| entry.update.change == *change);
+        let places = Vec::from_iter(copies.clone().map(|entry| entry.position.to_string())).join(" and ");
+        let times = if *attempts == 1 { "once".to_owned() } else { format!("{attempts} times") };
+        let summary = format!("watchers got `{change}` at the positions {places}, but it was requested {times}");
+        violation(REPEATED, summary, copies.map(Entry::sighting).collect())
+    }
+
+    /// A change comes after those that were made before it began.
+    fn check_order(&self) -> Judged {
+        let Some(mut newest) = self.entries.first() else { return Ok(()) };
+        for entry in &self.entries {
+            if entry.ended() < newest.began() {
+                let summary = format!(
+                    "`{}` was made before `{}` began, but they have the positions {} and {}",
+                    entry.update.change, newest.update.change, entry.position, newest.position
+                );
+                let mut proof = vec![attempt(newest.update, newest.update.first), entry.sighting(), newest.sighting()];
+                proof.extend(entry.acknowledged.map(|operation| attempt(entry.update, operation)));
+                return Err(violation("Order of Changes", summary, proof));
+            }
+            if entry.began() > newest.began() {
+                newest = entry;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn check_step(watch: &Watch<'_>, (from, to): (u64, u64), positions: &Positions<'_>) -> Judged {
+    let mut between = positions.range(from + 1..to);
+    let Some((position, (change, other))) = between.find(|(_, (change, _))| !change.is_of_harness()) else {
+        return Ok(());
+    };
+    let summary = format!("a watcher went from position {from} to {to}, and skipped `{change}` at {position}");
+    Err(violation(SKIPPED, summary, vec![sighting(watch, to), sighting(other, *position)]))
+}

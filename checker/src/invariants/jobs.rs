@@ -1,0 +1,186 @@
+//! Checks queues of jobs: each accepted job is delivered until it is acknowledged, and no other one is delivered.
+//!
+//! | operation | value | result |
+//! | --- | --- | --- |
+//! | `submit` | `[queue, job]` | |
+//! | `take` | `[queue, null]` | `[queue, delivery or null]` |
+//! | `ack` | `[queue, delivery]` | |
+//!
+//! A delivery is a job, or `[job, receipt]`. A queue hides a job for some time after each delivery, and perhaps the jobs
+//! behind it. So a job is lost only if its queue is empty although it has had the time for recovery to deliver it again.
+
+use super::Patience;
+use crate::{
+    Budget, CheckResult, Checker, Record, Rounds, Violation, WitnessOperation,
+    history::{Invocation, Operation, Outcome},
+    impossible::impossible_value,
+    keyed::{answer, by_key, keyed},
+    promise::Ending,
+    text::time,
+    values::value_text,
+};
+use rustc_hash::FxHashMap;
+use serde_json::{Value, json};
+
+#[derive(Clone, Copy, Debug)]
+pub struct Jobs(pub Patience);
+
+struct Job<'a> {
+    submit: &'a Operation,
+    last_take: Option<&'a Operation>,
+    /// The first `ack` that succeeded, or else one with an unknown outcome.
+    ack: Option<&'a Operation>,
+}
+
+#[derive(Default)]
+struct Queue<'a> {
+    name: String,
+    operations: Vec<&'a Operation>,
+    jobs: Vec<Job<'a>>,
+    /// The first `take` of a job that was not submitted.
+    stray: Option<&'a Operation>,
+    deliveries_after_ack: u64,
+}
+
+impl Jobs {
+    pub const NAME: &str = "jobs";
+
+    fn queues(record: &Record) -> Result<Vec<Queue<'_>>, String> {
+        let keys = by_key(&record.operations, &["submit", "take", "ack"], "a submit, take or ack")?;
+        keys.into_iter().map(|(name, operations)| Queue::read(name, operations)).collect()
+    }
+
+    fn loss(&self, queue: &Queue<'_>, record: &Record, ending: Ending) -> Option<Violation> {
+        let (job, empty) = (queue.due().next()?, queue.found_empty()?);
+        let start = queue.operations.iter().find(|operation| ending.is_final(operation))?.call_time;
+        // An operation without success may have left a job hidden.
+        let unclear = queue.operations.iter().copied().filter(|operation| operation.outcome != Outcome::Ok);
+        let hiding = unclear.chain(queue.due().filter_map(|job| job.last_take));
+        let since = hiding.map(Operation::last_time).fold(start, u64::max);
+        let is_timer_wrong = self.0.wrong_clocks(record).overlap(job.submit.call_time, u64::MAX);
+        (self.0.is_over(since, empty) && !is_timer_wrong).then(|| queue.lost(job, empty))
+    }
+
+    fn ending(&self, record: &Record) -> Ending {
+        Ending::of(record, self.0.recovery, |operation| operation.f == "submit")
+    }
+}
+
+fn job_of(delivery: &Value) -> &Value {
+    keyed(delivery).map_or(delivery, |(job, _)| job)
+}
+
+fn is_empty(take: &Operation) -> bool {
+    take.f == "take" && take.outcome == Outcome::Ok && take.output[1].is_null()
+}
+
+impl<'a> Queue<'a> {
+    fn read(name: String, operations: Vec<&'a Operation>) -> Result<Queue<'a>, String> {
+        let (mut queue, mut indices) = (Queue::default(), FxHashMap::default());
+        let of =
+            |f: &'static str| operations.iter().copied().filter(move |it| it.f == f && it.outcome != Outcome::Fail);
+        for submit in of("submit") {
+            let job = &submit.input[1];
+            if job.is_null() || job.is_array() || indices.insert(job, queue.jobs.len()).is_some() {
+                return Err(format!("event {}: each `submit` needs a new job, which is no list", submit.call));
+            }
+            queue.jobs.push(Job { submit, last_take: None, ack: None });
+        }
+        for ack in of("ack") {
+            if let Some(job) = indices.get(job_of(&ack.input[1])).map(|index| &mut queue.jobs[*index]) {
+                job.ack = job.ack.filter(|first| first.outcome == Outcome::Ok).or(Some(ack));
+            }
+        }
+        for take in of("take").filter(|take| take.outcome == Outcome::Ok) {
+            let delivery = answer(take)?;
+            match indices.get(job_of(delivery)).map(|index| &mut queue.jobs[*index]) {
+                Some(job) if Some(job.submit.call) < take.ret => {
+                    let is_done = job.ack.and_then(|ack| ack.ret).is_some_and(|end| end < take.call);
+                    queue.deliveries_after_ack += u64::from(is_done);
+                    job.last_take = job.last_take.filter(|last| last.ret > take.ret).or(Some(take));
+                }
+                _ if delivery.is_null() => {}
+                _ => queue.stray = queue.stray.or(Some(take)),
+            }
+        }
+        Ok(Queue { name, operations, ..queue })
+    }
+
+    /// Returns the jobs that still have to be delivered.
+    fn due(&self) -> impl Iterator<Item = &Job<'a>> {
+        self.jobs.iter().filter(|job| job.submit.outcome == Outcome::Ok && job.ack.is_none())
+    }
+
+    /// Returns the last operation, if it found the queue empty after all other kinds of answers.
+    fn found_empty(&self) -> Option<&'a Operation> {
+        let last = *self.operations.last().filter(|last| is_empty(last))?;
+        self.operations.iter().all(|other| is_empty(other) || other.ret < Some(last.call)).then_some(last)
+    }
+
+    fn invented(&self) -> Option<Violation> {
+        let (take, because) = (self.stray?, "every submit of that job failed or began later");
+        Some(impossible_value(take, (&self.name, "queue", "[]"), job_of(&take.output[1]), because))
+    }
+
+    fn lost(&self, Job { submit, last_take, .. }: &Job<'_>, empty: &Operation) -> Violation {
+        let job = value_text(&submit.input[1]);
+        let summary = format!(
+            "job {job} was accepted and never acknowledged, but `{}` was empty at {}, after the time for recovery \
+             (lost jobs: {})",
+            self.name,
+            time(empty.call_time),
+            self.due().count()
+        );
+        let mut proof = vec![WitnessOperation::of(submit, format!("submit {job}"))];
+        proof.extend(last_take.map(|take| WitnessOperation::of(take, format!("take → {job}"))));
+        proof.push(WitnessOperation::of(empty, "take → nothing".to_owned()));
+        Violation::listing("Lost Job", (&self.name, "[]"), summary, proof)
+    }
+}
+
+impl Checker for Jobs {
+    fn name(&self) -> &'static str {
+        Jobs::NAME
+    }
+
+    fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
+        let queues = match Jobs::queues(record) {
+            Ok(queues) => queues,
+            Err(reason) => return CheckResult::unfit(reason),
+        };
+        let ending = self.ending(record);
+        let violations = queues.iter().flat_map(|queue| [queue.invented(), self.loss(queue, record, ending)]);
+        let jobs = || queues.iter().flat_map(|queue| &queue.jobs).filter(|job| job.submit.outcome == Outcome::Ok);
+        let with_ack = |outcome| jobs().filter(|job| job.ack.map(|ack| ack.outcome) == outcome).count() as u64;
+        let [done, excused, waiting] = [Some(Outcome::Ok), Some(Outcome::Info), None].map(with_ack);
+        let counts = [("acknowledged", done), ("excused", excused), ("waiting", waiting)];
+        let summary = || format!("no job was lost or invented: {done} were acknowledged, and {excused} perhaps");
+        let reason = format!(
+            "{waiting} jobs were never acknowledged, but may still be delivered: a clock was wrong, or their queues were \
+             not found empty after the time for recovery"
+        );
+        CheckResult::of(violations.flatten().collect(), counts, summary)
+            .unknown_if(waiting > 0, reason)
+            .not_judged_unless(done > 0, "no job was acknowledged")
+            .allowing([("deliveries_after_ack", queues.iter().map(|queue| queue.deliveries_after_ack).sum())])
+    }
+
+    fn rounds(&self) -> Rounds {
+        Rounds::UntilDecided
+    }
+
+    fn further_operations(&self, record: &Record) -> Vec<Invocation> {
+        let (ending, mut takes) = (self.ending(record), Vec::new());
+        for queue in Jobs::queues(record).unwrap_or_default() {
+            if queue.due().next().is_none() || self.loss(&queue, record, ending).is_some() {
+                continue;
+            }
+            // Jobs whose `submit` or `ack` had an unknown outcome may come first.
+            let inside = queue.jobs.iter().filter(|job| job.ack.is_none_or(|ack| ack.outcome != Outcome::Ok)).count();
+            let count = if queue.found_empty().is_some() { 1 } else { inside + 1 };
+            let take = Invocation::new("take", json!([queue.operations[0].input[0], null]));
+            takes.extend(std::iter::repeat_n(take, count));
+        }
+        takes
+    }
+}

@@ -1,0 +1,36 @@
+//! The limits of the checkers that depend on the timers of a system.
+
+use crate::{
+    Record,
+    history::{Fault, Operation, event_number},
+};
+use std::time::Duration;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Patience {
+    /// How long a system without faults may delay an event that is due.
+    pub recovery: Duration,
+    pub changes_clocks: fn(&Fault) -> bool,
+}
+
+impl Patience {
+    /// Returns whether an operation began after the time for recovery. In a history without times, any later one did.
+    pub(super) fn is_over(self, since: u64, operation: &Operation) -> bool {
+        let waited = operation.call_time.checked_sub(since);
+        waited.is_some_and(|ns| event_number(since).is_some() || Duration::from_nanos(ns) >= self.recovery)
+    }
+
+    pub(super) fn wrong_clocks(self, record: &Record) -> WrongClocks {
+        let faults = record.faults.iter().filter(|fault| (self.changes_clocks)(fault));
+        WrongClocks(faults.filter_map(Fault::period).collect())
+    }
+}
+
+/// The periods in which a fault changed the clock of a node. A timer that runs in one may end at any time.
+pub(super) struct WrongClocks(Vec<(u64, u64)>);
+
+impl WrongClocks {
+    pub fn overlap(&self, from: u64, to: u64) -> bool {
+        self.0.iter().any(|&(start, end)| start <= to && from <= end)
+    }
+}
