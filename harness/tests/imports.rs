@@ -33,7 +33,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("symptom", "checker exit"),
     ("verdict", "checker exit store symptom system test"),
     ("cluster", "assertions client clock disk history monitor net store system test verdict world"),
-    ("workload", "checker client generator outcome test"),
+    ("workload", "checker client generator history outcome test"),
     ("nemesis", "clock cluster disk history net system test world"),
     ("cause", "checker disk verdict"),
     (

@@ -126,7 +126,7 @@ impl<'a> Queue<'a> {
         let job = value_text(&submit.input[1]);
         let summary = format!(
             "job {job} was accepted and never acknowledged, but `{}` was empty at {}, after the time for recovery \
-             (lost jobs: {})",
+             (--recovery); lost jobs: {}",
             self.name,
             time(empty.call_time),
             self.due().count()
@@ -156,8 +156,9 @@ impl Checker for Jobs {
         let counts = [("acknowledged", done), ("excused", excused), ("waiting", waiting)];
         let summary = || format!("no job was lost or invented: {done} were acknowledged, and {excused} perhaps");
         let reason = format!(
-            "{waiting} jobs were never acknowledged, but may still be delivered: a clock was wrong, or their queues were \
-             not found empty after the time for recovery"
+            "{waiting} jobs were never acknowledged, but may still be delivered: their queues were not found empty after \
+             the time for recovery{}",
+            self.0.wrong_clocks(record).clause()
         );
         CheckResult::of(violations.flatten().collect(), counts, summary)
             .unknown_if(waiting > 0, reason)

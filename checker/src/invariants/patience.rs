@@ -30,6 +30,11 @@ impl Patience {
 pub(super) struct WrongClocks(Vec<(u64, u64)>);
 
 impl WrongClocks {
+    /// Returns an addition to the reason for an unknown verdict.
+    pub fn clause(&self) -> &'static str {
+        if self.0.is_empty() { "" } else { ", or a clock fault may have delayed a timer" }
+    }
+
     pub fn overlap(&self, from: u64, to: u64) -> bool {
         self.0.iter().any(|&(start, end)| start <= to && from <= end)
     }

@@ -8,7 +8,7 @@ use crate::{
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Stands for the offset of the last `send`, or the delivery of the last `take`.
+/// Stands for the offset of the last `send`, the delivery of the last `take`, or the position of the last `watch`.
 const KEPT: &str = "{kept}";
 
 /// An operation, and the value of its completion.
@@ -70,7 +70,7 @@ fn all() -> Vec<Kind> {
     let watch = vec![
         does("write", json!(["k1", 1])),
         does("delete", json!(["k1", null])),
-        with("watch", json!({"after": 0, "wait_ms": 250}), Expected::Deletion("k1")),
+        with("watch", json!({"after": KEPT, "wait_ms": 250}), Expected::Deletion("k1")),
     ];
     let lease = vec![
         does("grant", json!(["k2", [1, 60_000]])),
@@ -183,8 +183,12 @@ impl Try {
                 return Ok(());
             }
             (Expected::Deletion(key), Outcome::Ok) => {
-                if completion.value.as_array().into_iter().flatten().any(|it| it[1] == *key && it[2].is_null()) {
+                let changes = completion.value.as_array().map_or(&[][..], Vec::as_slice);
+                if changes.iter().any(|it| it[1] == *key && it[2].is_null()) {
                     return Ok(());
+                }
+                if let Some(last) = changes.last() {
+                    *kept = last[0].clone();
                 }
                 format!("gave {}, without the deletion of {key}", completion.value)
             }

@@ -1,5 +1,5 @@
 //! Judges the acknowledged changes that no watcher got. The position of such a change is not known, but it is after the
-//! changes that ended before it began, and before those that began after its end.
+//! changes and the gaps that were known before it began, and before those that began after its end.
 
 use super::{
     rules::{Entry, Judged, Log, SKIPPED, attempt, sighting, violation},
@@ -25,10 +25,13 @@ pub struct Missing {
 pub fn judge(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patience) -> Judged<Missing> {
     let bounds = Bounds::of(&log.entries);
     let empty = empty_watches(stream, ending);
+    let gaps = gaps(stream);
     let mut missing = Missing::default();
     for (update, _) in stream.updates.iter().zip(&log.times).filter(|(_, times)| **times == 0) {
         let Some(acknowledged) = update.acknowledged else { continue };
         let after = bounds.last_before(update.first).map_or(0, |entry| entry.position);
+        let earlier_gaps = &gaps[..gaps.partition_point(|(announced, _)| *announced < update.first.call)];
+        let after = earlier_gaps.last().map_or(after, |(_, position)| after.max(*position));
         let (known, passed) = (log.known.end_after(after), log.passed.end_after(after));
         match (bounds.first_after(acknowledged), empty.get(&passed)) {
             (Some(next), _) if known >= next.position => return Err(skipped(update, acknowledged, next)),
@@ -50,6 +53,18 @@ pub fn judge(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patie
         }
     }
     Ok(missing)
+}
+
+/// Returns the event and the position of each announced gap that goes further than those before it.
+fn gaps(stream: &Stream<'_>) -> Vec<(EventIndex, u64)> {
+    let mut gaps: Vec<(EventIndex, u64)> = Vec::new();
+    for watch in &stream.watches {
+        let position = watch.items.iter().filter(|(_, change)| change.is_none()).map(|(position, _)| *position).max();
+        if position > gaps.last().map(|(_, position)| *position) {
+            gaps.extend(watch.operation.ret.zip(position));
+        }
+    }
+    gaps
 }
 
 /// Returns the first and the last of the final watches that got nothing new, by the position after which they began.

@@ -73,7 +73,10 @@ impl Checker for ChangeStream {
         };
         let counts = [("changes", changes), ("waiting", missing.waiting)];
         let summary = || format!("the watchers agree on {changes} changes, and none is invented or out of order");
-        let reason = format!("{} acknowledged changes had reached no watcher by the end", missing.waiting);
+        let reason = format!(
+            "{} acknowledged changes had reached no watcher: the final watches failed, or need a longer --recovery",
+            missing.waiting
+        );
         CheckResult::of(Vec::new(), counts, summary)
             .unknown_if(missing.waiting > 0, reason)
             .not_judged_unless(changes > 0, "no watcher got a change")

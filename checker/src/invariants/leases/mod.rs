@@ -13,7 +13,9 @@ mod rules;
 
 use super::Patience;
 use crate::{
-    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, history::Invocation, keyed::by_key,
+    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation,
+    history::{Invocation, Outcome},
+    keyed::by_key,
     promise::Ending,
 };
 use key::Key;
@@ -37,7 +39,7 @@ impl Leases {
 
     fn judge(&self, record: &Record) -> Result<Judgement, String> {
         let clocks = self.0.wrong_clocks(record);
-        let ending = Ending::of(record, self.0.recovery, |operation| operation.f != "read");
+        let ending = Ending::of(record, self.0.recovery, |it| it.f != "read" && it.outcome != Outcome::Fail);
         let mut judgement = Judgement::default();
         for (name, operations) in by_key(&record.operations, &["grant", "renew", "read"], "a grant, renew or read")? {
             let key = Key::read(&name, &operations, &clocks)?;
@@ -64,10 +66,12 @@ impl Checker for Leases {
             Ok(judgement) => judgement,
             Err(reason) => return CheckResult::unfit(reason),
         };
+        let clocks = self.0.wrong_clocks(record).clause();
         let summary = || format!("{} leases lasted for their time, each alone, and all have ended", leases - disturbed);
         let reason = format!(
-            "the last leases of {} keys were not seen to end: a clock was wrong, or the final reads ended too early",
-            needed.len()
+            "the last leases of {} keys were not seen to end: the final reads ended too early{}",
+            needed.len(),
+            clocks
         );
         CheckResult::of(violations, [("leases", leases), ("under_wrong_clocks", disturbed)], summary)
             .unknown_if(!needed.is_empty(), reason)

@@ -2,9 +2,8 @@
 
 use super::key::{Key, Lease};
 use crate::{
-    Violation, WitnessOperation,
+    IMPOSSIBLE_VALUE, Violation, WitnessOperation,
     history::{Operation, Outcome},
-    impossible::impossible_value,
     invariants::{Patience, patience::WrongClocks},
     promise::Ending,
     text::time,
@@ -22,8 +21,10 @@ struct Period<'a> {
 impl Key<'_> {
     pub fn impossible(&self) -> Option<Violation> {
         let (operation, holder) = self.stray?;
-        let because = "every grant to that holder failed or began later";
-        Some(impossible_value(operation, (self.name, "key", "nil"), holder, because))
+        let (f, holder) = (&operation.f, value_text(holder));
+        let summary =
+            format!("a `{f}` showed holder {holder} on `{}`, but its grant failed or had not begun", self.name);
+        Some(self.violation(IMPOSSIBLE_VALUE, summary, [operation].into_iter()))
     }
 
     /// Finds two periods of which each had begun before the other one ended. Without such a pair, all have an order, for the
@@ -80,7 +81,7 @@ impl Key<'_> {
     /// Only the time since the first final read counts, because a new leader may start all timers anew.
     pub fn endless(&self, ending: Ending, patience: Patience, clocks: &WrongClocks) -> Option<Violation> {
         let &(first, _) = self.reads.iter().find(|(read, _)| ending.is_final(read))?;
-        let &(last, holder) = self.reads.last()?;
+        let &(last, holder) = self.reads.iter().rfind(|(_, holder)| !holder.is_null())?;
         let lease = &self.leases[*self.indices.get(holder)?];
         let is_overdue = patience.is_over(first.call_time.saturating_add(lease.ttl_ns), last);
         if !is_overdue || clocks.overlap(lease.grant.call_time, u64::MAX) {

@@ -73,6 +73,15 @@ fn a_final_watch_resumes_after_a_gap_even_if_all_changes_are_known() {
 }
 
 #[test]
+fn a_gap_excuses_no_change_that_began_after_it_was_announced() {
+    let mut story = Story::with_writes(1);
+    story.watch(0, json!([[1, null, null]]));
+    (2..=3).for_each(|value| _ = story.add(0, "write", value, value));
+    story.watch(1, json!([[3, "k", 3]]));
+    assert!(story.check(&ONCE).summary.starts_with("`write k 2` was acknowledged, but no watcher got it"));
+}
+
+#[test]
 fn a_malformed_answer_is_not_judged() {
     for answer in [json!(null), json!([1]), json!([[1, "k"]]), json!([[0, "k", 1]]), json!([[-1, "k", 1]])] {
         let mut story = Story::with_writes(1);
@@ -143,7 +152,11 @@ fn explains(log: &Log<'_>, all: &[Operation]) -> bool {
         items.iter().all(|item| {
             let next = log.iter().find(|(position, _)| *position > last);
             last = item[0].as_u64().unwrap();
-            item[1].is_null() || next.is_some_and(|(position, update)| *position == last && update.input[1] == item[2])
+            let is_unseen_and_later = |it: &Operation| watch.ret < Some(it.call) && sightings(it, all).next().is_none();
+            if item[1].is_null() {
+                return !log.iter().any(|(position, update)| *position <= last && is_unseen_and_later(update));
+            }
+            next.is_some_and(|(position, update)| *position == last && update.input[1] == item[2])
         })
     };
     let mut now = 0;

@@ -41,6 +41,10 @@ fn a_lease_may_last_for_its_time_and_that_for_recovery() {
     assert_eq!(story.property(&LEASES).as_deref(), Some("Endless Lease"));
     story.change_clock(0);
     assert_eq!(story.check(&LEASES).verdict, Verdict::Unknown);
+    story.0.faults.clear();
+    end_as(story.lease("grant", 2, 10), Outcome::Fail);
+    story.add(1, "read", (), ());
+    assert_eq!(story.property(&LEASES).as_deref(), Some("Endless Lease"), "although it has ended by now");
 }
 
 #[test]

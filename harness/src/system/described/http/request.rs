@@ -39,7 +39,8 @@ impl Fields {
 pub struct Text(Template);
 
 fn all_fields() -> impl Iterator<Item = &'static str> {
-    all_requests().into_iter().flat_map(|request| field_names(request).0).copied()
+    let fields = all_requests().into_iter().flat_map(|request| field_names(request).0).copied();
+    std::collections::BTreeSet::from_iter(fields).into_iter()
 }
 
 /// Returns the placeholders of a text that begin with this prefix and go on with a name.
