@@ -17,6 +17,14 @@ pub struct Remark {
     pub is_decisive: bool,
 }
 
+impl Remark {
+    /// Returns a remark for each count above 0, which begins its sentence.
+    pub(crate) fn of_counts<const N: usize>(counts: [(u64, &str); N]) -> Vec<Remark> {
+        let sentences = counts.iter().filter(|(count, _)| *count > 0).map(|(count, rest)| format!("{count} {rest}"));
+        sentences.map(|sentence| Remark { sentence, example: String::new(), is_decisive: false }).collect()
+    }
+}
+
 /// An update whose value a final read shows, although an update that began after its end was acknowledged, too.
 pub(crate) struct Survivor<'a> {
     pub key: String,

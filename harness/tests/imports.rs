@@ -482,12 +482,13 @@ const NAMES_ALLOWED: &[(&str, &str)] = &[
     ("harness/src/shrink/mod.rs", "kill"),
     // An operation on a file or on a log.
     ("harness/src/nemesis/plan/event.rs", "truncate"),
-    ("harness/src/nemesis/plan/call.rs", "call truncate"),
+    ("harness/src/nemesis/plan/call.rs", "call stop truncate"),
     ("machine/src/disk/step.rs", "truncate"),
     ("machine/src/disk/record.rs", "call"),
     ("reports/src/html/crash.rs", "truncate"),
     ("reports/src/explanation/crash/incident.rs", "call"),
-    ("checker/src/history/trace/line.rs", "truncate"),
+    ("checker/src/history/trace/line.rs", "stop truncate"),
+    ("reports/src/lane.rs", "stop"),
     // A thread, the extension of a folder, a word of a program's output, a button, and an option.
     ("machine/src/clock/node_clock.rs", "clock"),
     ("machine/src/disk/node_disk.rs", "disk"),

@@ -113,6 +113,7 @@ pub const CHECKERS: Names = names(&[
     ("change-stream", "watchers get each acknowledged change, in order, once, and nothing else"),
     ("leases", "a lease does not end early, has one holder, and ends once it is left alone"),
     ("jobs", "each accepted job is delivered until it is acknowledged, and none is invented"),
+    ("replicas", "after the faults, nodes at the same revision have the same data"),
     ("write-cycles", "the last values at each node fit an order of the transactions"),
     ("echo", "each text comes back unchanged"),
     ("commands", "no file of --commands fails by itself"),

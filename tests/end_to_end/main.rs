@@ -66,6 +66,7 @@ mod races;
 mod raft_messages;
 #[cfg(target_arch = "x86_64")]
 mod reboots;
+mod replicas;
 #[cfg(target_arch = "x86_64")]
 mod restarts;
 mod retry;
@@ -77,6 +78,7 @@ mod schedules;
 mod search;
 mod serve;
 mod shrink;
+mod shutdowns;
 #[cfg(target_arch = "x86_64")]
 mod simulated_calls;
 mod simulation;

@@ -68,6 +68,31 @@ fn each_action_has_an_early_try_and_the_verdict_names_one_that_never_succeeds() 
 }
 
 #[test]
+#[ignore = "needs a sandbox and Python"]
+fn an_interrupted_action_runs_again_and_the_node_restarts_from_its_result() {
+    // The second run takes what the first one has left for a complete copy.
+    let server = r#"
+store = on_disk()
+def answer(request):
+    if request["type"] != "compact":
+        return store(request)
+    if os.path.exists(DATA + "/new"):
+        os.rename(DATA + "/new", DATA + "/log")
+    with open(DATA + "/new", "w") as new:
+        time.sleep(0.1)
+        os.fsync(new)
+    os.remove(DATA + "/new")
+serve(answer)"#;
+    let actions = "[actions]\ncompact = ['python3', '-S', 'compact.py', '{name}', '{data}', '{host}']\n[client]";
+    let system = single(server)
+        .replace("system.toml", "[client]", actions)
+        .file("compact.py", "from store import *\nsys.exit(ask(HOSTS[0], {'type': 'compact'}))");
+    let options = "--nemesis kill,action --sources maintenance --trials 20 --fail-fast";
+    let said = system.run(&format!("search --system system.toml {REPEATABLE} {options}"), 1);
+    assert!(said.contains("wrong answers"), "{said}");
+}
+
+#[test]
 fn the_findings_of_two_machines_are_merged_and_saved_as_a_test_that_shows_them_again() {
     let folder = crate::folder_in_memory();
     let run = |words: &str, code: i32| {

@@ -11,7 +11,7 @@
 
 use super::Patience;
 use crate::{
-    Budget, CheckResult, Checker, Record, Rounds, Violation, WitnessOperation,
+    Budget, CheckResult, Checker, Record, Remark, Rounds, Violation, WitnessOperation,
     history::{Invocation, Operation, Outcome},
     impossible::impossible_value,
     keyed::{answer, by_key, keyed},
@@ -164,6 +164,12 @@ impl Checker for Jobs {
             .unknown_if(waiting > 0, reason)
             .not_judged_unless(done > 0, "no job was acknowledged")
             .allowing([("deliveries_after_ack", queues.iter().map(|queue| queue.deliveries_after_ack).sum())])
+    }
+
+    fn remarks(&self, record: &Record) -> Vec<Remark> {
+        let queues = Jobs::queues(record).unwrap_or_default();
+        let untaken = queues.iter().flat_map(|it| &it.jobs).filter(|job| job.ack.is_some() && job.last_take.is_none());
+        Remark::of_counts([(untaken.count() as u64, "of the jobs were acknowledged although no `take` returned them")])
     }
 
     fn rounds(&self) -> Rounds {

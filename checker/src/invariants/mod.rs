@@ -10,6 +10,7 @@ mod long_fork;
 mod message_log;
 mod patience;
 mod record_check;
+pub mod replicas;
 mod session_guarantees;
 mod set_full;
 mod total_queue;

@@ -125,9 +125,10 @@ pub fn nanos(duration: Duration) -> u64 {
 }
 
 /// Returns the times at which operations were served, in ascending order.
+/// A watch does not count, because a node answers it even if the cluster takes no writes.
 pub fn served_times(record: &Record) -> Vec<u64> {
     let mut times: Vec<u64> =
-        record.operations.iter().filter(|operation| is_served(operation)).filter_map(|o| o.end_time).collect();
+        record.operations.iter().filter(|it| is_served(it) && it.f != "watch").filter_map(|o| o.end_time).collect();
     times.sort_unstable();
     times
 }

@@ -17,6 +17,9 @@ pub(crate) use whitewater_checker::protobuf::{Message, take_number};
 /// bytes).
 const PREFIX_BYTES: usize = 5;
 
+/// With its default window, h2 takes a few hundred unread answers for an attack, and closes the connection.
+const WINDOW_BYTES: u32 = 4 << 20;
+
 /// The status code of a request that was certainly not executed. All others may follow an execution.
 const INVALID_ARGUMENT: &str = "3";
 /// etcd refuses with this message before it proposes a request. The status code proves nothing: `database space exceeded`
@@ -69,7 +72,8 @@ impl Channel {
     /// # Errors
     /// Returns an error if no HTTP/2 server answers at this address.
     pub async fn open(address: SocketAddr) -> io::Result<Channel> {
-        let handshake = h2::client::handshake(connect(address).await?);
+        let stream = connect(address).await?;
+        let handshake = h2::client::Builder::new().initial_connection_window_size(WINDOW_BYTES).handshake(stream);
         let (requests, connection) = handshake.await.map_err(io::Error::other)?;
         // Calls that wait for an answer get the error of this task as well.
         let connection = tokio::spawn(connection);
@@ -87,6 +91,19 @@ impl Channel {
     /// Returns an error if there is no answer, or if the server reports an error.
     pub async fn call(&mut self, method: &str, message: &[u8]) -> Result<Vec<u8>, CallError> {
         let (response, _request) = self.send(method, message, true).await?;
+        Channel::answer(response).await
+    }
+
+    /// Makes the same call many times at once. They share their packets, so that costs far less than single calls.
+    pub(crate) async fn call_many(&mut self, method: &str, message: &[u8], count: usize) -> Result<(), CallError> {
+        let mut calls = Vec::new();
+        for _ in 0..count {
+            calls.push(self.send(method, message, true).await?.0);
+        }
+        futures_util::future::try_join_all(calls.into_iter().map(Channel::answer)).await.map(drop)
+    }
+
+    async fn answer(response: ResponseFuture) -> Result<Vec<u8>, CallError> {
         let (head, mut body) = response.await?.into_parts();
         let mut answer = Vec::new();
         while let Some(chunk) = body.data().await {

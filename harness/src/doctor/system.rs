@@ -5,9 +5,13 @@ use super::{
     operations,
 };
 use crate::{
-    checker::Verdict,
+    checker::{
+        Verdict,
+        replicas::{Dump, Entries},
+    },
     client::{Client, ClientSpec, DataType, Endpoint, ReadConsistency, program::EXTRA_REQUESTS, resp::StandardMapping},
     cluster::Cluster,
+    future::within,
     runner::{NotUp, await_cluster, offered, wait_for_service},
     span::Span,
     store::RunDir,
@@ -109,6 +113,9 @@ pub async fn examine(
             let acted = system.act(&action.name, cluster.spec(node)).await.map_err(|error| format!("{node}: {error}"));
             lines.say(&format!("action {}", action.name), acted.map(|()| format!("{} at {node}", since(start))));
         }
+        if let Some(dump) = cluster.nodes().iter().find_map(|node| system.dump(cluster.spec(node))) {
+            lines.say("replicas", within(cluster.start_limit(), dump).await.map(told).map_err(|it| it.to_string()));
+        }
         subject.kill_and_restart(lines).await;
         let _unwritten = fs::write(run.history(), "");
         if let Some(check) = system.own_check(cluster.spec(&cluster.nodes()[0]), &run.history()) {
@@ -125,6 +132,14 @@ pub async fn examine(
         lines.say("processes", Err(format!("{}; its last output:\n{}", exit.summary(), exit.last_output)));
     }
     cluster.stop().await;
+}
+
+fn told(Dump { revision, content }: Dump) -> String {
+    let entries = Entries::of(&content, false).count();
+    match revision {
+        Some(revision) => format!("a node is at revision {revision} (entries: {entries})"),
+        None => format!("a node shows no revision, so different data is only a missed limit (entries: {entries})"),
+    }
 }
 
 /// The cluster that is examined.

@@ -50,7 +50,9 @@ impl Need {
                 "a system whose members can be changed while it runs: `raft`, `etcd`, or a file with [members]"
             }
             Need::Transfer => "a system whose leader can hand over to a chosen node",
-            Need::Actions => "a system with actions of an operator: `etcd`, or a file with [actions]",
+            Need::Actions => {
+                "a system with actions of an operator: `etcd`, `nats`, `redis-sentinel`, or a file with [actions]"
+            }
             Need::Simulator => "--deterministic",
             Need::SimulatedTcp => "--deterministic, and nodes that are connected by TCP",
             Need::Rate => "clients with a limited --rate, and no --commands",
@@ -108,14 +110,17 @@ impl Need {
 
 /// Returns the usual families of which this system can have faults.
 pub fn suitable(system: &dyn System) -> Vec<&'static Family> {
-    let test = Test { network: Profile::flags_of(system).network.unwrap_or_default(), ..Test::default() };
-    let is_met = |kind: &&FaultKind| kind.needs.is_met(system, &test);
+    let profile = Profile::flags_of(system);
+    let test = Test { network: profile.network.unwrap_or_default(), ..Test::default() };
+    let is_met =
+        |kind: &&FaultKind| kind.needs.is_met(system, &test) && (profile.has_server || !kind.traits.is_for_servers);
     usual_families().filter(|family| family.kinds.iter().any(is_met)).collect()
 }
 
 /// Returns whether the user has named each nemesis of a test, and not chosen `all` or `swarm`.
 pub(crate) fn are_named(test: &Test, system: &dyn System) -> bool {
-    let has_all_suitable = suitable(system).iter().all(|family| test.nemesis.iter().any(|name| name == family.name));
+    let mut demanded = suitable(system).into_iter().filter(|family| !family.kinds[0].traits.is_added_later);
+    let has_all_suitable = demanded.all(|family| test.nemesis.iter().any(|name| name == family.name));
     !(test.swarm || are_all(&test.nemesis) || has_all_suitable)
 }
 

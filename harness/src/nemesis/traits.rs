@@ -56,6 +56,10 @@ pub struct Traits {
     pub(crate) loses_unsynced: bool,
     /// Whether the fault needs breakpoints. A search gives it trials of its own.
     pub(crate) is_inside_code: bool,
+    /// Whether a machine without a server gets the fault only on request.
+    pub(super) is_for_servers: bool,
+    /// Whether a test of an earlier version may lack the nemesis, although its user has chosen `all`.
+    pub(super) is_added_later: bool,
     /// The nemesis that stands for this one in a signature, because they differ only in the moments of their faults.
     pub(crate) cause: Option<&'static str>,
     /// A nemesis whose violations this one can cause, too.
@@ -84,6 +88,8 @@ impl Traits {
         is_quiet: false,
         loses_unsynced: false,
         is_inside_code: false,
+        is_for_servers: false,
+        is_added_later: false,
         cause: None,
         may_act_as: None,
         strikes: &[],

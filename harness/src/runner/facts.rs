@@ -36,6 +36,7 @@ pub(super) struct Progress {
     pub(super) not_recovered: Option<String>,
     pub(super) gaps: Vec<Gap>,
     pub(super) aftermath: Option<Aftermath>,
+    pub(super) replicas: Option<CheckResult>,
     pub(super) own_check: Option<CheckResult>,
 }
 

@@ -12,7 +12,7 @@ use crate::{
     checker::{
         CheckResult, Record, Remark, Situation, Verdict, assertions,
         judge::{is_gate, is_judged},
-        raft_messages,
+        raft_messages, replicas,
     },
     history::Outcome,
     nemesis,
@@ -79,6 +79,7 @@ pub(super) fn nothing_judged(is_served: bool, checkers: &BTreeMap<String, CheckR
         assertions::NAME,
         assertions::GATE,
         raft_messages::NAME,
+        replicas::NAME,
     ];
     let others = checkers.iter().filter(|(name, _)| !besides.contains(&name.as_str()));
     let (gates, others): (Vec<_>, Vec<_>) = others.partition(|(name, _)| is_gate(name));

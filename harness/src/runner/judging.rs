@@ -152,6 +152,7 @@ fn check_programs(facts: &Facts, record: &Record, evidence: &mut Evidence) -> BT
     let all = [
         (PROCESSES, Some(crashes::judge(&facts.node_ends, facts.clock))),
         (LOGS, logs),
+        (checker::replicas::NAME, facts.progress.replicas.clone().map(Judged::from)),
         (OWN_CHECK, facts.progress.own_check.clone().map(Judged::of_own_check)),
         (checker::assertions::NAME, assertions::judge(&facts.assertions, record)),
         (checker::assertions::GATE, has_gate.then(|| assertions::gate(&facts.assertions).into())),

@@ -17,9 +17,9 @@ use std::{
 
 const NOT_CHECKED: &str = "catching up was not checked";
 /// A node may stand still for at least this long. Leaders and TCP wait longer after each attempt that has failed.
-const PATIENCE_MIN: Duration = Duration::from_secs(30);
+pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(30);
 /// The pause between two looks doubles from the first of these to the second.
-const PAUSES: [Duration; 2] = [Duration::from_millis(20), Duration::from_secs(1)];
+pub(super) const PAUSES: [Duration; 2] = [Duration::from_millis(20), Duration::from_secs(1)];
 /// The limits of the delay of each message while a simulation waits.
 const DELAY_MAX: Duration = Duration::from_millis(5);
 const DELAYS_PER_FAIL_OVER: u32 = 500;

@@ -34,6 +34,7 @@ mod preparation;
 mod raft_messages;
 mod record;
 mod recovery;
+mod replicas;
 mod roles;
 mod salvage;
 mod setup;

@@ -41,12 +41,23 @@ pub(super) struct Open {
 
 impl Default for Scheduler {
     fn default() -> Scheduler {
-        let slots = SOURCES.iter().map(|entry| Slot { entry, source: (entry.new)(), debt: Duration::ZERO }).collect();
-        Scheduler { slots, corpus: Corpus::default(), usual_cost: Duration::from_secs(1), open: BTreeMap::new() }
+        let (slots, corpus) = (Vec::new(), Corpus::default());
+        Scheduler { slots, corpus, usual_cost: Duration::from_secs(1), open: BTreeMap::new() }.with_all_sources()
     }
 }
 
 impl Scheduler {
+    /// The checkpoint of an earlier version lacks the sources that were added since.
+    pub fn with_all_sources(mut self) -> Scheduler {
+        let debt = self.slots.iter().map(|slot| slot.debt).min().unwrap_or_default();
+        for entry in SOURCES {
+            if self.slots.iter().all(|slot| slot.entry.name != entry.name) {
+                self.slots.push(Slot { entry, source: (entry.new)(), debt });
+            }
+        }
+        self
+    }
+
     /// Returns the trial of the first source in turn that has one. `cost` is `None` for a trial that exceeds the budget.
     pub fn propose(
         &mut self,

@@ -118,7 +118,7 @@ impl Search<'_> {
             };
             let avoided = self.state.avoided(space, seed);
             let mut draw = Draw { costs, effort, left, ..Draw::new(space, &self.state, &profile, seed, avoided) };
-            let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default();
+            let mut scheduler = self.checkpoint.schedulers.remove(&space.id).unwrap_or_default().with_all_sources();
             let mut cheapest = self.cheapest;
             let is_enabled = |name: &str| self.sources.is_empty() || self.sources.iter().any(|it| it == name);
             let trial = scheduler.propose(&mut draw, is_enabled, |trial| {

@@ -33,7 +33,7 @@ pub use profile::Profile;
 pub use program::{Program, missing};
 
 use crate::{
-    checker::CheckResult,
+    checker::{CheckResult, replicas::Dump},
     client::{
         Client, ClientSpec, DataType, Endpoint,
         resp::{OperationClient, RespMapping},
@@ -41,6 +41,7 @@ use crate::{
     net::Post,
     test::{CommandKind, Maelstrom, NetworkKind, Role, Test},
 };
+use nix::sys::signal::Signal;
 use std::{collections::BTreeSet, io, net::SocketAddr, path::Path, process::Command, sync::Arc, time::Duration};
 
 /// Defines a method of [`System`] for each of these fields of its profile.
@@ -113,6 +114,21 @@ pub trait System: Send + Sync {
     /// Takes one of these actions at a node that runs, and waits for a limited time until the system confirms it.
     fn act(&self, _action: &str, _node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+    /// Returns whether an action takes as much work as a whole trial, so that a search cannot repeat it all the time.
+    #[doc(hidden)]
+    fn is_costly(&self, _action: &str) -> bool {
+        false
+    }
+    /// Returns the signal that asks the nodes of a role, or of the first one, to shut down.
+    #[doc(hidden)]
+    fn stop_signal(&self, _role: Option<&str>) -> Signal {
+        Signal::SIGTERM
+    }
+    /// Reads a node's own copy of the data, if it has one that can be read. The caller limits the time.
+    #[doc(hidden)]
+    fn dump(&self, _node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        None
     }
     fn command_rules(&self) -> CommandRules {
         CommandRules::default()

@@ -12,7 +12,7 @@ use std::fmt;
 pub enum Rule {
     /// A fault has killed a command, or the test has ended early.
     Killed,
-    /// A node has got SIGTERM from Whitewater.
+    /// A node has got its stop signal from Whitewater.
     AskedToStop,
     /// The node of a command has got it.
     NodeStopped,

@@ -27,6 +27,7 @@ use crate::{
     clock::NodeClock, disk::NodeDisk, future::BoxFuture, history::Link, launch::FailedStarts, net::Links,
     own_failure::OwnFailure,
 };
+use nix::sys::signal::Signal;
 use std::{
     collections::BTreeSet,
     io,
@@ -158,6 +159,12 @@ pub trait World: Send + Sync {
     /// Ends a node as an operator does: continues its processes if they are stopped, asks them to terminate, and kills
     /// those that still exist after `limit`. Returns how the main one has ended, or `None` if it was not alive.
     fn end<'a>(&'a self, node: &'a str, limit: Duration) -> BoxFuture<'a, Option<Ended>>;
+
+    /// The same with another signal than SIGTERM, if the world can send it.
+    #[doc(hidden)]
+    fn end_by<'a>(&'a self, node: &'a str, _signal: Signal, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        self.end(node, limit)
+    }
 
     /// Ends all nodes at the same time, as [`World::end`] does. Returns how each one that was still alive has ended.
     fn stop(&self) -> BoxFuture<'_, Vec<Ended>>;

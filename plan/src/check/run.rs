@@ -74,7 +74,8 @@ fn judged_in_the_run(run: &RunDir, saved: Option<Results>) -> BTreeMap<String, C
         let unknown = CheckResult { verdict: Verdict::Unknown, summary, ..CheckResult::default() };
         return BTreeMap::from_iter(has_content(&run.assertions()).then(|| (assertions::NAME.to_owned(), unknown)));
     };
-    checkers.retain(|name, _| [assertions::NAME, raft_messages::NAME].contains(&name.as_str()));
+    checkers
+        .retain(|name, _| [assertions::NAME, raft_messages::NAME, checker::replicas::NAME].contains(&name.as_str()));
     checkers
 }
 

@@ -92,6 +92,11 @@ impl ExplainedViolation {
         let outage = outage.map(|period| Outage::new(records, period));
         let mut between = None;
         let (key, blame) = match &violation.witness {
+            // The data of a node may have gone wrong at any time.
+            _ if checker == harness::checker::replicas::NAME => {
+                between = violation.time.map(|time| (0, time));
+                (None, None)
+            }
             Witness::Operations { key, operations, context, .. } => {
                 let (blame, period) = of_operations(records, violation, operations, context).unzip();
                 between = period;

@@ -97,8 +97,9 @@ fn assert_serves(system: &str, workload: &str, [checker, count]: [&str; 2]) {
     let out = crate::folder();
     let options = "--nodes 3 --nemesis none --time-limit 3s --rate 50 --seed 1";
     simulate(&format!("test --system {system} --workload {workload} {options}"), out.path(), 0);
-    let result = &results(&latest(out.path()))["checkers"][checker];
-    assert!(result["counts"][count].as_u64() > Some(3), "{result}");
+    let checkers = &results(&latest(out.path()))["checkers"];
+    assert!(checkers[checker]["counts"][count].as_u64() > Some(3), "{checkers}");
+    assert_eq!(checkers["replicas"]["counts"]["nodes"], 3, "{checkers}");
 }
 
 #[test]
@@ -110,6 +111,20 @@ fn etcd_serves_watches_and_leases() {
 
 #[test]
 #[ignore = "needs a sandbox and NATS"]
-fn nats_serves_jobs() {
+fn nats_serves_watches_and_jobs() {
+    assert_serves("nats", "watch", ["change-stream", "changes"]);
     assert_serves("nats", "jobs", ["jobs", "acknowledged"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Redis"]
+fn redis_serves_leases_and_jobs() {
+    assert_serves("redis-sentinel", "lease", ["leases", "leases"]);
+    assert_serves("redis-sentinel", "jobs", ["jobs", "acknowledged"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and ZooKeeper"]
+fn zookeeper_serves_deletions() {
+    assert_serves("zookeeper", "delete", ["linearizability", "keys"]);
 }

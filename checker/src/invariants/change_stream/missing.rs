@@ -13,6 +13,8 @@ use crate::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
+pub const UNDELIVERED: &str = "Undelivered Change";
+
 #[derive(Default)]
 pub struct Missing {
     /// The changes that may be in an announced gap.
@@ -44,7 +46,7 @@ pub fn judge(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patie
                     update.change
                 );
                 let proof = vec![attempt(update, acknowledged), sighting(first, passed), sighting(last, passed)];
-                return Err(with_excerpt("Undelivered Change", summary, proof));
+                return Err(with_excerpt(UNDELIVERED, summary, proof));
             }
             _ => {
                 missing.waiting += 1;
@@ -68,10 +70,10 @@ fn gaps(stream: &Stream<'_>) -> Vec<(EventIndex, u64)> {
 }
 
 /// Returns the first and the last of the final watches that got nothing new, by the position after which they began.
-fn empty_watches<'a>(stream: &'a Stream<'a>, ending: Ending) -> BTreeMap<u64, [&'a Watch<'a>; 2]> {
+pub fn empty_watches<'a>(stream: &'a Stream<'a>, ending: Ending) -> BTreeMap<u64, [&'a Watch<'a>; 2]> {
     let mut empty = BTreeMap::new();
     for watch in stream.watches.iter().filter(|watch| ending.is_final(watch.operation)) {
-        if watch.items.iter().all(|(position, _)| *position <= watch.after) {
+        if watch.is_empty() {
             empty.entry(watch.after).or_insert([watch; 2])[1] = watch;
         }
     }
@@ -89,7 +91,7 @@ fn skipped(update: &Update<'_>, acknowledged: &Operation, next: &Entry<'_>) -> B
 }
 
 /// Returns a violation whose witness leaves out the other watches, which all lack the change.
-fn with_excerpt(property: &str, summary: String, operations: Vec<WitnessOperation>) -> Box<Violation> {
+pub fn with_excerpt(property: &str, summary: String, operations: Vec<WitnessOperation>) -> Box<Violation> {
     let mut violation = violation(property, summary, operations);
     if let Witness::Operations { minimal, .. } = &mut violation.witness {
         *minimal = false;

@@ -12,6 +12,7 @@
 
 mod missing;
 mod rules;
+mod stalls;
 mod stream;
 
 use super::Patience;
@@ -35,6 +36,8 @@ struct Judgement {
     changes: u64,
     repeats: u64,
     missing: Missing,
+    /// The watchers that were waiting for a known change at their end.
+    stalled: u64,
 }
 
 impl ChangeStream {
@@ -54,8 +57,11 @@ impl ChangeStream {
 
     fn judge(&self, stream: &Stream<'_>, record: &Record) -> Judged<Judgement> {
         let log = rules::log_of(stream, self.may_repeat)?;
-        let missing = missing::judge(stream, &log, self.ending(record), self.patience)?;
-        Ok(Judgement { changes: log.entries.len() as u64, repeats: log.repeats, missing })
+        let ending = self.ending(record);
+        let mut missing = missing::judge(stream, &log, ending, self.patience)?;
+        let stalled = stalls::of_workload(stream, &log, record, self.patience)?;
+        missing.unread.extend(stalls::of_nodes(stream, &log, ending, self.patience)?);
+        Ok(Judgement { changes: log.entries.len() as u64, repeats: log.repeats, missing, stalled })
     }
 }
 
@@ -66,7 +72,7 @@ impl Checker for ChangeStream {
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
         let judged = Stream::read(&record.operations).map(|stream| self.judge(&stream, record));
-        let Judgement { changes, repeats, missing } = match judged {
+        let Judgement { changes, repeats, missing, .. } = match judged {
             Ok(Ok(judgement)) => judgement,
             Ok(Err(violation)) => return CheckResult::of(vec![*violation], [], String::new),
             Err(reason) => return CheckResult::unfit(reason),
@@ -96,10 +102,13 @@ impl Checker for ChangeStream {
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {
-        let updates = Stream::read(&record.operations).map(|stream| stream.updates).unwrap_or_default();
-        let repeated = updates.iter().filter(|it| it.attempts > 1 && it.first.call_time < record.end_of_workload());
-        let count = repeated.count();
-        let sentence = format!("{count} of the changes were made several times, and only the first time is demanded");
-        Vec::from_iter((count > 0).then(|| Remark { sentence, example: String::new(), is_decisive: false }))
+        let Ok(stream) = Stream::read(&record.operations) else { return Vec::new() };
+        let repeated =
+            stream.updates.iter().filter(|it| it.attempts > 1 && it.first.call_time < record.end_of_workload());
+        let stalled = self.judge(&stream, record).map_or(0, |judgement| judgement.stalled);
+        Remark::of_counts([
+            (repeated.count() as u64, "of the changes were made several times, and only the first time is demanded"),
+            (stalled, "of the watchers had stopped getting changes, but not for --recovery without a fault"),
+        ])
     }
 }

@@ -29,7 +29,7 @@ pub struct Log<'a> {
 pub struct Entry<'a> {
     pub position: u64,
     pub update: &'a Update<'a>,
-    watch: &'a Watch<'a>,
+    pub watch: &'a Watch<'a>,
     /// The acknowledgement, if it is certainly that of this entry.
     acknowledged: Option<&'a Operation>,
 }
@@ -99,6 +99,10 @@ fn positions<'a>(stream: &'a Stream<'a>) -> Judged<Positions<'a>> {
 }
 
 impl<'a> Log<'a> {
+    pub fn first_after(&self, position: u64) -> Option<&Entry<'a>> {
+        self.entries.get(self.entries.partition_point(|entry| entry.position <= position))
+    }
+
     /// Each answer has to go on where its watcher was, without leaving out a change that another one got.
     fn add_ranges(&mut self, stream: &Stream<'_>, positions: &Positions<'_>, may_repeat: bool) -> Judged {
         let (mut known, mut passed) = (Vec::new(), Vec::new());

@@ -113,6 +113,11 @@ impl<'a> Watch<'a> {
         Ok(Watch { operation, after, items })
     }
 
+    /// Returns whether it got nothing new.
+    pub fn is_empty(&self) -> bool {
+        self.items.iter().all(|(position, _)| *position <= self.after)
+    }
+
     /// Describes the answer around this position.
     pub fn text(&self, position: u64) -> String {
         let at = self.items.iter().rposition(|(other, _)| *other == position).unwrap_or_default();

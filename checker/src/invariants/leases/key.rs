@@ -20,6 +20,8 @@ pub struct Key<'a> {
     pub indices: FxHashMap<&'a Value, usize>,
     /// Those that succeeded, each with the holder that it found.
     pub reads: Vec<(&'a Operation, &'a Value)>,
+    /// The grants that were told that the key had a holder.
+    pub refused: Vec<&'a Operation>,
     /// The first operation that shows a holder without a grant.
     pub stray: Option<(&'a Operation, &'a Value)>,
 }
@@ -48,6 +50,7 @@ impl<'a> Key<'a> {
         for grant in operations.iter().filter(|it| it.f == "grant" && it.outcome != Outcome::Fail) {
             key.add_lease(grant, clocks)?;
         }
+        key.refused.extend(operations.iter().filter(|it| it.f == "grant" && it.error.as_deref() == Some(MISMATCH)));
         for &operation in operations {
             if operation.f != "read" {
                 let (holder, ttl_ns) = argument(operation)?;

@@ -29,6 +29,7 @@ struct Judgement {
     leases: u64,
     /// Those that ran while a clock was wrong.
     disturbed: u64,
+    needless_refusals: u64,
     violations: Vec<Violation>,
     /// Reads of the keys that may still have a holder.
     needed: Vec<Invocation>,
@@ -46,6 +47,7 @@ impl Leases {
             let granted = || key.leases.iter().filter(|lease| lease.first.is_some());
             judgement.leases += granted().count() as u64;
             judgement.disturbed += granted().filter(|lease| lease.is_disturbed).count() as u64;
+            judgement.needless_refusals += key.needless_refusals();
             judgement.violations.extend(key.impossible().or_else(|| key.overlap()).or_else(|| key.refusal()));
             judgement.violations.extend(key.endless(ending, self.0, &clocks));
             if granted().next().is_some() && !key.is_free_in_the_end(ending) {
@@ -62,7 +64,7 @@ impl Checker for Leases {
     }
 
     fn check(&self, record: &Record, _budget: Budget) -> CheckResult {
-        let Judgement { leases, disturbed, violations, needed } = match self.judge(record) {
+        let Judgement { leases, disturbed, violations, needed, .. } = match self.judge(record) {
             Ok(judgement) => judgement,
             Err(reason) => return CheckResult::unfit(reason),
         };
@@ -87,10 +89,10 @@ impl Checker for Leases {
     }
 
     fn remarks(&self, record: &Record) -> Vec<Remark> {
-        if !self.0.wrong_clocks(record).overlap(0, u64::MAX) {
-            return Vec::new();
-        }
-        let sentence = "leases were not judged after a clock fault had hit them".to_owned();
-        vec![Remark { sentence, example: String::new(), is_decisive: false }]
+        let Judgement { disturbed, needless_refusals, .. } = self.judge(record).unwrap_or_default();
+        Remark::of_counts([
+            (disturbed, "of the leases were not judged after a clock fault had hit them"),
+            (needless_refusals, "of the grants were refused although their key had no holder"),
+        ])
     }
 }

@@ -74,6 +74,24 @@ impl Key<'_> {
         Violation { time: Some(at), ..self.violation("Broken Lease", summary, operations) }
     }
 
+    /// Counts the grants that were refused although a read had shown the end of each lease that had begun. That is safe, and some
+    /// systems keep a key locked for a while.
+    pub fn needless_refusals(&self) -> u64 {
+        let mut free = Vec::from_iter(self.reads.iter().filter(|(_, holder)| holder.is_null()).map(|(read, _)| *read));
+        crate::sort::by_number(&mut free, |read| read.last_time());
+        // The time by which the first so many leases had all begun.
+        let mut begun = vec![0];
+        for lease in &self.leases {
+            begun.push(lease.first.map_or(u64::MAX, Operation::last_time).max(begun[begun.len() - 1]));
+        }
+        let is_needless = |grant: &&&Operation| {
+            let leases = self.leases.partition_point(|lease| lease.grant.call_time <= grant.last_time());
+            let reads = &free[..free.partition_point(|read| read.last_time() < grant.call_time)];
+            reads.last().is_some_and(|read| begun[leases] < read.call_time)
+        };
+        self.refused.iter().filter(is_needless).count() as u64
+    }
+
     pub fn is_free_in_the_end(&self, ending: Ending) -> bool {
         self.reads.last().is_some_and(|(read, holder)| ending.is_final(read) && holder.is_null())
     }

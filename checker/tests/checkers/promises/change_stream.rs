@@ -62,6 +62,30 @@ fn a_stream_that_stops_is_accused_only_after_the_time_for_recovery() {
 }
 
 #[test]
+fn a_watcher_that_alone_gets_nothing_is_accused_unless_a_fault_explains_it() {
+    let mut story = Story::with_writes(1);
+    story.0.nodes.push("n1".to_owned());
+    story.watch(0, json!([[1, "k", 1]]));
+    (0..60).for_each(|_| story.watch(0, json!([])));
+    story.end_workload();
+    assert_eq!(story.property(&ONCE).as_deref(), Some("Undelivered Change"));
+    story.change_clock(20);
+    assert_eq!(story.property(&ONCE), None);
+}
+
+#[test]
+fn each_node_has_to_show_the_last_change() {
+    let mut story = Story::with_writes(2);
+    story.end_workload();
+    story.watch(0, json!([[1, "k", 1]]));
+    story.0.operations[2].node = Some("n2".into());
+    story.watch(1, json!([[2, "k", 2]]));
+    assert_eq!(ONCE.further_operations(&story.0), [ChangeStream::final_watch(1)]);
+    (0..52).for_each(|_| story.watch(1, json!([])));
+    assert_eq!(story.property(&ONCE).as_deref(), Some("Undelivered Change"));
+}
+
+#[test]
 fn a_final_watch_resumes_after_a_gap_even_if_all_changes_are_known() {
     let mut story = Story::with_writes(2);
     story.watch(0, json!([[1, "k", 1], [2, "k", 2]]));

@@ -48,6 +48,18 @@ fn a_lease_may_last_for_its_time_and_that_for_recovery() {
 }
 
 #[test]
+fn a_grant_that_is_refused_after_the_key_was_free_gets_a_remark() {
+    let mut story = Story::default();
+    story.lease("grant", 1, 1);
+    for remarks in 0..2 {
+        let refused = story.lease("grant", 2 + remarks, 1);
+        (refused.outcome, refused.error) = (Outcome::Fail, Some(MISMATCH.into()));
+        story.add(0, "read", (), ());
+        assert_eq!(LEASES.remarks(&story.0).len() as u64, remarks);
+    }
+}
+
+#[test]
 fn a_history_with_other_arguments_is_not_judged() {
     let huge = json!([2, u64::MAX]);
     for (f, argument) in [("grant", json!([1, 5])), ("grant", json!(2)), ("grant", huge), ("renew", json!([1, 3]))] {

@@ -1,5 +1,5 @@
-//! Tests of the checkers of weaker promises, and of watches, leases and jobs. Each is compared with brute force
-//! on small random histories.
+//! Tests of the checkers of weaker promises, and of watches, leases, jobs and replicas. Each is compared with
+//! brute force on small random histories.
 
 mod at_least_once;
 mod broadcast;
@@ -9,6 +9,7 @@ mod eventual;
 mod jobs;
 mod leases;
 mod message_log;
+mod replicas;
 mod sequential;
 mod write_cycles;
 

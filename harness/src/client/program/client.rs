@@ -125,6 +125,16 @@ impl ProgramClient {
         }
     }
 
+    /// Returns the revision of the home node, or null, and its data.
+    pub(crate) async fn dump(&mut self, limit: Duration) -> Result<[Value; 2], CallError> {
+        let mut fields = match self.ask("dump", json!({}), limit).await? {
+            Reply::Done(fields) => fields,
+            Reply::Error(error) => return Err(error.into()),
+        };
+        let value = fields.remove("value").ok_or_else(|| CallError::Garbled("it lacks `value`".to_owned()))?;
+        Ok([fields.remove("revision").unwrap_or_default(), value])
+    }
+
     /// Returns whether the program reaches its node after a restart of it. The first request may meet the old connection.
     pub(crate) async fn reconnects(&mut self) -> bool {
         for _ in 0..2 {

@@ -37,7 +37,7 @@ pub(crate) const EXTRA_REQUESTS: [&str; 8] = ["delete", "remove", "watch", "gran
 
 /// Returns the types of requests that a program may support.
 pub fn all_requests() -> Vec<&'static str> {
-    [&REQUESTS[..], &EXTRA_REQUESTS].concat()
+    [&REQUESTS[..], &EXTRA_REQUESTS, &["dump"]].concat()
 }
 
 /// Returns the type of the request for an operation, or `None` if the protocol has none.
@@ -76,6 +76,7 @@ pub(crate) fn field_names(request: &str) -> (&'static [&'static str], Option<&'s
         "watch" => (&["after", "wait_ms"], Some("changes")),
         "grant" | "renew" => (&["key", "holder", "ttl_ms"], None),
         "dequeue" | "take" => (&["key"], Some("value")),
+        "dump" => (&[], Some("value")),
         "generate" => (&[], Some("id")),
         "open" => (&["account", "balance"], None),
         "transfer" => (&["from", "to", "amount"], None),

@@ -10,6 +10,9 @@ use tokio::{io::AsyncReadExt, net::TcpStream};
 
 /// A connection that carries one request at a time. It must not be used again after an error: a late reply would be taken
 /// for the reply to the next request.
+/// So many requests fit into the buffer of a socket, even if the server stops reading.
+const PIPELINED_MAX: usize = 256;
+
 pub(crate) struct RespConnection {
     stream: TcpStream,
     reader: ReplyReader,
@@ -47,6 +50,18 @@ impl RespConnection {
             replies.push(self.receive().await?);
         }
         command.reply(replies).map_err(|Garbled(what)| CallError::Garbled(what))
+    }
+
+    /// Returns the replies to single commands, with few round trips.
+    pub(super) async fn pipeline(&mut self, commands: &[Command]) -> Result<Vec<Reply>, CallError> {
+        let mut replies = Vec::new();
+        for commands in commands.chunks(PIPELINED_MAX) {
+            send(&mut self.stream, &Vec::from_iter(commands.iter().flat_map(Command::encode))).await?;
+            for _ in commands {
+                replies.push(self.receive().await?);
+            }
+        }
+        Ok(replies)
     }
 
     async fn receive(&mut self) -> Result<Reply, CallError> {

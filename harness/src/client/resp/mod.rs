@@ -4,6 +4,7 @@
 mod client;
 mod command;
 mod connection;
+mod dump;
 mod error_reply;
 mod mapping;
 mod reply;
@@ -18,4 +19,4 @@ pub use mapping::{OperationClient, RespMapping};
 pub use reply::{Garbled, Reply, ReplyReader};
 pub(crate) use script::{ScriptClient, compare_and_set};
 pub use standard::StandardMapping;
-pub(crate) use standard::number;
+pub(crate) use standard::{number, word};

@@ -18,7 +18,12 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
     aims: Aims::Nodes(&[One]),
     processes: Processes::Untouched,
     purposes: &[(Any, 3.0), (Operation, 8.0)],
-    traits: Traits { words: Words::Shown("ran {name} at {nodes}"), gaps: Some(failed_actions), ..Traits::NONE },
+    traits: Traits {
+        words: Words::Shown("ran {name} at {nodes}"),
+        gaps: Some(failed_actions),
+        is_added_later: true,
+        ..Traits::NONE
+    },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
 }]);
 

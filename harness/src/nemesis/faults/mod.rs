@@ -42,6 +42,7 @@ cfg_if! { if #[cfg(all())] {
     mod hold;
     mod burst;
     mod preempt;
+    mod stop;
 }}
 
 pub(crate) use corrupt::UNEXPLAINED;

@@ -12,6 +12,7 @@ use crate::{
         facts::Progress,
         laggards,
         recovery::{NotServed, await_service},
+        replicas,
     },
     verdict::{Gap, GapKind},
 };
@@ -45,6 +46,16 @@ impl TestRun<'_> {
                 () = told(&self.interrupt) => {}
                 behind = laggards::find(self.cluster, self.workload.data(), is_healed, &mut progress.gaps) => failures = behind,
             }
+        }
+        if failures.is_empty() {
+            let comparison = tokio::select! {
+                biased;
+                () = told(&self.interrupt) => Default::default(),
+                comparison = replicas::compare(self.cluster, clients, is_healed) => comparison,
+            };
+            progress.replicas = comparison.result;
+            progress.gaps.extend(comparison.gap);
+            failures.extend(comparison.failure);
         }
         progress.own_check = self.own_check(clients, served.is_ok() && failures.is_empty()).await?;
         progress.aftermath = Some(self.aftermath(core, served.as_ref().ok()));

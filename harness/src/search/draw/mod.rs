@@ -1,5 +1,6 @@
 //! The parts from which sources draw their trials: settings, loads, patterns of faults, and a timeline for them.
 
+mod actions;
 mod endings;
 mod episode;
 mod load;

@@ -139,7 +139,7 @@ impl Step {
         Step { is_optional: true, ..self }
     }
 
-    pub(super) fn kinds(&self, all: &[&'static FaultKind]) -> Vec<&'static FaultKind> {
+    pub fn kinds(&self, all: &[&'static FaultKind]) -> Vec<&'static FaultKind> {
         all.iter().copied().filter(|kind| self.purpose.weight(kind) > 0.0 && (self.fits)(kind)).collect()
     }
 }

@@ -21,8 +21,10 @@ impl Draw<'_> {
         let Draw { space, rng, .. } = self;
         // Registers have the shortest proofs. In sets and counters, no later write hides a lost or a wrong one.
         let drawn = space.workloads.choose_weighted(rng, |name| match name.as_str() {
+            // A server has code of its own for each of these, whereas all others share its reads and writes.
+            "watch" | "lease" | "jobs" => 12,
             "register" | "set" | "counter" => 6,
-            "append" | "session" | "stale-read" => 3,
+            "append" | "session" | "stale-read" | "delete" => 3,
             _ => 1,
         });
         let mut settings = Settings {

@@ -10,6 +10,7 @@ use crate::{
     search::{Trial, space::LENGTH_MIN},
     seed,
     shrink::cut::beginning_before,
+    system::Action,
     test::Test,
 };
 use rand::{RngExt, seq::IndexedRandom};
@@ -46,6 +47,8 @@ pub struct Timeline {
     /// The group of the last fault that was drawn, and that of the main fault of the episode.
     pub(super) last_group: Group,
     pub(super) main_group: Group,
+    /// The actions that run throughout the trial.
+    pub(super) routine: Vec<Action>,
     chosen_length: Option<Duration>,
     episode: u32,
 }
@@ -75,6 +78,7 @@ impl Draw<'_> {
             load: self.effort.load,
             last_group: Group::Leader,
             main_group: Group::Leader,
+            routine: if trial.prefix_ns.is_none() { self.routine() } else { Vec::new() },
             chosen_length: space.chosen_length(),
             episode: episodes.max().unwrap_or(0),
             trial,
@@ -91,6 +95,7 @@ impl Timeline {
     /// Returns the trial, which ends at this time unless the user has chosen one.
     pub fn finish(mut self, end: Duration) -> Trial {
         let length = self.chosen_length.unwrap_or(end);
+        self.add_routine(length);
         let faults = beginning_before(&PlannedFault::sorted(std::mem::take(&mut self.trial.faults)), length);
         // A long real trial is checked while it runs, so that it ends soon after a violation.
         self.trial.test.fail_fast |= !self.trial.test.deterministic && length > 2 * LENGTH_MIN;

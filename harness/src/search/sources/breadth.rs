@@ -3,7 +3,7 @@
 
 use super::Source;
 use crate::{
-    nemesis::{ACTION, Aim, FaultKind, Need},
+    nemesis::{Aim, FaultKind, Need},
     search::{
         Settings, Tally, Trial,
         corpus::Corpus,
@@ -130,11 +130,7 @@ impl Breadth {
 fn add(timeline: &mut Timeline, subject: &Subject, start: Duration, tries: u64) -> Option<Duration> {
     timeline.begin_episode();
     let fault = match &subject.action {
-        Some(name) => {
-            let mut fault = timeline.fault(subject.kind, Place::Chosen(Aim::Named))?;
-            fault.parameters.set_name(ACTION.name, name);
-            fault
-        }
+        Some(name) => timeline.action(name, Place::Chosen(Aim::Named))?,
         None => timeline.draw_among(&[subject.kind], &Step::any(&[Group::Leader, Group::FirstFollower]))?,
     };
     let length = timeline.time(0.5, 1.5) * 2_u32.pow(tries as u32);

@@ -24,9 +24,14 @@ impl Source for CatchUps {
         let mut now = timeline.long_time();
         // The nodes already have data, and perhaps a snapshot of their own.
         timeline.burst(unit / 2, now - unit / 2);
+        let (mut costly, others) = (draw.actions(true), draw.actions(false));
         loop {
             let length = unit + timeline.long_time();
             timeline.large_burst(now, length);
+            // Many systems shorten their log only on request.
+            for action in std::mem::take(&mut costly).iter().chain(others.iter().filter(|_| draw.rng.half())) {
+                timeline.act(action, now + length / 2);
+            }
             now = timeline.episode(&steps, now, unit, length).max(now + length + 2 * unit);
             if draw.rng.half() {
                 let length = timeline.instant();

@@ -9,6 +9,7 @@ mod episodes;
 mod events;
 mod failovers;
 mod long_faults;
+mod maintenance;
 mod races;
 mod random;
 mod scenarios;
@@ -30,6 +31,7 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_points::CrashPoints>("crash-points", 1, 6),
     Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1),
     Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1),
+    Entry::of::<maintenance::Maintenance>("maintenance", 6, 2),
     Entry::of::<failovers::Failovers>("failovers", 5, 1),
     Entry::of::<episodes::Episodes>("episodes", 3, 2),
     Entry::of::<scenarios::Scenarios>("scenarios", 3, 1),

@@ -8,6 +8,7 @@ use crate::{
     system::{ActionTarget, Endings, LogRules},
     test::{FIRST_ROLE, Needs, RaftSettings, Role, Source},
 };
+use nix::sys::signal::Signal::{self, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
 use serde::{
     Deserialize, Deserializer,
     de::{
@@ -206,6 +207,10 @@ pub struct NodeDescription {
     pub ready: Ready,
     /// Prints the name of the node that leads, as the node that is asked knows it.
     pub leader: Option<CommandLine>,
+    /// Prints the node's own copy of the data, or a hash of it.
+    pub(super) digest: Option<CommandLine>,
+    #[serde(default, deserialize_with = "stop_signal")]
+    pub(super) stop_signal: Option<Signal>,
     /// How long a change of leader may take.
     pub fail_over: Option<Span>,
     pub(super) start_limit: Option<Span>,
@@ -226,6 +231,12 @@ pub struct NodeDescription {
     pub(super) needs: Option<Needs>,
 }
 
+fn stop_signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signal>, D::Error> {
+    let name = format!("SIG{}", String::deserialize(deserializer)?.to_uppercase().trim_start_matches("SIG"));
+    let signals = [SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH];
+    find_named("stop signal", &name, signals, |signal| signal.as_str()).map(Some).map_err(Error::custom)
+}
+
 impl NodeDescription {
     /// Returns all commands, each with the keys that lead to it.
     pub(super) fn commands(&self) -> Vec<(Vec<&str>, &CommandLine)> {
@@ -236,6 +247,7 @@ impl NodeDescription {
             ("join_command", self.join_command.as_ref()),
             ("setup", self.setup.as_ref()),
             ("leader", self.leader.as_ref()),
+            ("digest", self.digest.as_ref()),
             ("ready", ready),
         ];
         let single = single.into_iter().filter_map(|(key, command)| Some((vec![key], command?)));

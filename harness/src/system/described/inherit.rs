@@ -49,6 +49,7 @@ impl NodeDescription {
             self.setup = self.setup.take().or_else(|| first.setup.clone());
             self.peers = self.peers.take().or_else(|| first.peers.clone());
             self.separator = self.separator.take().or_else(|| first.separator.clone());
+            self.stop_signal = self.stop_signal.or(first.stop_signal);
             self.ordinary_user = self.ordinary_user.or(first.ordinary_user);
         }
     }

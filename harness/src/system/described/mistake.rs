@@ -41,8 +41,16 @@ impl Description {
         if self.node.leader.is_some() && self.client.offers("leader") {
             return mistake(&["node", "leader"], "the client has the operation `leader`, too; keep one of the two");
         }
-        if self.client.offers("leader") && matches!(self.client.access, Access::Protocol(..)) {
-            return mistake(&["client", "operations"], "only a client program can have the operation `leader`");
+        if self.node.digest.is_some() && self.client.offers("dump") {
+            return mistake(&["node", "digest"], "the client has the operation `dump`, too; keep one of the two");
+        }
+        if let Some(name) = ["leader", "dump"].into_iter().find(|name| self.client.offers(name))
+            && matches!(self.client.access, Access::Protocol(..))
+        {
+            return mistake(
+                &["client", "operations"],
+                format!("only a client program can have the operation `{name}`"),
+            );
         }
         for (name, action) in &self.actions {
             let path = ["actions", name];

@@ -2,6 +2,7 @@
 
 mod command;
 mod description;
+mod dump;
 mod http;
 mod inherit;
 mod layout;
@@ -25,7 +26,7 @@ use super::{
 };
 use crate::{
     assertions::Outlet,
-    checker::CheckResult,
+    checker::{CheckResult, replicas::Dump},
     client::{
         Client, ClientSpec, DataType, Endpoint, HostNames,
         program::{ClientLog, request_type},
@@ -41,6 +42,7 @@ use crate::{
 use command::CommandLine;
 use description::{Access, NodeDescription, Protocol};
 use log::Log;
+use nix::sys::signal::Signal;
 use node::{LeaderPoller, LeaderSource, Node};
 use start::{Start, command_of};
 use std::{
@@ -242,7 +244,7 @@ impl System for DescribedSystem {
 
     fn program_names(&self) -> BTreeSet<String> {
         let commands = self.description.nodes().flat_map(|(_, node)| node.commands());
-        let of_node = commands.filter(|(keys, _)| !["ready", "leader"].contains(&keys[0]));
+        let of_node = commands.filter(|(keys, _)| !["ready", "leader", "digest"].contains(&keys[0]));
         of_node.flat_map(|(_, command)| command.files()).map(str::to_owned).collect()
     }
 
@@ -314,6 +316,14 @@ impl System for DescribedSystem {
             Some(found) => run(self.node(|node| node.name == spec.name), action, &found.command, Vec::new()),
             None => Box::pin(async { Err(io::ErrorKind::Unsupported.into()) }),
         }
+    }
+
+    fn stop_signal(&self, role: Option<&str>) -> Signal {
+        self.description.of_role(role).stop_signal.unwrap_or(Signal::SIGTERM)
+    }
+
+    fn dump(&self, spec: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        self.node(|node| node.name == spec.name).ok()?.dump(&self.description.client)
     }
 
     fn membership(&self) -> Option<&dyn Membership> {

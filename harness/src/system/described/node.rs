@@ -241,7 +241,7 @@ impl Node {
     }
 
     /// Describes a client that begins at this node, and reaches it whatever the faults of clients are.
-    fn control_spec(&self) -> ClientSpec {
+    pub fn control_spec(&self) -> ClientSpec {
         let home = self.all.iter().position(|node| node.name == self.name).unwrap_or_default();
         let mut nodes = self.all.clone();
         nodes[home].address = self.control;
@@ -256,7 +256,7 @@ impl Node {
     }
 
     /// Returns the values for commands that must reach the node whatever the faults of clients are.
-    fn control_values(&self) -> Values {
+    pub fn control_values(&self) -> Values {
         self.values.with([("host", self.control.ip().to_string())])
     }
 }

@@ -17,6 +17,7 @@ use super::{
     Action, BoxFuture, Change, Joining, Membership, NodeSpec, NodeStatus, Profile, Program, StatusPoller, System,
 };
 use crate::{
+    checker::replicas::Dump,
     client::{Client, ClientSpec, ConnectionClient, resp::RespMapping},
     future::within,
     test::{Equipment, Test},
@@ -126,6 +127,14 @@ impl System for EtcdSystem {
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         let (action, member) = (action.to_owned(), node.control);
         Box::pin(async move { within(ACTION_LIMIT, operator::act(&action, member)).await })
+    }
+
+    fn is_costly(&self, action: &str) -> bool {
+        action == operator::FILL_LOG
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        Some(Box::pin(operator::dump(node.control)))
     }
 
     fn membership(&self) -> Option<&dyn Membership> {

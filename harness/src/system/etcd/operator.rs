@@ -2,10 +2,11 @@
 
 use super::message::{Message, bytes, number};
 use crate::{
+    checker::replicas::Dump,
     client::grpc::Channel,
-    future::join_all,
     system::{ActionTarget, Change},
 };
+use serde_json::json;
 use std::{io, net::SocketAddr};
 
 /// The actions, with the members at which they run.
@@ -13,13 +14,14 @@ pub(super) const ACTIONS: [(&str, ActionTarget); 4] = [
     ("compact", ActionTarget::One),
     ("defragment", ActionTarget::One),
     ("step-down", ActionTarget::Leader),
-    ("fill-log", ActionTarget::Leader),
+    (FILL_LOG, ActionTarget::Leader),
 ];
 
+pub(super) const FILL_LOG: &str = "fill-log";
 /// A leader keeps 5,000 entries before its last snapshot, and sends the snapshot only to a member that lacks older ones.
-/// `fill-log` writes more, from this number of connections. So a member that is down meanwhile gets one.
+/// `fill-log` writes more, this many at a time. So a member that is down meanwhile gets one.
 const FILL_ENTRIES: usize = 6000;
-const FILL_CONNECTIONS: usize = 150;
+const FILL_CALLS: usize = 500;
 /// No workload uses this key.
 const KEY: &[u8] = b"whitewater:fill";
 
@@ -50,18 +52,35 @@ pub(super) async fn act(action: &str, member: SocketAddr) -> io::Result<()> {
                 .ok_or_else(|| io::Error::other("no other member can lead"))?;
             call(&mut channel, "Maintenance/MoveLeader", &number(1, *next)).await.map(drop)
         }
-        "fill-log" => {
-            let fill = |_| async {
-                let mut channel = Channel::open(member).await?;
-                for _ in 0..FILL_ENTRIES / FILL_CONNECTIONS {
-                    call(&mut channel, "KV/Put", &bytes(1, KEY)).await?;
-                }
-                Ok(())
-            };
-            join_all((0..FILL_CONNECTIONS).map(fill)).await.into_iter().collect()
+        FILL_LOG => {
+            let request = bytes(1, KEY);
+            for _ in 0..FILL_ENTRIES / FILL_CALLS {
+                channel.call_many("/etcdserverpb.KV/Put", &request, FILL_CALLS).await.map_err(io::Error::other)?;
+            }
+            Ok(())
         }
         _ => Err(io::ErrorKind::Unsupported.into()),
     }
+}
+
+pub(super) async fn dump(member: SocketAddr) -> io::Result<Dump> {
+    // A serializable read of all keys.
+    let request = [bytes(1, b"\0"), bytes(2, b"\0"), number(7, 1)].concat();
+    let answer = call(&mut Channel::open(member).await?, "KV/Range", &request).await?;
+    let answer = parsed(&answer)?;
+    let entry = |pair| {
+        let pair = parsed(pair)?;
+        let [key, value] = [1, 5].map(|field| String::from_utf8_lossy(pair.bytes(field)).into_owned());
+        Ok((
+            key,
+            json!({"value": value, "revision": pair.number(3), "version": pair.number(4), "lease": pair.number(6)}),
+        ))
+    };
+    let revision = parsed(answer.bytes(1))?.number(3);
+    Ok(Dump {
+        revision: Some(revision.to_string()),
+        content: answer.repeated(2).map(entry).collect::<io::Result<_>>()?,
+    })
 }
 
 /// A change that does not borrow its names.

@@ -3,6 +3,7 @@
 
 use super::EtcdSystem;
 use crate::{
+    checker::replicas::Dump,
     client::{Client, ClientSpec, resp::RespMapping},
     future::BoxFuture,
     system::{Action, Membership, NodeSpec, NodeStatus, Profile, Program, StatusPoller, System},
@@ -58,6 +59,14 @@ impl System for EtcdWireSystem {
 
     fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
         EtcdSystem.act(action, node)
+    }
+
+    fn is_costly(&self, action: &str) -> bool {
+        EtcdSystem.is_costly(action)
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        EtcdSystem.dump(node)
     }
 
     fn membership(&self) -> Option<&dyn Membership> {

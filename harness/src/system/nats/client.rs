@@ -1,8 +1,9 @@
-//! Operations on a stream that keeps the last message of each subject.
+//! Operations on a stream that keeps the last messages of each subject. As in NATS's buckets, an empty message deletes a key.
 
 use super::{
     connection::NatsConnection,
     jobs::{self, Queues},
+    watch::{self, Watch},
 };
 use crate::{
     client::{
@@ -24,7 +25,9 @@ pub(super) const KEYS: &str = "kv.";
 /// The subject of messages without content. Such a message only makes the leader prove that it has a majority.
 const SYNC: &str = "sync";
 /// The greatest number of copies of a stream.
-const REPLICAS_MAX: usize = 5;
+pub(super) const REPLICAS_MAX: usize = 5;
+/// The number of messages that a key keeps. Watchers need all changes, and their workload makes no more to one key.
+const HISTORY: usize = 3;
 
 /// The header with the condition of a message.
 const EXPECTED: &str = "Nats-Expected-Last-Subject-Sequence";
@@ -48,6 +51,7 @@ pub(super) struct StreamConnection {
     /// Whether reads may be old.
     is_stale: bool,
     queues: Queues,
+    watch: Option<Watch>,
 }
 
 impl Connection for StreamConnection {
@@ -61,6 +65,7 @@ impl Connection for StreamConnection {
             data: spec.data,
             is_stale,
             queues: Queues::default(),
+            watch: None,
         })
     }
 
@@ -74,9 +79,16 @@ impl Connection for StreamConnection {
 
     async fn perform(&mut self, operation: &Invocation, deadline: Instant) -> Result<Completion, CallError> {
         let data = self.data;
-        let performed = match jobs::FUNCTIONS.contains(&operation.f.as_str()) {
-            true => until(deadline, self.queues.perform(&mut self.connection, operation)).await.map(Completion::ok),
-            false => versioned::perform(self, data, operation, deadline).await,
+        let performed = match operation.f.as_str() {
+            "watch" => {
+                let changes = watch::changes(&mut self.connection, &mut self.watch, &operation.value);
+                until(deadline, changes).await.map(Completion::ok).map_err(CallError::before_writing)
+            }
+            "delete" => until(deadline, self.delete(&operation.value)).await,
+            f if jobs::FUNCTIONS.contains(&f) => {
+                until(deadline, self.queues.perform(&mut self.connection, operation)).await.map(Completion::ok)
+            }
+            _ => versioned::perform(self, data, operation, deadline).await,
         };
         if performed.as_ref().is_err_and(CallError::is_unavailable) {
             // The operation has failed, whatever becomes of the stream.
@@ -109,6 +121,13 @@ impl StreamConnection {
         let condition = last.map(|last| format!("{EXPECTED}: {last}\r\n"));
         let answer = self.connection.request(subject, &condition.unwrap_or_default(), content).await?;
         is_written(&answer)
+    }
+
+    async fn delete(&mut self, value: &Value) -> Result<Completion, CallError> {
+        match self.publish(&format!("{KEYS}{}", value[0].as_str().unwrap_or_default()), b"", None).await? {
+            true => Ok(Completion::ok(value.clone())),
+            false => Err(CallError::Unclear("a message without a condition was refused".to_owned())),
+        }
     }
 
     async fn get(&mut self, key: &str) -> Result<Versioned, CallError> {
@@ -173,7 +192,7 @@ async fn create_stream(connection: &mut NatsConnection, servers: usize) -> Resul
         "num_replicas": servers.min(REPLICAS_MAX),
         "storage": "file",
         "retention": "limits",
-        "max_msgs_per_subject": 1,
+        "max_msgs_per_subject": HISTORY,
     });
     let subject = format!("$JS.API.STREAM.CREATE.{STREAM}");
     let answer = connection.request(&subject, "", stream.to_string().as_bytes()).await?;
@@ -187,7 +206,7 @@ fn value(answer: &[u8]) -> Result<Versioned, CallError> {
         return Ok(Versioned::default());
     }
     let message = &answer["message"];
-    let content = message["data"].as_str().and_then(|data| BASE64_STANDARD.decode(data).ok());
+    let content = BASE64_STANDARD.decode(message["data"].as_str().unwrap_or_default()).ok();
     match (message["seq"].as_u64(), content) {
         (Some(version), Some(value)) => Ok(Versioned { version, value }),
         _ => Err(CallError::Unclear(text)),

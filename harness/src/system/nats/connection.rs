@@ -28,6 +28,7 @@ pub(super) struct NatsConnection {
 }
 
 pub(super) struct Answer {
+    pub subject: String,
     pub status: Option<u16>,
     /// The subject for a reply to it.
     pub reply: Option<String>,
@@ -72,20 +73,29 @@ impl NatsConnection {
 
     /// Sends a message, and waits for an answer. Each line in `headers` has a line end.
     pub async fn request(&mut self, subject: &str, headers: &str, content: &[u8]) -> Result<Vec<u8>, CallError> {
-        Ok(self.exchange(subject, headers, content, None).await?.content)
+        self.publish(subject, headers, content).await?;
+        Ok(self.receive(None).await?.content)
     }
 
-    /// The same with the whole answer. A consumer answers with a message of its stream, whose subject begins with `delivered`.
-    pub async fn exchange(
-        &mut self,
-        subject: &str,
-        headers: &str,
-        content: &[u8],
-        delivered: Option<&str>,
-    ) -> Result<Answer, CallError> {
+    /// Returns a word that differs for each connection and each request.
+    pub fn unique_name(&self) -> String {
+        self.last_inbox().replace('.', "-")
+    }
+
+    fn last_inbox(&self) -> String {
+        format!("{}.{}", self.inbox, self.requests)
+    }
+
+    pub async fn publish(&mut self, subject: &str, headers: &str, content: &[u8]) -> Result<(), CallError> {
         self.requests += 1;
-        let inbox = format!("{}.{}", self.inbox, self.requests);
-        send(self.stream.get_mut(), &request(subject, &inbox, headers, content)).await?;
+        let request = request(subject, &self.last_inbox(), headers, content);
+        send(self.stream.get_mut(), &request).await
+    }
+
+    /// Waits for an answer to the last message. A consumer answers with messages of its stream, whose subjects begin with
+    /// `delivered`.
+    pub async fn receive(&mut self, delivered: Option<&str>) -> Result<Answer, CallError> {
+        let inbox = self.last_inbox();
         loop {
             let line = self.line().await.map_err(CallError::Lost)?;
             match parse(&line).ok_or_else(|| CallError::Garbled(line.clone()))? {
@@ -95,7 +105,14 @@ impl NatsConnection {
                         _ if subject != inbox && !delivered.is_some_and(|start| subject.starts_with(start)) => {}
                         // The server knows no recipient for this subject.
                         Some(503) => return Err(CallError::Unavailable("no responders".to_owned())),
-                        status => return Ok(Answer { status, reply: reply.map(str::to_owned), content }),
+                        status => {
+                            return Ok(Answer {
+                                subject: subject.to_owned(),
+                                status,
+                                reply: reply.map(str::to_owned),
+                                content,
+                            });
+                        }
                     }
                 }
                 Line::Ping => send(self.stream.get_mut(), b"PONG\r\n").await.map_err(|_| closed())?,

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 const ACK_WAIT_NS: u64 = 2_000_000_000;
 const NO_CONSUMER: u64 = 10014;
 /// The statuses of a request for a message if there is none.
-const NO_MESSAGES: [u16; 2] = [404, 408];
+pub(super) const NO_MESSAGES: [u16; 2] = [404, 408];
 
 pub(super) const FUNCTIONS: [&str; 3] = ["submit", "take", "ack"];
 
@@ -53,7 +53,8 @@ impl Queues {
         }
         let subject = format!("$JS.API.CONSUMER.MSG.NEXT.{STREAM}.{queue}");
         let request = br#"{"batch":1,"no_wait":true}"#;
-        let answer = connection.exchange(&subject, "", request, Some(&subjects(queue))).await?;
+        connection.publish(&subject, "", request).await?;
+        let answer = connection.receive(Some(&subjects(queue))).await?;
         match (answer.reply, answer.status) {
             (Some(receipt), _) => Ok(json!([versioned::parse(&answer.content), receipt])),
             (None, Some(status)) if NO_MESSAGES.contains(&status) => Ok(Value::Null),

@@ -1,13 +1,16 @@
-//! NATS with JetStream. Keys are the subjects of a stream that keeps the last message of each subject, as in NATS's own
+//! NATS with JetStream. Keys are the subjects of a stream that keeps the last messages of each subject, as in NATS's own
 //! key-value buckets. Every server passes messages on to the leader of the stream.
 
 mod client;
 mod connection;
 mod jobs;
+mod operator;
 mod status;
+mod watch;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
+use super::{Action, ActionTarget, BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
+    checker::replicas::Dump,
     client::{Client, ClientSpec, ConnectionClient, DataType, Endpoint, resp::RespMapping},
     future::within,
     test::Test,
@@ -78,7 +81,21 @@ impl System for NatsSystem {
     }
 
     fn offers_extra(&self, function: &str) -> bool {
-        jobs::FUNCTIONS.contains(&function)
+        jobs::FUNCTIONS.contains(&function) || ["delete", "watch"].contains(&function)
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        operator::ACTIONS.map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None }).into()
+    }
+
+    fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        Box::pin(within(FAIL_OVER, operator::act(action.to_owned(), node.control)))
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        // In a larger cluster, some servers rightly have no copy.
+        let server = (node.peers.len() < client::REPLICAS_MAX).then_some((node.control.ip(), MONITORING_PORT))?;
+        Some(Box::pin(status::dump(server.into())))
     }
 
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {

@@ -2,7 +2,7 @@
 //! also works when the server is cut off.
 
 use super::client::STREAM;
-use crate::{client::http, system::NodeStatus};
+use crate::{checker::replicas::Dump, client::http, system::NodeStatus};
 use serde_json::Value;
 use std::{
     io,
@@ -12,6 +12,19 @@ use std::{
 
 pub(super) async fn ask(server: SocketAddr) -> io::Result<NodeStatus> {
     Ok(status(&report(server, "/jsz?streams=true").await?))
+}
+
+/// Only the leader shows the messages of the stream, but each server counts its own.
+pub(super) async fn dump(server: SocketAddr) -> io::Result<Dump> {
+    let report = report(server, "/jsz?streams=true").await?;
+    let Some(stream) = stream(&report) else { return Ok(Dump { revision: None, content: Value::Null }) };
+    let state = &stream["state"];
+    let counts = ["last_seq", "messages", "bytes"].map(|name| (name, state[name].clone()));
+    Ok(Dump { revision: Some(state["last_seq"].to_string()), content: counts.into_iter().collect() })
+}
+
+fn stream(report: &Value) -> Option<&Value> {
+    report["account_details"][0]["stream_detail"].as_array()?.iter().find(|stream| stream["name"] == STREAM)
 }
 
 /// Asks a server for its time.
@@ -27,9 +40,7 @@ async fn report(server: SocketAddr, path: &str) -> io::Result<Value> {
 
 /// Returns the status of a server with regard to the stream. NATS does not report the term of the leader.
 fn status(report: &Value) -> NodeStatus {
-    let streams = report["account_details"][0]["stream_detail"].as_array();
-    let stream = streams.and_then(|streams| streams.iter().find(|stream| stream["name"] == STREAM));
-    let Some(stream) = stream else {
+    let Some(stream) = stream(report) else {
         return NodeStatus { role: "follower".to_owned(), ..NodeStatus::default() };
     };
     // The replicas are the other servers. A server without others has no cluster.

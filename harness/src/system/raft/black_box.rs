@@ -3,7 +3,7 @@
 
 use super::{RaftSystem, of_server};
 use crate::{
-    checker::raft_messages::decode::Protocol,
+    checker::{raft_messages::decode::Protocol, replicas::Dump},
     client::{Client, ClientSpec, DataType, resp::RespMapping},
     system::{BoxFuture, DataFiles, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System},
     test::{MessageSource, PEER_PORT, RaftSettings, Test},
@@ -38,6 +38,10 @@ macro_rules! as_any_program {
 
         fn program_names(&self) -> BTreeSet<String> {
             RaftSystem.program_names()
+        }
+
+        fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+            RaftSystem.dump(node)
         }
 
         fn membership(&self) -> Option<&dyn Membership> {

@@ -16,6 +16,7 @@ use super::{
     BoxFuture, Change, DataFiles, InnerFaults, Membership, NodeSpec, NodeStatus, Profile, StatusPoller, System,
 };
 use crate::{
+    checker::replicas::Dump,
     client::{
         Client, ClientSpec, Command, DataType, Reply,
         resp::{OperationClient, RespConnection, RespMapping, StandardMapping},
@@ -139,6 +140,10 @@ impl System for RaftSystem {
         Some(Box::new(Poller { client, connection: None }))
     }
 
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        Some(Box::pin(dump(node.control)))
+    }
+
     fn membership(&self) -> Option<&dyn Membership> {
         Some(self)
     }
@@ -184,6 +189,12 @@ impl StatusPoller for Poller {
             status(&fields(reply)?)
         }))
     }
+}
+
+async fn dump(client: SocketAddr) -> io::Result<Dump> {
+    let mut connection = RespConnection::open(client, Some(&Command::new(["READONLY"]))).await?;
+    let applied = status(&fields(connection.ask(&Command::new(["RAFT", "STATUS"])).await?)?)?.applied;
+    Ok(Dump { revision: Some(applied.to_string()), content: connection.dump().await? })
 }
 
 /// Sends a command to a node, and returns the [`fields`] of its answer.

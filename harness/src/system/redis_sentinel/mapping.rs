@@ -1,5 +1,6 @@
 //! The commands of Redis for the operations of a workload.
 
+use super::coordination;
 use crate::{
     client::{
         Command, DataType, Reply,
@@ -10,7 +11,7 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// The mapping of a workload, with a script for compare-and-set.
+/// The mapping of a workload, with a script for compare-and-set, and with leases and jobs.
 pub(super) struct RedisMapping {
     pub data: DataType,
     pub workload: Arc<dyn RespMapping>,
@@ -24,13 +25,16 @@ impl RespMapping for RedisMapping {
 
     fn command(&self, operation: &Invocation) -> Command {
         if self.data != DataType::Register || operation.f != "cas" {
-            return self.workload.command(operation);
+            return coordination::command(operation).unwrap_or_else(|| self.workload.command(operation));
         }
         compare_and_set(operation)
     }
 
     fn completion(&self, operation: &Invocation, reply: &Reply) -> Completion {
-        self.workload.completion(operation, reply)
+        match coordination::FUNCTIONS.contains(&operation.f.as_str()) {
+            true => coordination::completion(operation, reply),
+            false => self.workload.completion(operation, reply),
+        }
     }
 }
 

@@ -6,11 +6,14 @@
 
 mod client;
 mod configuration;
+mod coordination;
 mod mapping;
+mod operator;
 mod status;
 
-use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
+use super::{Action, ActionTarget, BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
+    checker::replicas::Dump,
     client::{
         Client, ClientSpec, Endpoint,
         resp::{RespMapping, StandardMapping},
@@ -87,7 +90,19 @@ impl System for RedisSentinelSystem {
     }
 
     fn offers_extra(&self, function: &str) -> bool {
-        StandardMapping::EXTRA_FUNCTIONS.contains(&function)
+        StandardMapping::EXTRA_FUNCTIONS.contains(&function) || coordination::FUNCTIONS.contains(&function)
+    }
+
+    fn actions(&self) -> Vec<Action> {
+        operator::ACTIONS.map(|name| Action { name: name.to_owned(), target: ActionTarget::One, role: None }).into()
+    }
+
+    fn act(&self, action: &str, node: &NodeSpec) -> BoxFuture<'static, io::Result<()>> {
+        Box::pin(within(FAIL_OVER, operator::act(action.to_owned(), node.control)))
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        Some(Box::pin(operator::dump(node.control)))
     }
 
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {

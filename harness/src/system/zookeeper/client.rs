@@ -38,6 +38,11 @@ impl Connection for ZooKeeperConnection {
     }
 
     async fn perform(&mut self, operation: &Invocation, deadline: Instant) -> Result<Completion, CallError> {
+        if let Some(key) = operation.value[0].as_str().filter(|_| operation.f == "delete") {
+            // A majority also confirms a transaction that fails because the key does not exist.
+            versioned::until(deadline, self.session.commit(&[Step::Delete(key)])).await?;
+            return Ok(Completion::ok(operation.value.clone()));
+        }
         let data = self.data;
         versioned::perform(self, data, operation, deadline).await
     }
@@ -74,7 +79,7 @@ impl VersionedStore for ZooKeeperConnection {
             steps.push(match found.get(key) {
                 Some(Versioned { version: 0, .. }) => Step::Create(key, value),
                 Some(found) => Step::Set(key, value, Some(found.version)),
-                // No key is ever deleted, so one that this member knows still exists.
+                // If this member is behind, the transaction fails without an effect.
                 None => match self.session.get(key).await.map_err(CallError::before_writing)?.version {
                     0 => Step::Create(key, value),
                     _ => Step::Set(key, value, None),

@@ -8,6 +8,7 @@ mod transaction;
 
 use super::{BoxFuture, NodeSpec, NodeStatus, Profile, Program, System};
 use crate::{
+    checker::replicas::Dump,
     client::{Client, ClientSpec, ConnectionClient, Endpoint, resp::RespMapping},
     future::within,
     test::Test,
@@ -91,6 +92,15 @@ impl System for ZooKeeperSystem {
 
     fn client(&self, spec: ClientSpec, mapping: Arc<dyn RespMapping>) -> Box<dyn Client> {
         Box::new(ConnectionClient::<ZooKeeperConnection>::new(spec, mapping))
+    }
+
+    fn offers_extra(&self, function: &str) -> bool {
+        function == "delete"
+    }
+
+    fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
+        let member = node.control;
+        Some(Box::pin(async move { Session::open(member).await?.dump().await.map_err(io::Error::other) }))
     }
 }
 

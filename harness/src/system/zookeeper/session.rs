@@ -3,10 +3,12 @@
 
 use super::transaction::{self, Step};
 use crate::{
+    checker::replicas::Dump,
     client::{connect, is_quiet, send, versioned::Versioned},
     outcome::CallError,
 };
 use bytes::{Buf, BufMut};
+use serde_json::{Map, json};
 use std::{io, net::SocketAddr};
 use tokio::{io::AsyncReadExt, net::TcpStream};
 
@@ -16,6 +18,7 @@ const SESSION_TIMEOUT_MS: i32 = 2000;
 const REPLY_BYTES_MAX: usize = 4 << 20;
 
 const GET_DATA: i32 = 4;
+const GET_CHILDREN: i32 = 8;
 const MULTI: i32 = 14;
 
 pub(super) const OK: i32 = 0;
@@ -28,12 +31,14 @@ pub(super) struct Session {
     stream: TcpStream,
     /// The number of the last request.
     xid: i32,
+    /// The last transaction that the member had applied when it last replied.
+    zxid: i64,
 }
 
 impl Session {
     /// Opens a session. This needs a majority, as a write does.
     pub async fn open(member: SocketAddr) -> io::Result<Session> {
-        let mut session = Session { stream: connect(member).await?, xid: 0 };
+        let mut session = Session { stream: connect(member).await?, xid: 0, zxid: 0 };
         session.send(&connect_request()).await.map_err(io::Error::other)?;
         let reply = session.receive().await?;
         // The reply consists of the version of the protocol, the timeout, and the session with its password.
@@ -49,16 +54,31 @@ impl Session {
 
     /// Reads a key from the state of the member, which may be old.
     pub async fn get(&mut self, key: &str) -> Result<Versioned, CallError> {
-        let mut request = Vec::new();
-        put_bytes(&mut request, path(key).as_bytes());
-        // The client does not want to be told about changes.
-        request.put_u8(0);
-        let (error, reply) = self.call(GET_DATA, &request).await?;
+        let (error, reply) = self.read(GET_DATA, key).await?;
         match error {
             OK => found(&reply).ok_or_else(|| CallError::Garbled(format!("the data of {key}: {reply:?}"))),
             NO_NODE => Ok(Versioned::default()),
             error => Err(CallError::Unclear(format!("ZooKeeper's error {error}"))),
         }
+    }
+
+    pub async fn dump(&mut self) -> Result<Dump, CallError> {
+        let (error, reply) = self.read(GET_CHILDREN, "").await?;
+        let keys = names(&reply).ok_or_else(|| CallError::Garbled(format!("the keys, with error {error}")))?;
+        let mut content = Map::new();
+        for key in keys {
+            let Versioned { version, value } = self.get(&key).await?;
+            content.insert(key, json!({"version": version, "value": String::from_utf8_lossy(&value)}));
+        }
+        Ok(Dump { revision: Some(format!("{:#x}", self.zxid)), content: content.into() })
+    }
+
+    async fn read(&mut self, kind: i32, key: &str) -> Result<(i32, Vec<u8>), CallError> {
+        let mut request = Vec::new();
+        put_bytes(&mut request, path(key).as_bytes());
+        // The client does not want to be told about changes.
+        request.put_u8(0);
+        self.call(kind, &request).await
     }
 
     /// Performs a transaction. Returns whether all of its conditions held.
@@ -82,8 +102,9 @@ impl Session {
         request.put_slice(content);
         self.send(&request).await?;
         let reply = self.receive().await.map_err(CallError::Lost)?;
-        let (error, content) = answer(&reply, self.xid)
+        let (zxid, error, content) = answer(&reply, self.xid)
             .ok_or_else(|| CallError::Garbled(format!("the reply to request {}: {reply:?}", self.xid)))?;
+        self.zxid = zxid;
         Ok((error, content.to_vec()))
     }
 
@@ -116,13 +137,13 @@ fn connect_request() -> Vec<u8> {
     request
 }
 
-/// Returns the error code and the content of the reply to the request with this number. Returns `None` if it is the
+/// Returns the zxid, the error code and the content of the reply to the request with this number. Returns `None` if it is the
 /// reply to another request, or not well-formed.
-fn answer(mut reply: &[u8], xid: i32) -> Option<(i32, &[u8])> {
+fn answer(mut reply: &[u8], xid: i32) -> Option<(i64, i32, &[u8])> {
     let is_expected = reply.try_get_i32().ok()? == xid;
-    let _transaction = reply.try_get_i64().ok()?;
+    let zxid = reply.try_get_i64().ok()?;
     let error = reply.try_get_i32().ok()?;
-    is_expected.then_some((error, reply))
+    is_expected.then_some((zxid, error, reply))
 }
 
 /// Parses a `GetDataResponse`. Returns `None` if it is not well-formed.
@@ -136,6 +157,16 @@ fn found(mut reply: &[u8]) -> Option<Versioned> {
     }
     let version = u64::try_from(rest.try_get_i32().ok()?).ok()? + 1;
     Some(Versioned { version, value: value.to_vec() })
+}
+
+/// Parses a `GetChildrenResponse`. Returns `None` if it is not well-formed.
+fn names(mut reply: &[u8]) -> Option<Vec<String>> {
+    let mut names = Vec::new();
+    for _ in 0..reply.try_get_i32().ok()? {
+        let length = usize::try_from(reply.try_get_i32().ok()?).ok()?;
+        names.push(String::from_utf8_lossy(reply.split_off(..length)?).into_owned());
+    }
+    Some(names)
 }
 
 pub(super) fn path(key: &str) -> String {
@@ -168,7 +199,7 @@ mod tests {
     fn a_reply_belongs_to_one_request() {
         // xid 3, zxid 9, error -101
         let reply = b"\0\0\0\x03\0\0\0\0\0\0\0\x09\xff\xff\xff\x9b...";
-        assert_eq!(answer(reply, 3), Some((NO_NODE, b"...".as_slice())));
+        assert_eq!(answer(reply, 3), Some((9, NO_NODE, b"...".as_slice())));
         assert_eq!(answer(reply, 2), None);
         assert_eq!(answer(&reply[..15], 3), None);
     }
@@ -176,7 +207,7 @@ mod tests {
     proptest! {
         #[test]
         fn any_reply_is_read_without_a_panic(reply: Vec<u8>) {
-            let _ = (found(&reply), answer(&reply, 1), transaction::error(&reply));
+            let _ = (found(&reply), names(&reply), answer(&reply, 1), transaction::error(&reply));
         }
     }
 }

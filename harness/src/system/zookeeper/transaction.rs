@@ -28,6 +28,8 @@ pub(super) enum Step<'a> {
     Create(&'a str, &'a [u8]),
     /// Writes a key that must exist and, if a version is given, have this version.
     Set(&'a str, &'a [u8], Option<u64>),
+    /// Deletes a key that must exist.
+    Delete(&'a str),
 }
 
 /// Encodes a `MultiTransactionRecord`.
@@ -42,9 +44,9 @@ pub(super) fn request(steps: &[Step<'_>]) -> Vec<u8> {
             Step::Check(key, 0) => {
                 // Only a key that does not exist can be created. It is deleted at once.
                 create(&mut request, key, b"");
-                begin(&mut request, DELETE, key);
-                request.put_i32(ANY_VERSION);
+                delete(&mut request, key);
             }
+            Step::Delete(key) => delete(&mut request, key),
             Step::Check(key, version) => {
                 begin(&mut request, CHECK, key);
                 request.put_i32(known(version));
@@ -76,6 +78,11 @@ fn create(request: &mut Vec<u8>, key: &str, value: &[u8]) {
     put_bytes(request, b"anyone");
     // The key outlives the session.
     request.put_i32(0);
+}
+
+fn delete(request: &mut Vec<u8>, key: &str) {
+    begin(request, DELETE, key);
+    request.put_i32(ANY_VERSION);
 }
 
 /// Appends the beginning of a step, which is the same for all.

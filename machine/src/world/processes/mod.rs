@@ -197,11 +197,11 @@ impl ProcessWorld {
     }
 
     /// Returns whether the main process was alive.
-    fn ask_to_end(&self, member: &Member) -> bool {
+    fn ask_to_end(&self, member: &Member, signal: Signal) -> bool {
         let (forked, is_alive) = (self.forked(member), member.main.is_alive());
         member.terminations.fetch_add(1, Relaxed);
-        member.processes().for_each(|process| process.ask_to_end());
-        [Signal::SIGTERM, Signal::SIGCONT].into_iter().for_each(|signal| forked::signal(&forked, signal));
+        member.processes().for_each(|process| process.ask_to_end(signal));
+        [signal, Signal::SIGCONT].into_iter().for_each(|signal| forked::signal(&forked, signal));
         is_alive
     }
 
@@ -377,16 +377,20 @@ impl World for ProcessWorld {
     }
 
     fn end<'a>(&'a self, node: &'a str, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
+        self.end_by(node, Signal::SIGTERM, limit)
+    }
+
+    fn end_by<'a>(&'a self, node: &'a str, signal: Signal, limit: Duration) -> BoxFuture<'a, Option<Ended>> {
         Box::pin(async move {
             let member = self.member(node);
-            let is_alive = self.ask_to_end(member);
+            let is_alive = self.ask_to_end(member, signal);
             self.await_end(member, limit).await.filter(|_| is_alive)
         })
     }
 
     fn stop(&self) -> BoxFuture<'_, Vec<Ended>> {
         Box::pin(async {
-            let alive: Vec<bool> = self.members.iter().map(|member| self.ask_to_end(member)).collect();
+            let alive: Vec<bool> = self.members.iter().map(|member| self.ask_to_end(member, Signal::SIGTERM)).collect();
             let start = Instant::now();
             let mut ended = Vec::new();
             for (member, is_alive) in self.members.iter().zip(alive) {

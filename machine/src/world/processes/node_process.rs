@@ -85,7 +85,7 @@ impl Process {
 /// it.
 #[derive(Clone, Copy, Default)]
 struct Asked {
-    to_end: bool,
+    to_end: Option<Signal>,
     killed: bool,
     /// How many faults may make the process end by itself: by SIGKILL, and with an error code.
     own_kills: u32,
@@ -111,7 +111,7 @@ impl Asked {
     /// Returns whether a process has ended just as it was told to, so that it has not failed.
     fn is_obeyed(self, status: ExitStatus) -> bool {
         let is_by = |signal: Signal| status.signal() == Some(signal as i32);
-        self.to_end && (status.success() || is_by(Signal::SIGTERM))
+        self.to_end.is_some_and(|signal| status.success() || is_by(signal))
             || is_by(Signal::SIGKILL) && (self.killed || self.own_kills > 0)
     }
 }
@@ -219,7 +219,7 @@ impl NodeProcess {
     /// Returns how the last process has ended, if the harness has killed it or has asked it to terminate.
     pub fn asked_end(&self) -> Option<Ended> {
         let process = self.look();
-        let (pid, status) = *process.ended.last().filter(|_| process.asked.to_end || process.asked.killed)?;
+        let (pid, status) = *process.ended.last().filter(|_| process.asked.to_end.is_some() || process.asked.killed)?;
         Some(Ended { node: self.node.clone(), pid, status, is_killed: process.asked.killed })
     }
 
@@ -235,8 +235,8 @@ impl NodeProcess {
 
     /// Asks the process to terminate. A stopped process is continued, because it does not react to any signal but
     /// SIGKILL.
-    pub fn ask_to_end(&self) {
-        if self.signal(Signal::SIGTERM, "end").is_ok() {
+    pub fn ask_to_end(&self, signal: Signal) {
+        if self.signal(signal, "end").is_ok() {
             let _ = self.signal(Signal::SIGCONT, "resume");
         }
     }
@@ -315,7 +315,7 @@ impl NodeProcess {
     fn note_own_end(&self, process: &mut Process, pid: u32, status: ExitStatus) {
         let last_output = self.last_output_of(process);
         let Asked { to_end, own_failures, .. } = process.asked;
-        let launch = process.launch.as_ref().filter(|_| !to_end);
+        let launch = process.launch.as_ref().filter(|_| to_end.is_none());
         if launch.and_then(|launch| self.failed_starts.note_end(launch, status, &last_output)).is_some() {
             return;
         }
@@ -323,7 +323,7 @@ impl NodeProcess {
         process.own_ends.push(ProcessEnd {
             pid,
             exit,
-            was_asked_to_end: to_end,
+            was_asked_to_end: to_end.is_some(),
             was_failure_expected: own_failures > 0,
         });
     }
@@ -340,9 +340,10 @@ impl NodeProcess {
             drop(process);
             return Err(self.wrong_state(action));
         };
-        process.asked.to_end |= signal == Signal::SIGTERM;
-        if signal == Signal::SIGCONT {
-            self.record(ProcessState::Running);
+        match signal {
+            Signal::SIGSTOP => {}
+            Signal::SIGCONT => self.record(ProcessState::Running),
+            _ => process.asked.to_end = Some(signal),
         }
         signal::kill(Pid::from_raw(pid.cast_signed()), signal)
             .map_err(|error| self.no_effect(signal.as_str(), pid, error.desc()))?;

@@ -140,6 +140,12 @@ impl Request {
             None => Ok(if value == "" { Value::Null } else { value }),
         }
     }
+
+    /// Returns null if the request has no `revision`.
+    pub(super) fn revision(&self, response: &Response) -> Result<Value, CallError> {
+        let Some(pointer) = &self.revision else { return Ok(Value::Null) };
+        at(&parsed(&body(response)?), pointer).ok_or_else(|| unclear(&format!("it has nothing at {pointer}"), response))
+    }
 }
 
 /// Returns the part of the body at a JSON pointer.

@@ -164,6 +164,18 @@ impl HttpClient {
         completion(data, operation, reply)
     }
 
+    /// Returns the revision of the home node, or null, and its data.
+    pub async fn dump(&mut self, deadline: Instant) -> Result<[Value; 2], CallError> {
+        let api = Arc::clone(&self.api);
+        let request = api.request(DataType::default(), "dump").expect("the caller has seen this request");
+        let response = self.send(request, &Fields::new(request, json!({})), deadline).await?;
+        match request.meaning(&response)? {
+            Meaning::Done => Ok([request.revision(&response)?, request.value(&response)?]),
+            Meaning::Missing => Ok([Value::Null, Value::Null]),
+            _ => Err(CallError::Unavailable(answer::quoted(&response))),
+        }
+    }
+
     /// Returns the name or the address of the leader as the home node knows it, or nothing.
     pub async fn leader(&mut self, deadline: Instant) -> io::Result<String> {
         let api = Arc::clone(&self.api);

@@ -82,6 +82,7 @@ request! {
     body: Text,
     follow_redirects: bool,
     value: String,
+    revision: String,
     decode: Encoding,
     done: Conditions,
     not_executed: Conditions,
@@ -137,11 +138,11 @@ pub struct Api(BTreeMap<String, Request>);
 impl<'de> Deserialize<'de> for Api {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Api, D::Error> {
         let shared = Table(&all_requests()).deserialize(deserializer)?;
-        // The question for the leader has little in common with operations.
-        let of_leader = Request { port: shared.port, headers: shared.headers.clone(), ..Request::default() };
+        // The questions to a single node have little in common with operations.
+        let of_node = Request { port: shared.port, headers: shared.headers.clone(), ..Request::default() };
         let mut all = BTreeMap::new();
         for (name, written) in &shared.inner {
-            let mut request = written.or(name, if name == "leader" { &of_leader } else { &shared });
+            let mut request = written.or(name, if name == "leader" || name == "dump" { &of_node } else { &shared });
             let has_kinds = name == "read" && !written.inner.is_empty();
             if has_kinds {
                 all.extend(written.inner.iter().map(|(kind, inner)| (kind.clone(), inner.or(name, &request))));
@@ -227,8 +228,10 @@ impl Request {
         if let Some((_, field)) = needed.iter().find(|(is_missing, _)| *is_missing) {
             return Some(format!("the request `{name}` lacks {field}"));
         }
-        if let Some(place) = self.value.as_ref().filter(|place| !place.is_empty() && !place.starts_with('/')) {
-            return Some(format!("`value` is a JSON pointer: write \"/{}\"", place.replace('.', "/")));
+        for (field, place) in [("value", &self.value), ("revision", &self.revision)] {
+            if let Some(place) = place.as_ref().filter(|place| !place.is_empty() && !place.starts_with('/')) {
+                return Some(format!("`{field}` is a JSON pointer: write \"/{}\"", place.replace('.', "/")));
+            }
         }
         let optional: &[&str] = if self.read_first.is_some() { &["from"] } else { &[] };
         self.mistake_in_steps().or_else(|| self.mistake_in_texts(optional))

@@ -1,0 +1,67 @@
+//! Orderly stops, as a service manager makes them: all processes of a node get a signal, and SIGKILL after a grace period. Unlike
+//! a kill, this runs the node's code for a shutdown. The evidence is the wait status, and the ID of the new process.
+
+use super::{kill::bring_all_back, *};
+use crate::world::Ended;
+
+const GRACE: Parameter = Parameter {
+    name: "grace",
+    summary: "the time from the signal until SIGKILL",
+    allowed: Domain::Time(NOTICEABLE, Duration::from_secs(3600)),
+    // Docker waits for 10 s.
+    drawn: Domain::Time(Duration::from_secs(10), Duration::from_secs(1)),
+};
+
+pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
+    name: "stop",
+    summary: "ask nodes to shut down, kill those that take too long, and start them again",
+    needs: Need::Processes,
+    parameters: &[GRACE],
+    aims: Aims::Nodes(&[Leader, Leader, One, One, Minority, Majority, All]),
+    processes: Processes::Killed,
+    purposes: &[(Any, 2.0), (Removal, 1.0), (Restart, 1.0)],
+    traits: Traits {
+        is_for_servers: true,
+        is_added_later: true,
+        may_act_as: Some(kill::FAMILY.name),
+        words: Words::Down("shut down {nodes}"),
+        ..Traits::NONE
+    },
+    inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
+}]);
+
+async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mut Fault) {
+    let Some(Choice { planned, nodes, mut notes }) = context.choose_living(planned, fault).await else { return };
+    nodes.iter().for_each(|node| context.reservations.take(node, Reservation::Killed));
+    fault.nodes_down.clone_from(&nodes);
+    context.begin(fault, "under way");
+
+    let grace = planned.parameters.time(GRACE.name);
+    let ends = join_all(nodes.iter().map(|node| shut_down(context, node, grace))).await;
+    let ends = Vec::from_iter(ends.into_iter().flatten());
+    notes.extend(ends.iter().filter_map(remark));
+    let stopped = ends.iter().filter(|ended| !ended.is_killed).count();
+    fault.evidence.numbers.extend(ends.iter().map(|ended| (format!("{} pid", ended.node), ended.pid.into())));
+    fault.evidence.numbers.insert("processes_shut_down".to_owned(), stopped as u64);
+    fault.evidence.effect = if ends.is_empty() { Effect::Indeterminate } else { Effect::Installed };
+    fault.evidence.note = format!("{stopped} of {} nodes shut down", nodes.len());
+    context.await_end(&planned, fault).await;
+
+    bring_all_back(context, &nodes, fault, &mut notes).await;
+    notes.iter().for_each(|note| fault.evidence.note += &format!("; {note}"));
+}
+
+/// Returns `None` if the node was not alive.
+pub(super) async fn shut_down(context: &NemesisContext<'_>, node: &str, grace: Duration) -> Option<Ended> {
+    let cluster = context.cluster;
+    let role = cluster.test().role_of(node).map(|role| role.name.as_str());
+    cluster.end_by(node, cluster.system().stop_signal(role), grace).await
+}
+
+fn remark(Ended { node, status, is_killed, .. }: &Ended) -> Option<String> {
+    match status.code() {
+        _ if *is_killed => Some(format!("{node} was killed before it had shut down")),
+        Some(1..) => Some(format!("{node} terminated with {status}")),
+        _ => None,
+    }
+}
