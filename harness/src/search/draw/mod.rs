@@ -10,7 +10,7 @@ mod settings;
 mod timeline;
 
 pub(super) use load::{LONG_VALUE_BYTES, PLAIN_RATE, QUIET_RATE, SIMULATED_RATE_MAX};
-pub(super) use settings::SMALL_CLUSTER;
+pub(super) use settings::{SMALL_CLUSTER, STATEFUL_WORKLOADS};
 pub(super) use timeline::{Place, Timeline};
 
 use super::{

@@ -10,6 +10,8 @@ use std::time::Duration;
 
 /// The least cluster that can do without a node.
 pub(in crate::search) const SMALL_CLUSTER: usize = 3;
+/// The workloads for which a node keeps state beside the replicated data: subscriptions, timers and deliveries.
+pub(in crate::search) const STATEFUL_WORKLOADS: [&str; 3] = ["watch", "lease", "jobs"];
 /// The greatest length of values under which a system has to stay available.
 const BEARABLE_VALUE_BYTES: u64 = 4096;
 /// One client stays at each node. Each further one looks for the leader, with a new program for each node that it tries.
@@ -21,8 +23,7 @@ impl Draw<'_> {
         let Draw { space, rng, .. } = self;
         // Registers have the shortest proofs. In sets and counters, no later write hides a lost or a wrong one.
         let drawn = space.workloads.choose_weighted(rng, |name| match name.as_str() {
-            // A server has code of its own for each of these, whereas all others share its reads and writes.
-            "watch" | "lease" | "jobs" => 12,
+            name if STATEFUL_WORKLOADS.contains(&name) => 6,
             "register" | "set" | "counter" => 6,
             "append" | "session" | "stale-read" | "delete" => 3,
             _ => 1,

@@ -1,5 +1,6 @@
 //! The sources of trials. Each is one technique: it proposes trials, observes their outcomes, and owns its state.
 
+mod absences;
 mod breadth;
 mod catch_ups;
 mod crash_loops;
@@ -32,6 +33,7 @@ pub(super) const SOURCES: &[Entry] = &[
     Entry::of::<crash_loops::CrashLoops>("crash-loops", 8, 1),
     Entry::of::<catch_ups::CatchUps>("catch-ups", 4, 1),
     Entry::of::<maintenance::Maintenance>("maintenance", 6, 2),
+    Entry::of::<absences::Absences>("absences", 8, 1),
     Entry::of::<failovers::Failovers>("failovers", 5, 1),
     Entry::of::<episodes::Episodes>("episodes", 3, 2),
     Entry::of::<scenarios::Scenarios>("scenarios", 3, 1),
