@@ -203,7 +203,7 @@ fn a_profile_names_the_nodes_and_the_keys_and_says_what_is_demanded() {
 
 #[test]
 fn each_fault_that_a_system_lacks_is_refused_by_name() {
-    let possible = ["kill", "pause", "restart", "starve", "clients", "file-damage", "burst"];
+    let possible = ["kill", "stop", "pause", "restart", "starve", "clients", "file-damage", "burst"];
     for family in FAMILIES.iter().filter(|family| !possible.contains(&family.name)) {
         let refusal = run(&[family.name], Notebook::default()).expect_err("refused").to_string();
         let expected = format!("notebook cannot have the fault `{}", family.name);

@@ -12,7 +12,7 @@ fn stopped(signal: &str, handler: &str) -> SmallSystem {
 #[test]
 #[ignore = "needs a sandbox and Python"]
 fn a_node_may_exit_with_any_code_or_ignore_the_signal_but_may_not_crash() {
-    for (handler, note) in [("os._exit(143)", "1 of 1 nodes shut down"), ("None", "n1 was killed before it had")] {
+    for (handler, note) in [("os._exit(143)", "1 of 1 nodes ended in time"), ("None", "n1 was killed before it had")] {
         let system = stopped("SIGTERM", handler);
         system.simulate(OPTIONS, 0);
         let evidence = system.results()["faults"][0]["evidence"].to_string();
@@ -29,4 +29,12 @@ fn a_shutdown_that_loses_data_is_found_with_the_signal_that_the_file_names() {
     let system = system.node("stop_signal = 'int'");
     assert!(system.simulate(OPTIONS, 1).contains("set-full"));
     assert!(system.replace("system.toml", "'int'", "'SIGSTOP'").simulate(OPTIONS, 254).contains("stop signal"));
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_verdict_names_a_crash_that_a_shell_hides() {
+    let shell = r#"["sh", "-c", "python3 $@; true", "sh", "-S", "server.py""#;
+    let system = stopped("SIGTERM", "os.abort()").replace("system.toml", r#"["python3", "-S", "server.py""#, shell);
+    assert!(system.simulate(OPTIONS, 0).contains("a process crashed in a shutdown"));
 }

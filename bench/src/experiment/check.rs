@@ -8,7 +8,11 @@ use super::{
 };
 use crate::{GeneratedHistory, TransactionRecipe, coordination, transactions};
 use harness::{
-    checker::{Budget, Verdict, transactions::judge},
+    checker::{
+        Budget, Verdict,
+        replicas::{self, Agreement, Entries, Replica},
+        transactions::judge,
+    },
     exit::Failure,
     memory::{forget_peak, free_bytes, peak_bytes},
     store::read_history,
@@ -126,6 +130,7 @@ pub fn run(options: &CheckOptions) -> Result<Measured, Failure> {
             eprintln!("{count} operations: {}", sort.name);
             rows.push(measure_coordination(sort, count, options)?);
         }
+        rows.push(measure_replicas(count, options)?);
     }
     let report = Report {
         version: 1,
@@ -171,6 +176,20 @@ fn measure_coordination(sort: &coordination::Sort, count: u64, options: &CheckOp
     let record = sort.record(count);
     timed(sort.name, (coordination::KEYS, record.operations.len()), options, || {
         checker.check(&record, Budget::default()).verdict
+    })
+}
+
+fn measure_replicas(count: u64, options: &CheckOptions) -> Result<Row, Failure> {
+    let content = (0..count).map(|key| (format!("k{key}"), key)).collect();
+    let replica = |node: &str| {
+        let entries = Entries::of(&content, false);
+        Replica { node: node.to_owned(), revision: None, entries, start: 0, end: 0, since: 0 }
+    };
+    timed("three replicas, a key for each operation", (count as u32, count as usize), options, || {
+        match replicas::compare(&["n1", "n2", "n3"].map(replica), 0) {
+            Agreement::Equal => Verdict::Valid,
+            _ => Verdict::Invalid,
+        }
     })
 }
 

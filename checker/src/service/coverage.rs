@@ -122,7 +122,7 @@ fn clients(record: &Record, situations: &mut Vec<Situation>) {
             let within = spans.iter().any(|(start, end)| *start <= from && to <= *end);
             across += usize::from(!within && spans.iter().any(|(start, end)| from < *end && to > *start));
             if within && operation.outcome == Outcome::Ok {
-                *if operation.f == "read" { &mut reads } else { &mut writes } += 1;
+                *if ["read", "watch", "take"].contains(&operation.f.as_str()) { &mut reads } else { &mut writes } += 1;
             }
         }
         let (start, begun) =

@@ -223,8 +223,8 @@ mod tests {
 
     #[test]
     fn each_request_of_the_protocol_is_tried_with_all_others_and_alone() {
-        // The question for the leader is a step of its own.
-        for request in all_requests().into_iter().filter(|request| *request != "leader") {
+        // These two are steps of their own.
+        for request in all_requests().into_iter().filter(|request| !["leader", "dump"].contains(request)) {
             assert!(tried(&all_requests()).iter().any(|it| it == request), "{request}");
             assert!(tried(&[request]).iter().any(|it| it == request), "{request} alone");
         }

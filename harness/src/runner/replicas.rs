@@ -62,7 +62,7 @@ async fn await_agreement(cluster: &Cluster, clients: &Clients, nodes: &[&str]) -
         round = round.next(cluster, clients, nodes).await;
         match replicas::compare(&round.replicas, recovery.as_nanos() as u64) {
             Agreement::Equal if round.errors.is_empty() => return equal(&round.replicas),
-            Agreement::Diverged(pair) => return diverged(pair, clients),
+            Agreement::Diverged(pair) => return diverged(pair, &round.replicas, clients),
             _ if !is_late => cluster.sleep(pause).await,
             Agreement::Apart(pair) => return apart(pair, cluster, patience),
             Agreement::Equal => return undecided(cluster, &round.errors[0]),
@@ -115,10 +115,10 @@ fn equal(replicas: &[Replica]) -> Comparison {
     judged(CheckResult::of(Vec::new(), [("nodes", nodes), ("entries", entries)], summary))
 }
 
-fn diverged(pair: [&Replica; 2], clients: &Clients) -> Comparison {
+fn diverged(pair: [&Replica; 2], all: &[Replica], clients: &Clients) -> Comparison {
     let operations = clients.history.so_far();
     let last = operations.iter().map(|it| it.ret.unwrap_or(it.call).max(it.process)).max();
-    judged(CheckResult::of(vec![replicas::violation(pair, last.unwrap_or(0) + 1)], [], String::new))
+    judged(CheckResult::of(vec![replicas::violation(pair, all, last.unwrap_or(0) + 1)], [], String::new))
 }
 
 fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparison {
@@ -130,7 +130,9 @@ fn apart(pair: [&Replica; 2], cluster: &Cluster, patience: Duration) -> Comparis
         None => node.clone(),
     });
     let (time, difference) = (Span(patience), replicas::difference(pair));
-    let failure = format!("{one} and {other} still had different data after {time} (--recovery): {difference}");
+    let failure = format!(
+        "{one} and {other} still had different data after {time} (a long --recovery raises that): {difference}"
+    );
     Comparison { failure: Some(failure), ..Comparison::default() }
 }
 

@@ -132,7 +132,7 @@ impl Crash {
             node: node.node.to_owned(),
             focus,
             steps,
-            replays: investigation.as_ref().map(|investigation| node.replays(investigation)),
+            replays: investigation.as_ref().map(|investigation| node.replays(investigation, violation)),
             hints,
             subject: accusation.filter(|_| is_deterministic && has_loss).cloned(),
             incidents,

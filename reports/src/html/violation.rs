@@ -82,7 +82,8 @@ fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
         }
         @match &violation.witness {
             Witness::Operations { key, initial, minimal, operations, order, .. } => {
-                p.hint { "Key " code { (clip(key, KEY)) } ", at first " code { (initial) } ". "
+                p.hint {
+                    @if !initial.is_empty() { "Key " code { (clip(key, KEY)) } ", at first " code { (initial) } ". " }
                     @if *minimal { "All of these operations are needed to prove the violation." }
                     @else if order.edges.is_empty() { "Whether each of these operations is needed was not established." } }
                 @if let Some(evidence) = Evidence::of(&violation.witness) { (timeline(run, evidence)) }

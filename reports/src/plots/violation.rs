@@ -60,8 +60,12 @@ pub fn draw(run: &Run, path: &Path) -> Result<bool, PictureError> {
 }
 
 fn title(violation: &Violation, evidence: Evidence) -> String {
-    let is_minimal = matches!(violation.witness, Witness::Operations { minimal: true, .. });
-    let ending = if is_minimal { "that cannot be ordered, all of them needed" } else { "that cannot be ordered" };
+    let ending = match &violation.witness {
+        // Without an initial value, no order is in question.
+        Witness::Operations { initial, .. } if initial.is_empty() => "that contradict each other",
+        Witness::Operations { minimal: true, .. } => "that cannot be ordered, all of them needed",
+        _ => "that cannot be ordered",
+    };
     format!("{} violated: {} {ending}", violation.property, evidence.counted())
 }
 
@@ -73,7 +77,9 @@ fn caption(canvas: &Canvas, violation: &Violation, top: f64, start: &str) -> Dra
 
 fn start(violation: &Violation, left_out: usize) -> String {
     let mut start = match &violation.witness {
-        Witness::Operations { key, initial, .. } => format!("key {}, at first {initial}", crate::text::clip(key, 80)),
+        Witness::Operations { key, initial, .. } if !initial.is_empty() => {
+            format!("key {}, at first {initial}", crate::text::clip(key, 80))
+        }
         _ => String::new(),
     };
     if left_out > 0 {

@@ -60,7 +60,8 @@ impl ChangeStream {
         let ending = self.ending(record);
         let mut missing = missing::judge(stream, &log, ending, self.patience)?;
         let stalled = stalls::of_workload(stream, &log, record, self.patience)?;
-        missing.unread.extend(stalls::of_nodes(stream, &log, ending, self.patience)?);
+        stalls::of_finals(stream, &log, ending, self.patience)?;
+        missing.unread.extend(stalls::unread(stream, &log, record.end_of_workload()));
         Ok(Judgement { changes: log.entries.len() as u64, repeats: log.repeats, missing, stalled })
     }
 }

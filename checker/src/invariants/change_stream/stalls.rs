@@ -56,25 +56,30 @@ fn last_empty_watches<'a>(stream: &'a Stream<'a>, record: &Record) -> BTreeMap<u
     all
 }
 
-/// Judges the final watches. Returns a position after which they have to ask again, if a node has not shown the last change.
-pub fn of_nodes(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patience) -> Judged<Option<u64>> {
-    let finals = || stream.watches.iter().filter(|watch| ending.is_final(watch.operation));
+/// Judges the final watches, each of which has a new client.
+pub fn of_finals(stream: &Stream<'_>, log: &Log<'_>, ending: Ending, patience: Patience) -> Judged {
+    let finals = stream.watches.iter().filter(|watch| ending.is_final(watch.operation));
     let empty = empty_watches(stream, ending);
     // A watch that gets the change proves that the others wait long enough.
-    for served in finals().filter(|watch| !watch.is_empty()) {
+    for served in finals.filter(|watch| !watch.is_empty()) {
         if let Some((&[first, last], next)) = empty.get(&served.after).zip(log.first_after(served.after))
             && patience.is_over(first.operation.call_time.max(served.operation.last_time()), last.operation)
         {
             accuse([first, last], next)?;
         }
     }
+    Ok(())
+}
+
+/// Returns a position after which the final watches have to ask again, if a node has not shown the last change.
+pub fn unread(stream: &Stream<'_>, log: &Log<'_>, workload_end: u64) -> Option<u64> {
     let mut reached = BTreeMap::new();
-    for watch in finals() {
+    for watch in stream.watches.iter().filter(|watch| watch.operation.call_time >= workload_end) {
         let position = reached.entry(watch.operation.node.as_deref()).or_insert(0);
         *position = watch.items.iter().map(|(position, _)| *position).fold(*position, u64::max);
     }
-    let [.., before, last] = log.entries.as_slice() else { return Ok(None) };
-    Ok(reached.values().any(|position| *position < last.position).then_some(before.position))
+    let [.., before, last] = log.entries.as_slice() else { return None };
+    reached.values().any(|position| *position < last.position).then_some(before.position)
 }
 
 fn accuse([first, last]: [&Watch<'_>; 2], next: &Entry<'_>) -> Judged<u64> {

@@ -7,7 +7,7 @@ use std::hash::BuildHasher;
 /// A hash replaces the rest of a longer value.
 const CHARACTERS_MAX: usize = 160;
 
-/// Sorted, with their duplicates.
+/// Sorted. Duplicates are numbered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entries(Vec<String>);
 
@@ -20,6 +20,10 @@ impl Entries {
             Value::Object(keys) => keys.iter().for_each(|(key, value)| entries.add(key, value, are_sets)),
             Value::Array(items) => entries.0.extend(items.iter().map(|item| text(item, are_sets))),
             digest => entries.0.push(text(digest, are_sets)),
+        }
+        entries.0.sort_unstable();
+        for equal in entries.0.chunk_by_mut(|one, other| one == other) {
+            (2..).zip(&mut equal[1..]).for_each(|(number, entry)| *entry += &format!(" (copy {number})"));
         }
         entries.0.sort_unstable();
         entries
@@ -48,7 +52,7 @@ impl Entries {
         self.0.len()
     }
 
-    /// Returns those that the other node lacks, or has less often.
+    /// Returns those that the other node lacks.
     pub fn beyond<'a>(&'a self, other: &Entries) -> Vec<&'a str> {
         let mut others = other.0.iter().peekable();
         let is_own = |entry: &&String| {

@@ -73,11 +73,15 @@ pub fn difference([one, other]: [&Replica; 2]) -> String {
     Vec::from_iter([(one, other), (other, one)].into_iter().filter_map(only)).join(", and ")
 }
 
-/// The dumps are no events of the history, so they get the numbers from `unused` on.
-pub fn violation(pair @ [one, other]: [&Replica; 2], unused: u64) -> Violation {
+/// The dumps are no events of the history, so they get the numbers from `unused` on. The witness has no initial value.
+pub fn violation(pair @ [one, other]: [&Replica; 2], all: &[Replica], unused: u64) -> Violation {
     let revision = one.revision.as_deref().unwrap_or_default();
-    let summary =
+    let mut summary =
         format!("{} and {} have different data at revision {revision}: {}", one.node, other.node, difference(pair));
+    let same = Vec::from_iter(all.iter().filter(|it| it.entries == one.entries).map(|it| it.node.as_str()));
+    if same.len() > 1 {
+        summary += &format!("; {} agree", same.join(", "));
+    }
     let dump = |(number, (it, other)): (u64, (&Replica, &Replica))| {
         let found = match it.entries.beyond(&other.entries).first() {
             Some(entry) => (*entry).to_owned(),
@@ -101,5 +105,5 @@ pub fn violation(pair @ [one, other]: [&Replica; 2], unused: u64) -> Violation {
         )
     };
     let dumps = (unused..).zip([(one, other), (other, one)]).map(dump).collect();
-    Violation::shown(PROPERTY, ("*", "nil"), summary, pair.map(told).into(), dumps)
+    Violation::shown(PROPERTY, ("", ""), summary, pair.map(told).into(), dumps)
 }

@@ -75,10 +75,11 @@ fn a_watcher_that_alone_gets_nothing_is_accused_unless_a_fault_explains_it() {
 
 #[test]
 fn each_node_has_to_show_the_last_change() {
-    let mut story = Story::with_writes(2);
+    let mut story = Story::with_writes(1);
     story.end_workload();
     story.watch(0, json!([[1, "k", 1]]));
-    story.0.operations[2].node = Some("n2".into());
+    story.0.operations[1].node = Some("n2".into());
+    story.add(8, "write", 2, 2);
     story.watch(1, json!([[2, "k", 2]]));
     assert_eq!(ONCE.further_operations(&story.0), [ChangeStream::final_watch(1)]);
     (0..52).for_each(|_| story.watch(1, json!([])));

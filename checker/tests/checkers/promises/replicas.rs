@@ -17,7 +17,7 @@ fn the_difference_is_named_and_the_rarer_copy_comes_last() {
     let all = [replica(1, Some(7), &rare, true), replica(2, Some(7), &usual, true), replica(3, Some(7), &usual, true)];
     let Agreement::Diverged(pair) = compare(&all, 10) else { panic!("they agree") };
     let summary = "n2 and n1 have different data at revision 7: only n2 has `b[1] = 2`, and only n1 has `b[1] = 3`";
-    assert_eq!(violation(pair, 0).summary, summary);
+    assert_eq!(violation(pair, &all, 0).summary, format!("{summary}; n2, n3 agree"));
 }
 
 #[test]

@@ -131,7 +131,8 @@ impl ProgramClient {
             Reply::Done(fields) => fields,
             Reply::Error(error) => return Err(error.into()),
         };
-        let value = fields.remove("value").ok_or_else(|| CallError::Garbled("it lacks `value`".to_owned()))?;
+        let value = fields.remove("value").filter(|value| !value.is_null());
+        let value = value.ok_or_else(|| CallError::Garbled("it lacks `value`".to_owned()))?;
         Ok([fields.remove("revision").unwrap_or_default(), value])
     }
 

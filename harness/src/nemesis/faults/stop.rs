@@ -3,6 +3,11 @@
 
 use super::{kill::bring_all_back, *};
 use crate::world::Ended;
+use simulator::guest::{self, CrashKind};
+
+/// The names of counts in the evidence.
+const IN_TIME: &str = "ended_in_time";
+const CRASHED: &str = "crashed";
 
 const GRACE: Parameter = Parameter {
     name: "grace",
@@ -25,6 +30,7 @@ pub(super) const FAMILY: Family = Family::of(&[&FaultKind {
         is_added_later: true,
         may_act_as: Some(kill::FAMILY.name),
         words: Words::Down("shut down {nodes}"),
+        gaps: Some(gaps),
         ..Traits::NONE
     },
     inject: |context, planned, fault| Box::pin(inject(context, planned, fault)),
@@ -36,15 +42,18 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.nodes_down.clone_from(&nodes);
     context.begin(fault, "under way");
 
-    let grace = planned.parameters.time(GRACE.name);
+    let (start, grace) = (context.cluster.now(), planned.parameters.time(GRACE.name));
     let ends = join_all(nodes.iter().map(|node| shut_down(context, node, grace))).await;
     let ends = Vec::from_iter(ends.into_iter().flatten());
     notes.extend(ends.iter().filter_map(remark));
+    let crashes = Vec::from_iter(ends.iter().filter_map(|ended| crash(ended, context.cluster.now() - start)));
+    fault.evidence.numbers.insert(CRASHED.to_owned(), crashes.len() as u64);
+    notes.extend(crashes);
     let stopped = ends.iter().filter(|ended| !ended.is_killed).count();
     fault.evidence.numbers.extend(ends.iter().map(|ended| (format!("{} pid", ended.node), ended.pid.into())));
-    fault.evidence.numbers.insert("processes_shut_down".to_owned(), stopped as u64);
+    fault.evidence.numbers.insert(IN_TIME.to_owned(), stopped as u64);
     fault.evidence.effect = if ends.is_empty() { Effect::Indeterminate } else { Effect::Installed };
-    fault.evidence.note = format!("{stopped} of {} nodes shut down", nodes.len());
+    fault.evidence.note = format!("{stopped} of {} nodes ended in time", nodes.len());
     context.await_end(&planned, fault).await;
 
     bring_all_back(context, &nodes, fault, &mut notes).await;
@@ -64,4 +73,27 @@ fn remark(Ended { node, status, is_killed, .. }: &Ended) -> Option<String> {
         Some(1..) => Some(format!("{node} terminated with {status}")),
         _ => None,
     }
+}
+
+/// A shell that started the server dies of the signal first, and its wait status hides a later crash. A simulation sees that.
+fn crash(ended: &Ended, within: Duration) -> Option<String> {
+    let crashes = [CrashKind::BadAccess, CrashKind::Abort].map(|kind| guest::last_crash(ended.pid, kind));
+    let (words, _) = crashes.into_iter().flatten().find(|(_, age)| *age <= within)?;
+    Some(format!("at {}, {words}", ended.node))
+}
+
+fn gaps(faults: &[Fault], _: &[String]) -> Vec<String> {
+    let stops = || faults.iter().filter(|it| it.nemesis == FAMILY.name && it.evidence.effect == Effect::Installed);
+    let with = |count: &str| stops().find(|fault| fault.evidence.numbers.get(count) > Some(&0));
+    let mut gaps = Vec::new();
+    if let Some(fault) = with(CRASHED) {
+        gaps.push(format!(
+            "a process crashed in a shutdown, which counts only if `exec` starts it: {}",
+            fault.evidence.note
+        ));
+    }
+    if stops().count() > 0 && with(IN_TIME).is_none() {
+        gaps.push("no shutdown was complete before SIGKILL; check `stop_signal`".to_owned());
+    }
+    gaps
 }

@@ -115,10 +115,14 @@ impl Errand {
     /// # Errors
     /// If it does not succeed within the limit. The error quotes its last lines.
     pub async fn run(self, limit: Duration) -> io::Result<String> {
+        Ok(String::from_utf8_lossy(&self.run_for_bytes(limit).await?).trim().to_owned())
+    }
+
+    pub async fn run_for_bytes(self, limit: Duration) -> io::Result<Vec<u8>> {
         let name = self.name.clone();
         let output = self.output(limit).await?;
         if output.status.success() {
-            return Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned());
+            return Ok(output.stdout);
         }
         let said = last_lines(if output.stderr.trim_ascii().is_empty() { &output.stdout } else { &output.stderr });
         Err(io::Error::other(format!("the command `{name}` has failed ({}): {}", output.status, said.join("\n"))))

@@ -14,7 +14,7 @@ impl Node {
         let limit = self.command_limit;
         if let Some(command) = &self.description.digest {
             let errand = self.errand("digest", command, &self.values);
-            return Some(Box::pin(async move { Ok(of_output(&errand.run(limit).await?)) }));
+            return Some(Box::pin(async move { of_bytes(&errand.run_for_bytes(limit).await?) }));
         }
         let failed = |error| io::Error::other(format!("the request `dump` has failed: {error}"));
         match &client.access {
@@ -41,11 +41,20 @@ fn of_answer([revision, content]: [Value; 2]) -> Dump {
     Dump { revision, content }
 }
 
+fn of_bytes(output: &[u8]) -> io::Result<Dump> {
+    // A pipeline succeeds even if its first command fails.
+    if output.trim_ascii().is_empty() {
+        return Err(io::Error::other("the command `digest` printed nothing"));
+    }
+    let parts = output.utf8_chunks().map(|part| format!("{}{}", part.valid(), part.invalid().escape_ascii()));
+    Ok(of_output(&String::from_iter(parts)))
+}
+
 /// Each line is an entry, except for a first one such as `revision 17`.
 fn of_output(output: &str) -> Dump {
-    let lines = output.trim_start_matches('\u{feff}').lines().map(str::trim);
+    let lines = output.trim_start_matches('\u{feff}').lines();
     let mut lines = lines.filter(|line| !line.is_empty()).peekable();
-    let revision = lines.peek().and_then(|line| revision(line));
+    let revision = lines.peek().and_then(|line| revision(line.trim()));
     let content = lines.skip(revision.is_some().into()).collect();
     // A script that could not find the revision prints an empty one.
     Dump { revision: revision.filter(|revision| !revision.is_empty()).map(str::to_owned), content }
@@ -70,6 +79,13 @@ mod tests {
         for (output, entry) in [("17 abc", "17 abc"), ("revision 7 abc", "revision 7 abc"), ("revision \nabc", "abc")] {
             assert_eq!(of_output(output), Dump { revision: None, content: json!([entry]) });
         }
+    }
+
+    #[test]
+    fn each_byte_counts_and_no_output_is_an_error() {
+        assert_ne!(of_bytes(b"k \xf9").ok(), of_bytes(b"k \xfa").ok());
+        assert_ne!(of_bytes(b"k a").ok(), of_bytes(b"k a ").ok());
+        assert!(of_bytes(b"\n").is_err());
     }
 
     proptest! {

@@ -416,7 +416,7 @@ mod tests {
         let obeyed = |asked: Asked| statuses.map(|status| asked.is_obeyed(status));
         let nothing = Asked::default();
         assert_eq!(obeyed(nothing), [false; 5]);
-        assert_eq!(obeyed(Asked { to_end: true, ..nothing }), [false, true, true, false, false]);
+        assert_eq!(obeyed(Asked { to_end: Some(Signal::SIGTERM), ..nothing }), [false, true, true, false, false]);
         assert_eq!(obeyed(Asked { killed: true, ..nothing }), [true, false, false, false, false]);
         assert_eq!(obeyed(Asked::by_itself(Some(OwnEnd::Killed))), [true, false, false, false, false]);
         assert_eq!(obeyed(Asked::by_itself(Some(OwnEnd::Failed))), [false; 5]);

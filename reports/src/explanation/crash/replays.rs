@@ -4,6 +4,7 @@ use super::{NodeRecords, step::describe};
 use crate::text::{at, listed, plural};
 use harness::{
     cause::{Conclusion, Investigation, Suspect},
+    checker::{Violation, Witness},
     disk::{CallResult, ChangeId, Extent, FileOperation, LostChange, RecordedCall},
 };
 use serde::Serialize;
@@ -26,7 +27,7 @@ pub struct Replays {
 }
 
 impl NodeRecords<'_> {
-    pub(super) fn replays(&self, investigation: &Investigation) -> Replays {
+    pub(super) fn replays(&self, investigation: &Investigation, violation: &Violation) -> Replays {
         let mut cause = Vec::new();
         let mut cause_text = None;
         let mut text = match &investigation.conclusion {
@@ -41,7 +42,7 @@ impl NodeRecords<'_> {
             Conclusion::OutOfTime => "No replay has ended in time.".to_owned(),
             Conclusion::Suspect(suspect) if suspect.is_proved() => {
                 cause = self.changes(suspect);
-                cause_text = Some(self.name(suspect, &cause));
+                cause_text = Some(self.name(suspect, &cause) + &on_other_key(suspect, violation).unwrap_or_default());
                 self.proof(suspect)
             }
             Conclusion::Suspect(suspect) => format!(
@@ -125,5 +126,15 @@ impl NodeRecords<'_> {
             count => format!(" All kept the {count} other lost changes."),
         };
         format!("{pairs} replays that lost this showed such a violation, and {pairs} that kept it did not.{others}")
+    }
+}
+
+/// Replays look for any violation of the same kind, and a run with several losses may have one for each.
+fn on_other_key(suspect: &Suspect, violation: &Violation) -> Option<String> {
+    match (&suspect.violation.as_ref()?.witness, &violation.witness) {
+        (Witness::Operations { key: proved, .. }, Witness::Operations { key, .. }) if proved != key => Some(format!(
+            " That causes such a violation on {proved}; the one on {key} may come from another lost change."
+        )),
+        _ => None,
     }
 }
