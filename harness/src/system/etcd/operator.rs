@@ -1,6 +1,9 @@
 //! The requests of an operator: maintenance, and changes of the members. The field numbers are those in etcd's `rpc.proto`.
 
-use super::message::{Message, bytes, number};
+use super::{
+    message::{Message, bytes, number},
+    status::Poller,
+};
 use crate::{
     checker::replicas::Dump,
     client::grpc::Channel,
@@ -64,6 +67,8 @@ pub(super) async fn act(action: &str, member: SocketAddr) -> io::Result<()> {
 }
 
 pub(super) async fn dump(member: SocketAddr) -> io::Result<Dump> {
+    // A member that has skipped entries has a lower revision of its own, so the applied index names the state.
+    let applied = Poller::new(member).ask().await?.applied;
     // A serializable read of all keys.
     let request = [bytes(1, b"\0"), bytes(2, b"\0"), number(7, 1)].concat();
     let answer = call(&mut Channel::open(member).await?, "KV/Range", &request).await?;
@@ -76,11 +81,7 @@ pub(super) async fn dump(member: SocketAddr) -> io::Result<Dump> {
             json!({"value": value, "revision": pair.number(3), "version": pair.number(4), "lease": pair.number(6)}),
         ))
     };
-    let revision = parsed(answer.bytes(1))?.number(3);
-    Ok(Dump {
-        revision: Some(revision.to_string()),
-        content: answer.repeated(2).map(entry).collect::<io::Result<_>>()?,
-    })
+    Ok(Dump { revision: Some(applied.to_string()), content: answer.repeated(2).map(entry).collect::<io::Result<_>>()? })
 }
 
 /// A change that does not borrow its names.

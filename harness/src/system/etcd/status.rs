@@ -19,7 +19,7 @@ impl Poller {
         Poller { client, channel: None }
     }
 
-    async fn ask(&mut self) -> io::Result<NodeStatus> {
+    pub async fn ask(&mut self) -> io::Result<NodeStatus> {
         let mut channel = match self.channel.take().filter(Channel::is_open) {
             Some(channel) => channel,
             None => Channel::open(self.client).await?,
