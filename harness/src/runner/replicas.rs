@@ -39,8 +39,10 @@ struct Round {
 pub(super) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: bool) -> Comparison {
     let nodes = cluster.nodes().iter().filter(|node| cluster.system().dump(cluster.spec(node)).is_some());
     let (damaged, nodes): (Vec<_>, Vec<_>) = nodes.map(String::as_str).partition(|it| cluster.has_damaged_data(it));
-    if damaged.len() + nodes.len() < 2 {
-        return Comparison::default();
+    match damaged.len() + nodes.len() {
+        1 if cluster.nodes().len() > 1 => return skipped(NOT_COMPARED, ": only one node has `digest` or `dump`"),
+        0 | 1 => return Comparison::default(),
+        _ => {}
     }
     if !is_healed || nodes.len() < 2 {
         return skipped(NOT_COMPARED, ", because a fault was not undone");
