@@ -11,9 +11,12 @@ use harness::{
 };
 use rand::{RngExt, rngs::Xoshiro256PlusPlus};
 use serde_json::json;
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 const QUEUES: [&str; 2] = ["k1", "k2"];
+/// The number of waiting jobs at which each queue stays. Real workers keep up with some queues and lag behind others, so faults
+/// have to meet both.
+const BACKLOGS: [usize; QUEUES.len()] = [0, 100];
 /// The share of deliveries that are never acknowledged, as if the worker had crashed.
 const ABANDONED: f64 = 0.1;
 /// While so many jobs are being worked on, further ones take no time.
@@ -40,7 +43,13 @@ impl Workload for Jobs {
     }
 
     fn generator(&self, test: &Test) -> Box<dyn Generator> {
-        Box::new(Workers { rng: rng(test.seed, "jobs"), job: 0, longest: 2 * test.fail_over(), held: Vec::new() })
+        Box::new(Workers {
+            rng: rng(test.seed, "jobs"),
+            job: 0,
+            longest: 2 * test.fail_over(),
+            held: Vec::new(),
+            waiting: Default::default(),
+        })
     }
 
     fn after_final(&self, completion: &Event) -> Option<Invocation> {
@@ -67,6 +76,8 @@ struct Workers {
     /// The longest time that a job takes.
     longest: Duration,
     held: Vec<Held>,
+    /// The accepted jobs of each queue that no client has taken since.
+    waiting: [BTreeSet<u64>; QUEUES.len()],
 }
 
 struct Held {
@@ -76,15 +87,29 @@ struct Held {
     worker: Option<Process>,
 }
 
+impl Workers {
+    fn count(&mut self, Event { f, kind, value, .. }: &Event) {
+        let slot = QUEUES.iter().position(|queue| value[0] == *queue).filter(|_| *kind == EventType::Ok);
+        let Some((slot, job)) = slot.zip(value[1].as_u64().or(value[1][0].as_u64())) else { return };
+        if f == "submit" {
+            self.waiting[slot].insert(job);
+        } else {
+            self.waiting[slot].remove(&job);
+        }
+    }
+}
+
 impl Generator for Workers {
     fn next(&mut self, now_ns: u64, process: ProcessId) -> Next {
         let is_due = |it: &Held| it.due_ns <= now_ns && it.worker.is_none_or(|it| it == Process::Client(process));
         if let Some(position) = self.held.iter().position(is_due) {
             return Next::Invoke(self.held.swap_remove(position).ack);
         }
-        let queue = QUEUES[self.rng.random_range(0..QUEUES.len())];
-        // Some jobs are taken several times.
-        if self.rng.random_ratio(3, 5) {
+        let slot = self.rng.random_range(0..QUEUES.len());
+        let queue = QUEUES[slot];
+        // Some jobs are taken several times, so workers keep up only with more than half of the operations.
+        let takes = if self.waiting[slot].len() < BACKLOGS[slot] { 1 } else { 3 };
+        if self.rng.random_ratio(takes, 5) {
             return Next::Invoke(take(queue));
         }
         self.job += 1;
@@ -92,6 +117,7 @@ impl Generator for Workers {
     }
 
     fn complete(&mut self, completion: &Event) {
+        self.count(completion);
         if completion.kind == EventType::Info {
             self.held.retain(|held| held.worker != Some(completion.process));
         }
