@@ -5,7 +5,7 @@
 use super::Source;
 use crate::{
     history::Processes,
-    nemesis::Purpose,
+    nemesis::{Need, Purpose, Value},
     search::{
         Settings, Trial,
         corpus::Corpus,
@@ -17,8 +17,11 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 const ABSENCE: Step = Step::main(Purpose::Absence, &[]).only(|kind| kind.processes != Processes::Killed);
+/// A disk that hangs stops only the threads that use it, so the timers of its node go on.
+const HANGING_DISK: Step = Step::main(Purpose::Slowing, &[]).only(|kind| kind.needs == Need::Disk);
 /// The longest timer that a workload sets.
 const TIMER: Duration = Duration::from_secs(3);
+const HANG_S_MAX: u64 = 60;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Absences {
@@ -35,18 +38,25 @@ impl Source for Absences {
         let workload = Some(workloads[self.trials % workloads.len()].clone());
         self.trials += 1;
         let rate = Some(space.rate_up_to(PLAIN_RATE / 2.0));
-        let trial = space.trial(Settings { workload, rate, ..space.plain_settings(draw.seed) })?;
+        let mut trial = space.trial(Settings { workload, rate, ..space.plain_settings(draw.seed) })?;
         let nodes = trial.test.first_nodes();
+        let disks = HANGING_DISK.kinds(&draw.kinds);
+        // Few systems promise to replace a leader whose disk hangs.
+        trial.is_bearable &= disks.is_empty();
         let mut timeline = draw.timeline(trial);
-        let mut turns = Vec::from_iter(ABSENCE.kinds(&draw.kinds).into_iter().flat_map(|kind| [(kind, 0), (kind, 1)]));
+        let kinds = ABSENCE.kinds(&draw.kinds).into_iter().chain(disks);
+        let mut turns = Vec::from_iter(kinds.flat_map(|kind| [(kind, 0), (kind, 1)]));
         turns.shuffle(&mut draw.rng);
 
         let unit = timeline.fail_over;
         let mut now = TIMER / 2;
         for (kind, position) in turns {
             timeline.begin_episode();
-            let Some(fault) = timeline.fault(kind, Place::Nodes(vec![nodes[position].clone()])) else { continue };
+            let Some(mut fault) = timeline.fault(kind, Place::Nodes(vec![nodes[position].clone()])) else { continue };
             let length = draw.rng.random_range(unit..=2 * (unit + TIMER));
+            if let Some((delay, _)) = kind.traits.varies.filter(|_| (HANGING_DISK.fits)(kind)) {
+                fault.parameters.set(delay, Value::Time(Duration::from_secs(length.as_secs().clamp(1, HANG_S_MAX))));
+            }
             timeline.add(fault, now, length);
             // The kernel of a paused node goes on receiving, so only a cut makes it miss all of this work.
             for action in draw.actions(true).iter().filter(|_| kind.processes == Processes::Untouched) {
