@@ -49,7 +49,7 @@ fn is_form_of(name: &str, term: &str) -> bool {
 /// Returns the name of a situation as readers see it. The name in the results must stay as it is.
 pub fn situation(name: &str) -> String {
     match name.strip_prefix("operation across the edge of a ") {
-        Some(nemesis) => format!("operation open as a {nemesis} fault began or ended"),
+        Some(nemesis) => format!("operation open as a fault of {nemesis} began or ended"),
         None => name.to_owned(),
     }
 }

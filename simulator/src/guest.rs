@@ -223,19 +223,28 @@ pub enum CrashKind {
     Abort,
 }
 
-/// Returns the last such crash of a child of this process, or of a descendant of that child: in words, and with the time since
-/// then. Outside of a simulation, that is not known.
 #[doc(hidden)]
-pub fn last_crash(pid: u32, kind: CrashKind) -> Option<(String, Duration)> {
-    let mut words = [0; 200];
-    let ns = is_inside().then(|| Request::LastCrash { pid, kind }.send_for_text(&mut words))?.ok()?;
-    Some((String::from_utf8_lossy(&words).replace('\0', ""), Duration::from_nanos(ns.cast_unsigned())))
+#[derive(Serialize, Deserialize)]
+pub struct PastCrash {
+    pub signal: i32,
+    /// Such as `server died of SIGSEGV`.
+    pub words: String,
+    pub age: Duration,
+}
+
+/// Returns the last such crash of a child of this process, or of a descendant of that child. Outside of a simulation, that is
+/// not known.
+#[doc(hidden)]
+pub fn last_crash(pid: u32, kind: CrashKind) -> Option<PastCrash> {
+    let mut answer = [0; 1024];
+    is_inside().then(|| Request::LastCrash { pid, kind }.send_for_text(&mut answer))?.ok()?;
+    postcard::from_bytes(&answer).ok()
 }
 
 /// Returns whether a bad access may have caused the end of the child. One that lives on for a second has handled it.
 #[doc(hidden)]
 pub fn has_bad_access(pid: u32) -> bool {
-    last_crash(pid, CrashKind::BadAccess).is_some_and(|(_, time)| time < Duration::from_secs(1))
+    last_crash(pid, CrashKind::BadAccess).is_some_and(|crash| crash.age < Duration::from_secs(1))
 }
 
 /// The calls at which a [`Hold`] begins.

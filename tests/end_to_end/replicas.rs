@@ -56,3 +56,12 @@ fn a_digest_accuses_only_with_a_revision_and_its_failure_is_not_valid() {
         SmallSystem::new("serve(through_n1(in_memory()))").node(&digest).simulate(OPTIONS, code);
     }
 }
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn the_verdict_says_if_a_single_digest_was_compared_with_nothing() {
+    let role = "[roles.idle]\ncommand = ['sh', '-c', 'echo up; exec sleep 99']\nready = 'log:up'\n[client]";
+    let system = SmallSystem::new("serve(in_memory())").node("role = 'store'\ndigest = ['echo', 'same']");
+    let said = system.replace("system.toml", "[client]", role).simulate("--nemesis none --time-limit 1s", 0);
+    assert!(said.contains("only one node has `digest`"), "{said}");
+}

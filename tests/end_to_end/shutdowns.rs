@@ -33,8 +33,8 @@ fn a_shutdown_that_loses_data_is_found_with_the_signal_that_the_file_names() {
 
 #[test]
 #[ignore = "needs a sandbox and Python"]
-fn the_verdict_names_a_crash_that_a_shell_hides() {
+fn a_simulation_finds_a_crash_that_a_shell_hides() {
     let shell = r#"["sh", "-c", "python3 $@; true", "sh", "-S", "server.py""#;
     let system = stopped("SIGTERM", "os.abort()").replace("system.toml", r#"["python3", "-S", "server.py""#, shell);
-    assert!(system.simulate(OPTIONS, 0).contains("a process crashed in a shutdown"));
+    assert!(system.simulate(OPTIONS, 1).contains("SIGABRT"));
 }

@@ -4,10 +4,10 @@ use super::Cluster;
 use crate::{
     system::LogRules,
     verdict::{EndFacts, Manner, Rule},
-    world::{ProcessEnd, UnexpectedExit},
+    world::{Ended, ProcessEnd, UnexpectedExit},
 };
-use simulator::guest::{self, Deadlock};
-use std::{process::ExitStatus, time::Instant};
+use simulator::guest::{self, CrashKind, Deadlock};
+use std::{os::unix::process::ExitStatusExt, process::ExitStatus, time::Instant};
 
 #[derive(Clone)]
 pub(crate) struct NodeEnd {
@@ -51,6 +51,19 @@ impl Cluster {
         NodeEnd { node, pid, noticed, status: Some(status), last_output, facts }
     }
 
+    /// A shell that has started the server dies of the stop signal first, so its wait status hides a later crash of the server.
+    /// A simulation sees that crash. A parent that outlives the signal may abort its children on purpose.
+    pub(super) fn hidden_crash(&self, ended: &Ended, since: Instant) -> Option<ProcessEnd> {
+        ended.status.signal().filter(|_| !ended.is_killed)?;
+        let noticed = self.now();
+        let crashes = [CrashKind::BadAccess, CrashKind::Abort].map(|kind| guest::last_crash(ended.pid, kind));
+        let crash = crashes.into_iter().flatten().find(|crash| crash.age <= noticed - since)?;
+        let status = ExitStatus::from_raw(crash.signal);
+        let exit =
+            UnexpectedExit { node: ended.node.clone(), status, last_output: self.last_output(&ended.node), noticed };
+        Some(ProcessEnd { pid: ended.pid, exit, was_asked_to_end: true, was_failure_expected: false })
+    }
+
     /// Returns the main process of a node if it waits for a lock for ever. A server may have other reasons to wait for ever.
     pub(super) fn deadlock(&self, node: &str) -> Option<NodeEnd> {
         let pid = self.pid(node).filter(|pid| guest::deadlock(*pid) == Some(Deadlock::AtLock))?;
@@ -78,7 +91,6 @@ fn has_panicked(status: ExitStatus, output: &str, rules: &LogRules) -> bool {
 mod tests {
     use super::*;
     use serde_json::json;
-    use std::os::unix::process::ExitStatusExt;
 
     #[test]
     fn an_announcement_excuses_no_signal_of_a_crash_and_no_panic() {

@@ -7,7 +7,7 @@ use crate::{
     future::join_all,
     lock,
     verdict::Rule,
-    world::{ProcessState, UnexpectedExit},
+    world::{Ended, ProcessState, UnexpectedExit},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -80,6 +80,16 @@ impl Cluster {
             if all.iter().all(|known| known.pid != end.pid) {
                 all.push(end);
             }
+        }
+    }
+
+    /// Notes a crash in a shutdown that began at this time, unless the wait status has shown it.
+    pub(crate) fn note_hidden_crash(&self, ended: &Ended, since: Instant) {
+        let Some(crash) = self.hidden_crash(ended, since) else { return };
+        let mut ends = self.ends();
+        if ends.all.iter().all(|known| known.pid != ended.pid) {
+            let end = self.examine_end(crash, ends.changing.contains(&ended.node), ends.is_damaged(&ended.node));
+            ends.all.push(end);
         }
     }
 

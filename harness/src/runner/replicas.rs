@@ -34,6 +34,8 @@ pub(super) struct Comparison {
 struct Round {
     replicas: Vec<Replica>,
     errors: Vec<String>,
+    /// Whether a node can never answer.
+    is_unsupported: bool,
 }
 
 pub(super) async fn compare(cluster: &Cluster, clients: &Clients, is_healed: bool) -> Comparison {
@@ -65,6 +67,7 @@ async fn await_agreement(cluster: &Cluster, clients: &Clients, nodes: &[&str]) -
         match replicas::compare(&round.replicas, recovery.as_nanos() as u64) {
             Agreement::Equal if round.errors.is_empty() => return equal(&round.replicas),
             Agreement::Diverged(pair) => return diverged(pair, &round.replicas, clients),
+            _ if round.is_unsupported => return undecided(cluster, &round.errors[0]),
             _ if !is_late => cluster.sleep(pause).await,
             Agreement::Apart(pair) => return apart(pair, cluster, patience),
             Agreement::Equal => return undecided(cluster, &round.errors[0]),
@@ -79,6 +82,7 @@ impl Round {
         let mut next = Round::default();
         let answers = join_all(nodes.iter().map(|node| self.read(cluster, clients, node))).await;
         for (node, answer) in nodes.iter().zip(answers) {
+            next.is_unsupported |= answer.as_ref().is_err_and(|error| error.kind() == std::io::ErrorKind::Unsupported);
             match answer {
                 Ok(replica) => next.replicas.push(replica),
                 Err(error) => next.errors.push(format!("{node}: {}", error.to_string().replace('\n', " "))),

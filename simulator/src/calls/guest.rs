@@ -104,9 +104,8 @@ impl Kernel {
             }
             Request::Deadlock { pid } => return Ok(self.deadlock(pid.cast_signed()).map_or(0, |it| it as i64)),
             Request::LastCrash { pid, kind } => {
-                let (time, words) = self.last_crash(pid.cast_signed(), kind).ok_or(Errno::ESRCH)?;
-                self.memory.write_array(text, &words.as_bytes()[..words.len().min(room)])?;
-                return Ok(time);
+                let crash = self.last_crash(pid.cast_signed(), kind).ok_or(Errno::ESRCH)?;
+                self.write_answer(postcard::to_stdvec(&crash), text, room)?;
             }
             Request::EndHold { number } => {
                 let (time, words) = self.end_hold(number).ok_or(Errno::ESRCH)?;

@@ -2,12 +2,15 @@
 //! that: a handler may print the stack and exit, and a script ends with a code of its own.
 
 use super::Kernel;
-use crate::{guest::CrashKind, linux::Tid};
+use crate::{
+    guest::{CrashKind, PastCrash},
+    linux::Tid,
+};
 use nix::{
     libc::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV},
     sys::signal::Signal,
 };
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{collections::BTreeMap, fs, path::PathBuf, time::Duration};
 
 const SIGNALS: [i32; 5] = [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT];
 
@@ -25,11 +28,11 @@ struct Crash {
 }
 
 impl Kernel {
-    /// Returns the time since the last such end in ns, and words for it.
-    pub fn last_crash(&self, root: Tid, kind: CrashKind) -> Option<(i64, String)> {
+    pub fn last_crash(&self, root: Tid, kind: CrashKind) -> Option<PastCrash> {
         let (time, Crash { signal, program }) = self.crashes.ends.get(&(root, kind))?;
         let name = program.file_name().unwrap_or_default().display();
-        Some((self.now - time, format!("{name} died of {}", Signal::try_from(*signal).ok()?)))
+        let words = format!("{name} died of {}", Signal::try_from(*signal).ok()?);
+        Some(PastCrash { signal: *signal, words, age: Duration::from_nanos((self.now - time).cast_unsigned()) })
     }
 
     /// Notes a signal that the current thread is about to get.

@@ -3,11 +3,9 @@
 
 use super::{kill::bring_all_back, *};
 use crate::world::Ended;
-use simulator::guest::{self, CrashKind};
 
-/// The names of counts in the evidence.
+/// The name of a count in the evidence.
 const IN_TIME: &str = "ended_in_time";
-const CRASHED: &str = "crashed";
 
 const GRACE: Parameter = Parameter {
     name: "grace",
@@ -42,13 +40,10 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
     fault.nodes_down.clone_from(&nodes);
     context.begin(fault, "under way");
 
-    let (start, grace) = (context.cluster.now(), planned.parameters.time(GRACE.name));
+    let grace = planned.parameters.time(GRACE.name);
     let ends = join_all(nodes.iter().map(|node| shut_down(context, node, grace))).await;
     let ends = Vec::from_iter(ends.into_iter().flatten());
     notes.extend(ends.iter().filter_map(remark));
-    let crashes = Vec::from_iter(ends.iter().filter_map(|ended| crash(ended, context.cluster.now() - start)));
-    fault.evidence.numbers.insert(CRASHED.to_owned(), crashes.len() as u64);
-    notes.extend(crashes);
     let stopped = ends.iter().filter(|ended| !ended.is_killed).count();
     fault.evidence.numbers.extend(ends.iter().map(|ended| (format!("{} pid", ended.node), ended.pid.into())));
     fault.evidence.numbers.insert(IN_TIME.to_owned(), stopped as u64);
@@ -64,7 +59,9 @@ async fn inject(context: &NemesisContext<'_>, planned: &PlannedFault, fault: &mu
 pub(super) async fn shut_down(context: &NemesisContext<'_>, node: &str, grace: Duration) -> Option<Ended> {
     let cluster = context.cluster;
     let role = cluster.test().role_of(node).map(|role| role.name.as_str());
-    cluster.end_by(node, cluster.system().stop_signal(role), grace).await
+    let start = cluster.now();
+    let ended = cluster.end_by(node, cluster.system().stop_signal(role), grace).await;
+    ended.inspect(|ended| cluster.note_hidden_crash(ended, start))
 }
 
 fn remark(Ended { node, status, is_killed, .. }: &Ended) -> Option<String> {
@@ -75,25 +72,9 @@ fn remark(Ended { node, status, is_killed, .. }: &Ended) -> Option<String> {
     }
 }
 
-/// A shell that started the server dies of the signal first, and its wait status hides a later crash. A simulation sees that.
-fn crash(ended: &Ended, within: Duration) -> Option<String> {
-    let crashes = [CrashKind::BadAccess, CrashKind::Abort].map(|kind| guest::last_crash(ended.pid, kind));
-    let (words, _) = crashes.into_iter().flatten().find(|(_, age)| *age <= within)?;
-    Some(format!("at {}, {words}", ended.node))
-}
-
 fn gaps(faults: &[Fault], _: &[String]) -> Vec<String> {
     let stops = || faults.iter().filter(|it| it.nemesis == FAMILY.name && it.evidence.effect == Effect::Installed);
-    let with = |count: &str| stops().find(|fault| fault.evidence.numbers.get(count) > Some(&0));
-    let mut gaps = Vec::new();
-    if let Some(fault) = with(CRASHED) {
-        gaps.push(format!(
-            "a process crashed in a shutdown, which counts only if `exec` starts it: {}",
-            fault.evidence.note
-        ));
-    }
-    if stops().count() > 0 && with(IN_TIME).is_none() {
-        gaps.push("no shutdown was complete before SIGKILL; check `stop_signal`".to_owned());
-    }
-    gaps
+    let is_in_time = |fault: &Fault| fault.evidence.numbers.get(IN_TIME) > Some(&0);
+    let are_all_late = stops().count() > 0 && !stops().any(is_in_time);
+    Vec::from_iter(are_all_late.then(|| "no shutdown was complete before SIGKILL; check `stop_signal`".to_owned()))
 }

@@ -201,7 +201,7 @@ impl<'a> Started<'a> {
             CrashKind::BadAccess => (Manner::BadAccess, |line| crash::has_child_with_bad_access(slice::from_ref(line))),
             CrashKind::Abort => (Manner::Abort, |line| crash::reports_aborted_child(line)),
         };
-        let Some((words, age)) = guest::last_crash(self.pid(), kind) else {
+        let Some(guest::PastCrash { words, age, .. }) = guest::last_crash(self.pid(), kind) else {
             let words = output.lines().map(plain).find(is_report)?;
             // The line has no time. But a command that has had the crash without a disk error does not need one for it.
             let is_before_error = lock(&self.runner.state).crashed_without_error.contains(&self.name);

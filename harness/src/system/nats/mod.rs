@@ -93,9 +93,11 @@ impl System for NatsSystem {
     }
 
     fn dump(&self, node: &NodeSpec) -> Option<BoxFuture<'static, io::Result<Dump>>> {
-        // In a larger cluster, some servers rightly have no copy.
-        let server = (node.peers.len() < client::REPLICAS_MAX).then_some((node.control.ip(), MONITORING_PORT))?;
-        Some(Box::pin(status::dump(server.into())))
+        if node.peers.len() >= client::REPLICAS_MAX {
+            let reason = "in a cluster of this size, some servers rightly have no copy";
+            return Some(Box::pin(std::future::ready(Err(io::Error::new(io::ErrorKind::Unsupported, reason)))));
+        }
+        Some(Box::pin(status::dump((node.control.ip(), MONITORING_PORT).into())))
     }
 
     fn time(&self, client: SocketAddr) -> Option<BoxFuture<'static, io::Result<Duration>>> {
