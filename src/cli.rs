@@ -299,9 +299,15 @@ pub struct ExplainOptions {
     /// Explain the first violation of this key [default: the first violation of the run]
     #[arg(long, value_name = "KEY")]
     pub key: Option<String>,
-    /// The time for the replays that find the lost writes behind a violation; 0 for none [default: 2m]
+    /// The time for the replays of a deterministic run; 0 for none [default: 2m]
     #[arg(long, value_name = "TIME")]
     pub budget: Option<Span>,
+    /// Show each message, file and line of output that has this string, such as the ID of a job; can be repeated
+    #[arg(long, value_name = "STRING", conflicts_with_all = ["at", "key"])]
+    pub follow: Vec<String>,
+    /// Write the messages of the run to this file, for Wireshark
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["at", "key"])]
+    pub capture: Option<PathBuf>,
     /// How to print the explanation
     #[arg(long, value_name = "FORMAT", default_value = "human")]
     pub format: Format,

@@ -104,6 +104,8 @@ mod symptom;
 pub mod system;
 pub mod test;
 #[doc(hidden)]
+pub mod timeline;
+#[doc(hidden)]
 pub mod verdict;
 #[doc(hidden)]
 pub mod words;
@@ -112,12 +114,14 @@ pub mod workload;
 pub mod world;
 
 #[doc(hidden)]
+pub use mask::plain;
+#[doc(hidden)]
 pub use nearest::{nearest, similar};
 pub use whitewater_checker::{self as checker, history, seed, synthetic};
 #[doc(hidden)]
 pub use whitewater_checker::{memory, number, parallel};
 #[doc(hidden)]
-pub use whitewater_machine::{clock, disk, future, launch, machine, own_failure, program};
+pub use whitewater_machine::{clock, disk, future, launch, machine, output_times, own_failure, program};
 use whitewater_machine::{copy, lock, mounts, output, pattern, threads, view};
 
 /// Replaces the standard macro, which panics if standard error cannot be written. That must not end a run.

@@ -73,7 +73,7 @@ pub(crate) fn masked(line: &str) -> String {
 }
 
 /// Returns a line without the escape sequences for colours, and with spaces for other control characters.
-pub(crate) fn plain(line: &str) -> String {
+pub fn plain(line: &str) -> String {
     let mut parts = line.trim_end().split("\u{1b}[");
     let first = parts.next();
     let others = parts.map(|part| part.split_once(|letter: char| letter.is_ascii_alphabetic()).map_or(part, |it| it.1));

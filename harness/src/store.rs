@@ -98,6 +98,26 @@ impl RunDir {
     pub fn cause(&self) -> PathBuf {
         self.0.join("cause.json")
     }
+    /// Returns the path of the result of the replays with fewer faults.
+    #[doc(hidden)]
+    pub fn needed_faults(&self) -> PathBuf {
+        self.0.join("faults.json")
+    }
+    /// Returns the path of the timeline. Only a replay by `explain` has it.
+    #[doc(hidden)]
+    pub fn timeline(&self) -> PathBuf {
+        self.0.join("timeline.bin")
+    }
+    /// Returns the path of what `explain` has taken from the timeline for a failure.
+    #[doc(hidden)]
+    pub fn paths(&self) -> PathBuf {
+        self.0.join("paths.json")
+    }
+    /// The same for the strings of `--follow`.
+    #[doc(hidden)]
+    pub fn followed(&self) -> PathBuf {
+        self.0.join("followed.json")
+    }
     /// Returns the path of the last promise of Raft before each restart. Only a run with file operations has it.
     #[doc(hidden)]
     pub fn promises(&self) -> PathBuf {

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Modules that import nothing but each other, and that every module of the harness may use.
-const HELPERS: &str = "as_text copy crash future launch lock machine mask memory mounts nearest number output own_failure parallel pattern program seed shell span statistics threads view words";
+const HELPERS: &str = "as_text copy crash future launch lock machine mask memory mounts nearest number output output_times own_failure parallel pattern program seed shell span statistics threads view words";
 
 /// The modules of the harness, each with those that it may import besides the helpers. A module stands after all that it
 /// may import, so there are no cycles.
@@ -25,6 +25,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("exit", "checker"),
     ("client", "history net outcome"),
     ("store", "checker history outcome test"),
+    ("timeline", "history outcome store"),
     ("points", "disk store test"),
     ("assertions", "checker disk store"),
     ("monitor", "checker client history net store test"),
@@ -38,10 +39,10 @@ const HARNESS: &[(&str, &str)] = &[
     ("cause", "checker disk verdict"),
     (
         "runner",
-        "assertions checker client cluster disk exit generator history nemesis net outcome points store system test verdict workload world",
+        "assertions checker client cluster disk exit generator history nemesis net outcome points store system test timeline verdict workload world",
     ),
     ("binaries", ""),
-    ("simulation", "assertions binaries checker disk exit nemesis runner store system test verdict world"),
+    ("simulation", "assertions binaries checker disk exit nemesis runner store system test timeline verdict world"),
     ("source_lines", "binaries simulation store"),
     ("doctor", "checker client clock cluster exit history outcome runner simulation store system test workload world"),
     ("series", "checker exit history nemesis store symptom test"),
@@ -54,8 +55,7 @@ const HARNESS: &[(&str, &str)] = &[
 ];
 
 /// The modules of the machine that import nothing but each other, and that all others may use.
-const MACHINE_HELPERS: &str =
-    "copy future history launch lock machine mounts output own_failure pattern power program seed threads view";
+const MACHINE_HELPERS: &str = "copy future history launch lock machine mounts output output_times own_failure pattern power program seed threads view";
 
 /// The other modules of the machine, each with those that it may import.
 const MACHINE: &[(&str, &str)] = &[("clock", ""), ("disk", ""), ("net", ""), ("world", "clock disk net")];

@@ -21,6 +21,7 @@ pub mod machine;
 pub mod mounts;
 pub mod net;
 pub mod output;
+pub mod output_times;
 pub mod own_failure;
 pub mod pattern;
 mod power;

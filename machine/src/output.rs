@@ -3,7 +3,7 @@
 //! A program that has a plain file as its output empties it with `>/dev/stderr`. So it gets a pipe, and a thread copies from
 //! there. In a simulation, that would cost calls and blur the times of the lines, so the simulator protects the file instead.
 
-use crate::{lock, own_failure::FirstError};
+use crate::{lock, machine::monotonic_ns, output_times, own_failure::FirstError};
 use nix::{
     fcntl::{FcntlArg, OFlag, fcntl},
     poll::{PollFd, PollFlags, PollTimeout, poll},
@@ -12,14 +12,14 @@ use nix::{
 use simulator::guest;
 use std::{
     fs::{File, Permissions},
-    io::{self, PipeReader, Read, Write},
+    io::{self, PipeReader, Read, Seek, Write},
     os::{
         fd::{AsFd, OwnedFd},
         unix::fs::PermissionsExt,
     },
     path::Path,
     process::{Command, Stdio},
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
     thread,
 };
 use whitewater_linux::before_exec::{self, Step};
@@ -47,6 +47,7 @@ struct Relay {
     pipe: PipeReader,
     /// The file and a buffer. It is locked from a read to its write, so that the bytes keep their order.
     target: Mutex<(File, Vec<u8>)>,
+    times: OnceLock<File>,
     error: Arc<FirstError>,
 }
 
@@ -57,7 +58,7 @@ impl Output {
         let (pipe, end) = io::pipe()?;
         fcntl(&pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         let target = Mutex::new((file, vec![0; PIPE_BYTES]));
-        let relay = Arc::new(Relay { pipe, target, error: Arc::clone(error) });
+        let relay = Arc::new(Relay { pipe, target, times: OnceLock::new(), error: Arc::clone(error) });
         let copier = Arc::clone(&relay);
         thread::Builder::new().name("output".to_owned()).spawn(move || copier.copy_until_closed())?;
         Output { end: OwnedFd::from(end).into(), way: Way::Pipe(relay) }.shared()
@@ -73,6 +74,14 @@ impl Output {
     fn shared(self) -> io::Result<Output> {
         self.end.set_permissions(Permissions::from_mode(SHARED_MODE))?;
         Ok(self)
+    }
+
+    /// Notes when the file at this path grows. The simulator does that itself.
+    pub(crate) fn note_times(&self, path: &Path) {
+        if let Way::Pipe(relay) = &self.way {
+            // No verdict depends on the times.
+            let _optional = output_times::open(path).map(|file| relay.times.set(file));
+        }
     }
 
     pub fn stream(&self) -> io::Result<Stdio> {
@@ -108,6 +117,10 @@ impl Relay {
         // The pipe is emptied in any case, so that no program waits for ever.
         if let Err(error) = file.write_all(&buffer[..count]) {
             self.error.note(&error);
+        }
+        if let Some(times) = self.times.get().filter(|_| count > 0) {
+            let _optional =
+                file.stream_position().and_then(|end| output_times::append(times, &[[end, monotonic_ns()]]));
         }
         Ok(count)
     }

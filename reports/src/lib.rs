@@ -28,6 +28,7 @@ mod log_line;
 pub mod matrix;
 mod operation;
 mod outage;
+mod output;
 mod paint;
 mod palette;
 mod plots;
@@ -51,6 +52,8 @@ pub mod wrap;
 mod write;
 
 pub use console::Console;
+#[doc(hidden)]
+pub use explanation::Inquiry;
 pub use explanation::{Explanation, Question};
 pub use headline::{Headline, Tone};
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! The lines that a node wrote to its standard error, and its messages to other nodes, with the times of the run.
 
-use crate::{run::Run, text::clip};
+use crate::{explanation::Happening, output::Output, run::Run, text::clip};
 use harness::{net::Passage, runner::MessageLine, store::RunDir};
 use serde::Deserialize;
 use std::{
@@ -38,10 +38,13 @@ pub struct NodeLines {
 
 impl NodeLines {
     /// Reads the lines of all nodes that have a lane.
-    pub fn read(run: &Run) -> Vec<NodeLines> {
+    pub fn read(run: &Run, output: &Output) -> Vec<NodeLines> {
         let messages = messages(run);
         let node = |name: &str| NodeLines {
-            log: run.epoch.map(|epoch| read(&run.dir, name, epoch)).unwrap_or_default(),
+            log: match run.epoch {
+                Some(epoch) if output.lines.is_empty() => read(&run.dir, name, epoch),
+                _ => output.lines.iter().filter(|line| line.node == name).map(undated).collect(),
+            },
             sent: messages.iter().filter(|message| message.from == name).map(sent).collect(),
         };
         run.lanes.iter().map(|lane| node(&lane.node)).collect()
@@ -64,10 +67,15 @@ pub fn fate(passage: Passage) -> &'static str {
     }
 }
 
+fn undated(Happening { time, text, .. }: &Happening) -> LogLine {
+    LogLine { time: *time, text: dated(text).map_or_else(|| clip(text, LETTERS), |(_, rest)| rest) }
+}
+
 fn sent(MessageLine { time, to, passage, message, .. }: &MessageLine) -> LogLine {
     LogLine { time: *time, text: clip(&format!("→ {to}: {message}{}", fate(*passage)), LETTERS) }
 }
 
+/// For runs without the times of their output.
 /// Reads the lines that begin with a date and a time, as in RFC 3339. They are in the time of day, and the run is not. So
 /// the first line counts as simultaneous with the first line of the node's trace, and without a trace there are no lines.
 fn read(dir: &RunDir, node: &str, epoch: u64) -> Vec<LogLine> {

@@ -102,6 +102,11 @@ impl Run {
         all.filter(|(name, result)| !self.test.as_ref().is_some_and(|test| is_irrelevant(test, name, result)))
     }
 
+    /// Returns the role of a node in the system file, if that has several.
+    pub fn role_of(&self, node: &str) -> Option<&str> {
+        self.test.as_ref().filter(|test| test.roles.len() > 1)?.role_of(node).map(|role| role.name.as_str())
+    }
+
     pub fn is_one_machine(&self) -> bool {
         self.test.as_ref().is_some_and(Test::is_one_machine)
     }

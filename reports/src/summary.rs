@@ -82,7 +82,10 @@ fn briefly(results: &Results, sentence: &str) -> String {
 /// Returns the property and the time of a violation, such as `Linearizability violated at 4.015 s`.
 fn accusation(violation: &Violation) -> String {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
-    format!("{} violated{time}", violation.property)
+    match crate::violations::failed_program(&violation.property) {
+        Some(program) => format!("{program} failed{time}"),
+        None => format!("{} violated{time}", violation.property),
+    }
 }
 
 #[derive(Default)]

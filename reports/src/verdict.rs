@@ -42,7 +42,7 @@ fn in_general(exit: Exit) -> &'static str {
 }
 
 pub fn list(reason: &Reason) -> Markup {
-    html! { @if !reason.remarks.is_empty() { ul.remarks { @for remark in &reason.remarks { li { (remark) } } } } }
+    html! { @if !reason.remarks.is_empty() { ul.remarks { @for remark in &reason.remarks { li { (crate::html::prose(remark)) } } } } }
 }
 
 #[cfg(test)]

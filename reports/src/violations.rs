@@ -1,6 +1,10 @@
-//! The order in which reports show violations.
+//! The order and the titles with which reports show violations.
 
-use harness::checker::{Results, Violation, judge::is_gate};
+use harness::{
+    checker::{Results, Violation, judge::is_gate},
+    runner::PROCESS_LIVENESS,
+    test::Commands,
+};
 
 /// Returns the violations of all checkers with the names of the checkers, the earliest first. Missed gates come last,
 /// because they are less serious than safety violations.
@@ -11,6 +15,16 @@ pub fn violations(results: &Results) -> Vec<(&str, &Violation)> {
     }
     all.sort_by_key(|(checker, violation)| (is_gate(checker), violation.place()));
     all
+}
+
+/// Returns the program that has failed, if the property only says that it should not.
+pub fn failed_program(property: &str) -> Option<&str> {
+    property.strip_prefix(Commands::PROPERTY).or((property == PROCESS_LIVENESS).then_some("a node"))
+}
+
+/// Returns a title such as `check.sh failed` or `Linearizability`.
+pub fn title(property: &str) -> String {
+    failed_program(property).map_or_else(|| property.to_owned(), |program| format!("{program} failed"))
 }
 
 #[cfg(test)]

@@ -32,13 +32,17 @@ mod probes;
 mod runtime;
 mod simulation;
 mod stacks;
+#[doc(hidden)]
+pub mod timeline;
 
 pub use change::{Change, Moment, Name, Notice, Report, Subject};
 pub use clock::{Clock, DEFAULT_START_S, RIGHT_RATE, Relation, START_NS};
 pub use fingerprint::{Fingerprint, IO_URING, TIME_ONLY, digest};
 pub use input::UsedFiles;
 pub use opening::{Opening, Unflushed};
-pub use probes::{Activity, ActivityKind, CodeReader, Debugging, Functions, Observations, Pause, Probed, Probes};
+pub use probes::{
+    Activity, ActivityKind, CodeReader, Debugging, Functions, Growth, Observations, Pause, Probed, Probes,
+};
 pub use runtime::Runtime;
 pub use simulation::{Cue, End, FILE_BYTES_MAX, MEMORY_BYTES_MAX, Outcome, PRIVATE_FOLDERS, Simulation};
 pub use stacks::{CodeFile, CodePlace, Stacks};

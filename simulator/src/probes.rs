@@ -33,6 +33,7 @@ pub struct Probes {
     /// first process is left out.
     pub coverage: Option<BTreeMap<u64, BTreeSet<u64>>>,
     pub debugging: Option<Debugging>,
+    pub timeline: Option<crate::timeline::Recording>,
 }
 
 /// Lets a simulation wait for gdb at [its time to stop](crate::Simulation::stop_at_ns), and go on afterwards.
@@ -123,4 +124,14 @@ pub struct Probed {
     pub outcome: crate::Outcome,
     pub stacks: Stacks,
     pub observations: Observations,
+    pub logs: Vec<Growth>,
+}
+
+/// The appends to [a log](crate::guest::keep_as_log) by other processes than the first one.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Growth {
+    pub path: PathBuf,
+    /// The length after each append, and its time on a right monotonic clock in ns.
+    pub appends: Vec<[u64; 2]>,
 }

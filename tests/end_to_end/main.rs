@@ -58,6 +58,7 @@ mod network;
 mod nodes;
 mod notices;
 mod own_system;
+mod paths;
 mod processes;
 mod promises;
 mod quoting;

@@ -12,7 +12,7 @@ const REPAIRED: &str = "commands/helper_counter.py";
 const EXPECTED: [(&[i32], &[&str]); 7] = [
     (&[0], &["ok       commands:"]),
     (&[1], &["failed command (", "✗ INVALID"]),
-    (&[0], &["Success of ", "lost the", "the file operations of n1"]),
+    (&[0], &["eventually_check.py at ", "lost the", "the file operations of n1"]),
     (&[1], &["exact: the same fingerprint"]),
     (&[0], &["NOT EXACT", "1 of 1: VALID"]),
     // On a slow machine, the budget may be too short to prove anything.

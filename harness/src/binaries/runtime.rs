@@ -9,8 +9,16 @@ use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 const PYTHON_MODULES: &str = "lib-dynload";
 
 /// Parts of the paths of source files.
-const SOURCES: [&str; 6] =
-    ["library/std/src/", "library/core/src/", "library/alloc/src/", "/include/c++/", "/bits/", "/sysdeps/"];
+const SOURCES: [&str; 8] = [
+    "/rustc/",
+    "/rust/deps/",
+    "library/std/src/",
+    "library/core/src/",
+    "library/alloc/src/",
+    "/include/c++/",
+    "/bits/",
+    "/sysdeps/",
+];
 /// The beginnings of the names of functions, for those without a source file.
 const FUNCTIONS: [&str; 8] = ["std::", "core::", "alloc::", "__gnu_cxx::", "__rust", "__libc_", "_IO_", "_start"];
 

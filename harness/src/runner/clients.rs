@@ -17,6 +17,7 @@ use crate::{
     store::HistoryWriter,
     system::{Profile, System},
     test::ObservedClients,
+    timeline::Marks,
     workload::Workload,
 };
 use futures_util::future::poll_immediate;
@@ -286,9 +287,14 @@ impl Clients {
         invocation: &Invocation,
         timeout: Duration,
     ) -> io::Result<(Event, bool)> {
-        let Answer { node, completion, is_unavailable } = match self.workload.value_bytes() {
-            Some(most) => long_values::call(client, invocation, timeout, most).await,
-            None => client.call(invocation, timeout).await,
+        let Answer { node, completion, is_unavailable } = match (self.workload.value_bytes(), Marks::marker()) {
+            (Some(most), _) => long_values::call(client, invocation, timeout, most).await,
+            (None, Some(marker)) => {
+                let mut answer = client.call(&marker.mark(process, invocation), timeout).await;
+                marker.unmark(&invocation.f, &mut answer.completion);
+                answer
+            }
+            (None, None) => client.call(invocation, timeout).await,
         };
         self.counts.add(completion.outcome);
         if completion.outcome == Outcome::Ok {

@@ -107,6 +107,12 @@ fn outline(number: u64, most: u64) -> (String, usize, impl RngExt) {
     (start, length, rng)
 }
 
+/// Returns the first bytes of the text for a number.
+#[doc(hidden)]
+pub fn start_of_long_value(number: u64, most: u64) -> String {
+    text(number, most).chars().take(CHARACTERS_QUOTED).collect()
+}
+
 fn text(number: u64, most: u64) -> String {
     let (mut text, length, mut rng) = outline(number, most);
     while text.len() < length {

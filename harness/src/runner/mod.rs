@@ -63,7 +63,7 @@ pub use exit::{Findings, exit_code};
 #[doc(hidden)]
 pub use gaps::NOTHING_TO_JUDGE;
 #[doc(hidden)]
-pub use long_values::with_long_values;
+pub use long_values::{start_of_long_value, with_long_values};
 #[doc(hidden)]
 pub use messages::MessageLine;
 #[doc(hidden)]

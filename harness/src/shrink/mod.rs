@@ -24,6 +24,7 @@
 
 mod candidate;
 pub(crate) mod cut;
+mod needed;
 #[allow(clippy::disallowed_methods)]
 mod pause_trials;
 mod pauses;
@@ -39,6 +40,8 @@ mod trial;
 mod trials;
 
 pub use crate::symptom::{RECOVERY, Symptom};
+pub use needed::NeededFaults;
+pub use pause_trials::Controls;
 pub use run::Shrinking;
 pub use scenario::Scenario;
 pub use search::{Ending, Settings, Shrunk, shrink};

@@ -2,15 +2,17 @@
 
 use super::{
     Scenario, TrialRunner,
-    pauses::{Replayer, Shown},
+    pauses::{Replayer, Shown, without_pauses},
     trials::Trials,
 };
 use crate::{
     checker::Results,
     exit::Failure,
     nemesis::pauses,
+    seed,
     store::{RunDir, read_json},
 };
+use serde::{Deserialize, Serialize};
 use simulator::Observations;
 use std::time::{Duration, Instant};
 
@@ -20,15 +22,42 @@ pub(super) struct PauseTrials<'a> {
     budget: Duration,
     /// The duration of the last replay, which the next one will probably have, too.
     last: Duration,
+    /// `None` if the caller names no cause.
+    pub controls: Option<Controls>,
+}
+
+/// The runs without pauses, one for each replay, and each with another seed. A pause also moves the clock and all later random
+/// choices, so among many replays some show a rare violation by chance.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Controls {
+    pub runs: u64,
+    /// Whether the last one had the violation.
+    pub has_shown: bool,
+}
+
+impl Controls {
+    /// The name of the file in the folder of the race.
+    pub const FILE: &str = "controls.json";
 }
 
 impl PauseTrials<'_> {
     pub fn new(trials: &mut Trials, budget: Duration) -> PauseTrials<'_> {
-        PauseTrials { trials, begun: Instant::now(), budget, last: Duration::ZERO }
+        PauseTrials { trials, begun: Instant::now(), budget, last: Duration::ZERO, controls: None }
     }
 
     pub fn spent(&self) -> Duration {
         self.begun.elapsed()
+    }
+
+    fn control(&mut self, scenario: &Scenario) -> Result<(), Failure> {
+        let Some(controls) = &mut self.controls else { return Ok(()) };
+        controls.runs += 1;
+        let seed = self.trials.test.seed;
+        self.trials.test.seed = seed::derive(seed, &format!("control/{}", controls.runs));
+        let batch = self.trials.try_out(&without_pauses(scenario), 1);
+        self.trials.test.seed = seed;
+        controls.has_shown = batch?.trials.iter().any(|trial| !trial.shown.is_empty());
+        Ok(())
     }
 }
 
@@ -36,8 +65,10 @@ impl Replayer for PauseTrials<'_> {
     type Error = Failure;
 
     fn replay(&mut self, change: &str, scenario: &Scenario) -> Result<Option<Shown>, Failure> {
+        let start = Instant::now();
+        self.control(scenario)?;
         let mut batch = self.trials.try_out(scenario, 1)?;
-        self.last = batch.cost;
+        self.last = start.elapsed();
         let trial = batch.trials.pop().unwrap_or_default();
         // Each replay, and the first trial after them, needs the seed of the recorded run.
         self.trials.tried.clear();
@@ -57,6 +88,7 @@ impl Replayer for PauseTrials<'_> {
     }
 
     fn has_time(&self) -> bool {
-        self.spent() + self.last < self.budget && !self.trials.series.is_interrupted()
+        let is_settled = self.controls.is_some_and(|controls| controls.has_shown);
+        !is_settled && self.spent() + self.last < self.budget && !self.trials.series.is_interrupted()
     }
 }

@@ -53,6 +53,10 @@ pub(super) fn has_pauses(scenario: &Scenario) -> bool {
     scenario.faults.iter().any(|fault| fault.kind.traits.is_inside_code)
 }
 
+pub(super) fn without_pauses(scenario: &Scenario) -> Scenario {
+    scenario.keeping(|position| !scenario.faults[position].kind.traits.is_inside_code)
+}
+
 /// Returns the run with the fewest pauses that was found, or `None` if no run has shown the violation.
 pub(super) fn reduce<R: Replayer>(start: &Scenario, replayer: &mut R) -> Result<Option<Shown>, R::Error> {
     let starts = (0..START_SEEDS).map(|seed| ("with all pauses".to_owned(), reseeded(start, seed)));

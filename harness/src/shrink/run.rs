@@ -1,7 +1,7 @@
 //! Shrinks a recorded run: chooses the symptoms and the starts, and keeps a run of the result.
 
 use super::{
-    Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, pause_trials::PauseTrials, pauses, shrink,
+    Controls, Ending, RECOVERY, Scenario, Settings, Shrunk, Symptom, Tempo, pause_trials::PauseTrials, pauses, shrink,
     trials::Trials,
 };
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
     nemesis::PlannedFault,
     parallel,
     series::{JOBS_MAX, Keep, Series},
-    store::{RunDir, read_json},
+    store::{RunDir, read_json, replace_json},
     system::Profile,
     test::Test,
     verdict::{Accusation, Evidence},
@@ -107,7 +107,10 @@ impl Shrinking {
     pub fn reduce_pauses(&mut self, folder: &Path, series: Series) -> Result<bool, Failure> {
         fs::create_dir_all(folder.join("trials")).map_err(Failure::trouble)?;
         let mut trials = self.trials(folder, series, |_| {});
-        let reduced = pauses::reduce(self.whole(), &mut PauseTrials::new(&mut trials, self.budget))?;
+        let mut replays = PauseTrials::new(&mut trials, self.budget);
+        replays.controls = Some(Controls::default());
+        let reduced = pauses::reduce(self.whole(), &mut replays)?;
+        replace_json(&folder.join(Controls::FILE), &replays.controls).map_err(Failure::trouble)?;
         let run = reduced.and_then(|reduced| trials.shown.iter().find(|(scenario, _)| *scenario == reduced.scenario));
         run.iter().try_for_each(|(_, run)| fs::rename(run, folder.join("run"))).map_err(Failure::trouble)?;
         fs::remove_dir_all(&self.test.out).map_err(Failure::trouble)?;

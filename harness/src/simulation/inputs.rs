@@ -11,6 +11,7 @@ use crate::{
     nemesis::Cue,
     program, seed,
     test::{StartTime, Test},
+    timeline::Marks,
 };
 use simulator::{PRIVATE_FOLDERS, Simulation};
 use std::{
@@ -62,6 +63,7 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         files: vec![
             (JOB.into(), serde_json::to_vec(&job)?),
             (Cue::FILE.into(), cue_file),
+            (Marks::FILE.into(), serde_json::to_vec(&record.timeline.clone().unwrap_or_default().marks)?),
             (Keeping::FILE.into(), Keeping::encode(record.keeping.as_ref())?),
         ],
         is_hidden: Some(project::is_cache),

@@ -12,6 +12,7 @@ use crate::{
     store::{RunDir, read_json, save_json},
     system::LogRules,
     test::Test,
+    timeline::Request,
     verdict::{Evidence, Harm, Trouble, TroubleKind},
 };
 use nix::{
@@ -106,7 +107,7 @@ impl Simulated {
     /// # Errors
     /// If the run's folder cannot be written, or the program cannot be started.
     pub fn start(test: Test, faults: &[PlannedFault], stop_at_ns: Option<u64>) -> Result<Simulated, Failure> {
-        Simulated::start_with(test, faults, stop_at_ns, None)
+        Simulated::start_with(test, faults, stop_at_ns, |_| ())
     }
 
     /// Starts a replay whose disks keep changes that the original run has lost.
@@ -115,18 +116,26 @@ impl Simulated {
     /// As for [`Simulated::start`].
     #[doc(hidden)]
     pub fn start_keeping(test: Test, faults: &[PlannedFault], keeping: &Keeping) -> Result<Simulated, Failure> {
-        Simulated::start_with(test, faults, None, Some(keeping.clone()))
+        Simulated::start_with(test, faults, None, |record| record.keeping = Some(keeping.clone()))
+    }
+
+    /// Starts a replay that records its timeline.
+    ///
+    /// # Errors
+    /// As for [`Simulated::start`].
+    pub fn start_recording(test: Test, faults: &[PlannedFault], request: Request) -> Result<Simulated, Failure> {
+        Simulated::start_with(test, faults, None, |record| record.timeline = Some(request))
     }
 
     fn start_with(
         test: Test,
         faults: &[PlannedFault],
         stop_at_ns: Option<u64>,
-        keeping: Option<Keeping>,
+        adjust: impl FnOnce(&mut Record),
     ) -> Result<Simulated, Failure> {
         let test = test.completed();
         let mut record = Record::new(&test, faults).map_err(Failure::bad_input)?;
-        record.keeping = keeping;
+        adjust(&mut record);
         let run = RunDir::create(&test, SystemTime::now()).map_err(|error| unsaved(&RunDir::new(&test.out), &error))?;
         let saved = save_json(&run.test(), &test).and_then(|()| save_json(&run.simulation(), &record));
         let system = save_system_file(&test, &run);

@@ -7,8 +7,10 @@ use crate::{
     program,
     store::{RunDir, read_json},
     test::{Packing, Test, User},
+    timeline::{Marks, Request},
 };
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use simulator::{Fingerprint, TIME_ONLY};
 use std::{
     fs,
@@ -38,6 +40,8 @@ pub struct Record {
     pub(super) pack_step: Option<PackStep>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) keeping: Option<Keeping>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) timeline: Option<Request>,
 }
 
 /// The work of the supervisor with packed files.
@@ -88,6 +92,7 @@ impl Record {
             below_project,
             pack_step,
             keeping: None,
+            timeline: None,
         })
     }
 
@@ -182,7 +187,11 @@ impl Record {
             _ => path.clone(),
         };
         // The job has the settings of the simulation, whose paths and format may change without an effect.
-        let changed = old.inputs.iter().filter(is_changed).filter(|(path, _)| *path != JOB && *path != Keeping::FILE);
+        let changed = old
+            .inputs
+            .iter()
+            .filter(is_changed)
+            .filter(|(path, _)| ![JOB, Keeping::FILE, Marks::FILE].contains(&path.as_str()));
         let (private, public): (Vec<_>, Vec<_>) =
             changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
         let mut changes = Vec::from_iter(public.into_iter().map(name));
@@ -235,16 +244,41 @@ fn machine() -> String {
 /// Returns whether two runs have the same operations with the same results in the same order. Their times may differ, and
 /// so may the evidence of their faults.
 pub fn have_same_history(one: &RunDir, other: &RunDir) -> bool {
-    let events = |run: &RunDir| -> Option<Vec<serde_json::Value>> {
-        let event = |line: std::io::Result<String>| {
-            let mut event: serde_json::Map<String, serde_json::Value> = serde_json::from_str(&line.ok()?).ok()?;
-            event.remove("time");
-            if event.get("process")? == "nemesis" {
-                event.remove("value");
+    let untimed = |run| events(run).map(|event| event.map(|(_, rest)| rest)).collect::<Option<Vec<_>>>();
+    untimed(one).is_some_and(|of_one| !of_one.is_empty() && Some(of_one) == untimed(other))
+}
+
+/// Returns the time of the first event that two runs do not have alike and in the same nanosecond. The order of the elements
+/// of an answer does not count, because a system may sort or hash the marks of a replay.
+pub fn first_difference(one: &RunDir, other: &RunDir) -> Option<u64> {
+    let [mut ours, mut theirs] = [one, other].map(|run| {
+        events(run).flatten().map(|(time, mut event)| {
+            if let Some(Value::Array(elements)) = event.pointer_mut("/value/1") {
+                elements.sort_by_key(Value::as_u64);
             }
-            Some(event.into())
-        };
-        BufReader::new(fs::File::open(run.history()).ok()?).lines().map(event).collect()
+            (time, event)
+        })
+    });
+    loop {
+        match [ours.next(), theirs.next()] {
+            [Some(ours), Some(theirs)] if ours == theirs => {}
+            pair => return pair.into_iter().flatten().map(|(time, _)| time).min(),
+        }
+    }
+}
+
+/// Returns the time and the rest of each event, without the evidence of faults. A damaged line gives `None`.
+fn events(run: &RunDir) -> impl Iterator<Item = Option<(u64, Value)>> + use<> {
+    let event = |line: String| {
+        let mut event: serde_json::Map<String, Value> = serde_json::from_str(&line).ok()?;
+        let time = event.remove("time")?.as_u64()?;
+        if event.get("process")? == "nemesis" {
+            event.remove("value");
+        }
+        Some((time, event.into()))
     };
-    events(one).is_some_and(|events_of_one| !events_of_one.is_empty() && Some(events_of_one) == events(other))
+    fs::File::open(run.history())
+        .into_iter()
+        .flat_map(|file| BufReader::new(file).lines().map_while(Result::ok))
+        .map(event)
 }

@@ -6,9 +6,10 @@ use crate::{
     copy::{copy_file, copy_folder},
     exit::Exit,
     machine::Mend,
-    mounts,
+    mounts, output_times,
     store::{REACHED_BEFORE, RunDir, SOCKETS, read_json, save_json},
     test::Test,
+    timeline::Recording,
     world::sandbox::{self, Obstacle},
 };
 use nix::{
@@ -18,7 +19,7 @@ use nix::{
     sys::{prctl::set_pdeathsig, signal::Signal},
     unistd::{getppid, pause},
 };
-use simulator::{Debugging, End, Observations, Probed, Probes, Simulation, UsedFiles};
+use simulator::{Debugging, End, Growth, Observations, Probed, Probes, Simulation, UsedFiles};
 use std::{
     convert::Infallible, env, fs::File, io, os::unix::process::CommandExt, path::Path, process::Command, rc::Rc,
 };
@@ -58,12 +59,13 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
         may_preempt: record.job.open()?.1.iter().any(|fault| fault.kind.traits.is_inside_code),
         coverage: read_json(&runs.join(REACHED_BEFORE)).ok(),
         debugging: sockets.as_ref().map(|sockets| debugging(sockets, &record, &reachable)),
+        timeline: record.timeline.as_ref().map(|it| Recording { file: reachable.timeline(), waits_at: it.waits_at }),
     };
     enter_namespaces(&record)?;
     show_host(&record).map_err(|error| Obstacle::new("mount the files of a simulation in /etc", error).to_string())?;
     sandbox::build_roots(&test, &mut simulation).map_err(|error| error.to_string())?;
     let mut used = (record.pack_step == Some(PackStep::Collect)).then(UsedFiles::default);
-    let Probed { outcome, stacks, observations } = simulation
+    let Probed { outcome, stacks, observations, logs } = simulation
         .run_with_probes(used.as_mut(), &probes)
         .map_err(|error| Obstacle::of_simulation(error).to_string())?;
     record.fingerprint = Some(outcome.fingerprint);
@@ -93,12 +95,26 @@ fn simulate(run: &RunDir, stop_at_ns: Option<i64>) -> Result<(), String> {
     let inside = Path::new(RUNS).join("latest");
     if inside.exists() {
         copy_folder(&inside, reachable.path(), &copy_file).map_err(unsaved)?;
+        save_times(&logs, &inside, &reachable).map_err(unsaved)?;
     }
     match outcome.end {
         End::Failed(reason) => Err(format!("the simulation cannot go on: {reason}")),
         End::Exited(code @ 1..) => Err(format!("the harness in the simulation has ended with the code {code}")),
         _ => Ok(()),
     }
+}
+
+/// Saves when the output of the nodes has grown. `inside` leads to the run's folder in the simulation.
+fn save_times(logs: &[Growth], inside: &Path, run: &RunDir) -> io::Result<()> {
+    let nodes = RunDir::new(inside.canonicalize()?).nodes();
+    for log in logs.iter().filter(|log| !log.appends.is_empty()) {
+        if let Some(copy) =
+            log.path.strip_prefix(&nodes).ok().map(|rest| run.nodes().join(rest)).filter(|it| it.exists())
+        {
+            output_times::append(&output_times::open(&copy)?, &log.appends)?;
+        }
+    }
+    Ok(())
 }
 
 fn debugging(sockets: &File, record: &Record, run: &RunDir) -> Debugging {

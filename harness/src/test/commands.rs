@@ -50,6 +50,9 @@ impl CommandKind {
 impl Commands {
     /// The name of the workload, and of its checker.
     pub const NAME: &str = "commands";
+    /// The beginning of the property that a failed command violates. Its name follows.
+    #[doc(hidden)]
+    pub const PROPERTY: &str = "Success of ";
     /// The beginning of the name of each situation that counts the successes of a command.
     pub const SITUATION: &str = "command `";
 

@@ -58,7 +58,7 @@ impl Identity {
         let status = crash::status_in(summary);
         match checker {
             PROCESSES => Identity::of_end(&status, &quoted),
-            Commands::NAME => Identity::of_command(property.trim_start_matches("Success of "), &status, &quoted),
+            Commands::NAME => Identity::of_command(property.trim_start_matches(Commands::PROPERTY), &status, &quoted),
             LOGS if !quoted.is_empty() => Identity::of_lines(&quoted),
             OWN_CHECK if summary == "the command `check` says invalid" => Identity::of_own_check(explanation),
             OWN_CHECK if !summary.contains("more messages of the command `check` differ") => {

@@ -98,7 +98,11 @@ impl Crash {
         let (node, incidents) =
             accused(run, violation, explained, suspect).into_iter().chain(losers).find_map(|node| {
                 let node = NodeRecords::read(run, records, node);
-                let incidents = node.incidents(explained);
+                let mut incidents = node.incidents(explained);
+                incidents.retain(|incident| {
+                    let is_proved = suspect.is_some_and(|suspect| incident.loss_time == Some(suspect.time));
+                    is_proved || incident.fault.as_ref().is_none_or(|fault| !explained.needless.contains(&fault.id))
+                });
                 (!incidents.is_empty()).then_some((node, incidents))
             })?;
         let proof = suspect.and_then(|suspect| suspect.violation.as_ref()).unwrap_or(violation);
@@ -154,8 +158,9 @@ fn accused<'a>(
         Witness::Nodes { events } => nodes.extend(events.iter().map(|event| event.node.as_str())),
         Witness::None => {}
     }
-    // A check of the whole system names no node.
-    if nodes.is_empty() && explained.outage.is_none() {
+    // A check may look at the whole system, wherever it runs.
+    let is_check = violation.witness == Witness::None && !explained.node.as_ref().is_some_and(|node| node.has_ended);
+    if (nodes.is_empty() || is_check) && explained.outage.is_none() {
         nodes.extend(run.lives.iter().map(|life| life.node.as_str()));
     }
     nodes.dedup();

@@ -32,6 +32,8 @@ pub struct Missing<'a> {
     /// The nodes that had returned it by then.
     pub holders: BTreeSet<&'a str>,
     pub fate: Fate,
+    /// The value or the element, if it is known.
+    pub value: Option<&'a Value>,
 }
 
 /// The later state of a missing write.
@@ -102,7 +104,7 @@ pub fn find<'a>(
         false => (unjudged?, Answer::of(records, last)),
     };
     let known = Answer::of(records, known).filter(|_| is_loss)?;
-    Some(Missing { last_seen: known.end, known, missed, holders: BTreeSet::new(), fate: Fate::Lost })
+    Some(Missing { last_seen: known.end, known, missed, holders: BTreeSet::new(), fate: Fate::Lost, value: None })
 }
 
 impl<'a> Subject<'a> {
@@ -260,6 +262,6 @@ impl<'a> Subject<'a> {
             (_, Some(time)) => Fate::Gone(time),
             _ => Fate::Unknown,
         };
-        Some(Missing { known, missed: Some(missed), last_seen, holders, fate })
+        Some(Missing { known, missed: Some(missed), last_seen, holders, fate, value: Some(self.item.value) })
     }
 }

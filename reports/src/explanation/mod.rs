@@ -12,6 +12,7 @@
 //! - `duplicate`: an element that a read returned twice.
 //! - `outage`: who led while nothing succeeded, and what the errors were.
 //! - `crash`: the restarts, disk faults and file operations before a violation.
+//! - `path`: the messages and files that had a write, from the timeline of a replay.
 //! - `race`: the pauses of threads before a violation.
 //! - `violation`, `moment`, `proof`: the explanations.
 //! - `text`: an explanation for the terminal.
@@ -25,6 +26,7 @@ mod loss;
 mod missing;
 mod moment;
 mod outage;
+mod path;
 mod proof;
 mod race;
 mod records;
@@ -37,19 +39,21 @@ mod violation;
 pub use crash::{Crash, Incident, Mark, Step, StepKind};
 pub use log::{LogPosition, NodeLog};
 pub use outage::Outage;
+pub use path::{Category, Happening, Inquiry, Path, PathStep, PathStepKind, Paths};
 pub use proof::Proof;
 pub(crate) use race::Race;
 pub use records::Records;
-pub use text::{CauseRow, describe, describe_fault, no_faults};
+pub use text::{CauseRow, describe, describe_fault, needless, no_faults};
 pub use violation::{ExplainedViolation, moments};
 
 use crate::{ReportError, headline::Headline, run::Run, text::at, verdict::reason_of};
 use harness::{
     shell::quote,
     {
-        checker::{Violation, Witness},
+        checker::{Results, Violation, Witness},
         exit::Exit,
         history::Operation,
+        shrink::NeededFaults,
         store::{Certainty, RunDir, read_json},
         test::Test,
         verdict::{Accusation, Evidence, Reason},
@@ -94,6 +98,13 @@ pub struct Explanation {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) race: Option<Race>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) timeline: Option<Paths>,
+    /// The violation, if replays can tell which faults it does not need.
+    #[serde(skip)]
+    reducible: Option<Accusation>,
+    #[serde(skip)]
+    needed: Option<NeededFaults>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub moment: Option<Moment>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proof: Option<Proof>,
@@ -137,6 +148,9 @@ impl Explanation {
             violation: None,
             crash: None,
             race: None,
+            timeline: None,
+            reducible: None,
+            needed: None,
             moment: None,
             proof: None,
             certain: None,
@@ -151,27 +165,37 @@ impl Explanation {
         }
         let Some(results) = &run.results else { return Err(explanation.reason) };
         let Some((checker, violation)) = chosen(run, question)? else {
-            // A cluster that did not recover has its last outage at the end of the workload.
-            let gaps = &results.availability.gaps;
-            let last = gaps.last().filter(|gap| Exit::of(results) == Exit::Gate && gap.end >= run.workload_end);
-            let gap = last.or_else(|| gaps.iter().max_by_key(|gap| gap.end.saturating_sub(gap.start)));
-            let outage = gap.map(|gap| with_records(run, &[], |records| Outage::new(records, (gap.start, gap.end))));
+            let outage = decisive_outage(run, results, None);
+            let outage = outage.map(|period| with_records(run, &[], |records| Outage::new(records, period)));
+            explanation.timeline = Paths::read(run, None);
             explanation.proof = Some(Proof::new(run, results, outage));
             return Ok(explanation);
         };
-        let outage =
-            results.availability.gaps.iter().find(|gap| (Some(gap.start)..Some(gap.end)).contains(&violation.time));
-        let outage = outage.filter(|_| violation.property == AVAILABILITY).map(|gap| (gap.start, gap.end));
+        let outage = decisive_outage(run, results, Some(violation));
         let evidence = Evidence::read(&run.dir, results);
         let accusation = evidence.find(checker, violation);
         let node = accusation.and_then(|it| it.origin.node.as_deref());
+        explanation.timeline = Paths::read(run, Some(violation));
+        explanation.needed =
+            read_json::<NeededFaults>(&run.dir.needed_faults()).ok().filter(|it| Some(&it.subject) == accusation);
         let explained = with_records(run, &moments(violation), |records| {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
-            explanation.crash = Crash::of(run, records, violation, &explained, accusation);
+            explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
+            explanation.needed.iter().for_each(|needed| explained.keep_faults(records, needed));
+            // A request that was executed twice has nothing to do with what a restart has left in the files.
+            if !explanation.timeline.as_ref().is_some_and(Paths::has_repeat) {
+                explanation.crash = Crash::of(run, records, violation, &explained, accusation);
+            }
             explained
         });
+        for path in explanation.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {
+            path.steps.retain(|step| step.fault.is_none_or(|id| !explained.needless.contains(&id)));
+        }
         explanation.race = Race::of(run, violation);
+        // Without one pause, all later ones differ.
+        let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && explanation.race.is_none();
+        explanation.reducible = accusation.filter(|_| is_reducible && !explained.is_before_faults).cloned();
         explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);
@@ -182,6 +206,14 @@ impl Explanation {
     #[doc(hidden)]
     pub fn awaits_fewer_pauses(&self, has_more_time: bool) -> bool {
         self.race.as_ref().is_some_and(|race| !race.is_examined || has_more_time && race.cause.is_none())
+    }
+
+    /// Returns the violation if replays can tell which faults it does not need, and have not done so.
+    #[doc(hidden)]
+    pub fn awaits_fewer_faults(&self, has_more_time: bool) -> Option<&Accusation> {
+        self.reducible
+            .as_ref()
+            .filter(|_| self.needed.as_ref().is_none_or(|needed| needed.is_cut_short && has_more_time))
     }
 
     /// Returns the violation if replays can tell which lost changes cause it, and have not done so. With `has_more_time`,
@@ -215,6 +247,17 @@ fn chosen<'a>(run: &'a Run, question: &Question) -> Result<Option<(&'a str, &'a 
     known.dedup();
     let known = if known.is_empty() { String::new() } else { format!(", but of {}", known.join(", ")) };
     Err(format!("the results contain no violation of the key {wanted}{known}"))
+}
+
+/// Returns the period of the outage that a violation is, or without a violation that of the outage which matters most.
+fn decisive_outage(run: &Run, results: &Results, violation: Option<&Violation>) -> Option<(u64, u64)> {
+    let mut gaps = results.availability.gaps.iter().map(|gap| (gap.start, gap.end));
+    if let Some(Violation { property, time, .. }) = violation {
+        return gaps.find(|(start, end)| property == AVAILABILITY && (Some(*start)..Some(*end)).contains(time));
+    }
+    // A cluster that did not recover has its last outage at the end of the workload.
+    let last = gaps.clone().next_back().filter(|(_, end)| Exit::of(results) == Exit::Gate && *end >= run.workload_end);
+    last.or_else(|| gaps.max_by_key(|(start, end)| end.saturating_sub(*start)))
 }
 
 /// Calls a function with the records of a run. What they say about logs is exact at the given moments, which are sorted.

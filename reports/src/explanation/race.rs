@@ -8,6 +8,7 @@ use crate::{
 use harness::{
     checker::{Results, Violation},
     nemesis::pauses,
+    shrink::Controls,
     source_lines::{self, Activity, ActivityKind, Frame, Observations},
     store::{RunDir, read_json},
 };
@@ -74,6 +75,11 @@ impl Race {
             race.summary += " `explain --budget` and `shrink` look for the pauses that matter.";
             return Some(race);
         }
+        let controls: Controls = read_json(&run.dir.race().join(Controls::FILE)).unwrap_or_default();
+        if controls.has_shown {
+            race.summary += " A run without pauses and with another seed has the violation, too.";
+            return Some(race);
+        }
         let is_located = left <= PAUSES_MAX as u64 || results.faults.iter().any(pauses::has_place);
         if is_located || results.faults.iter().any(pauses::has_limit) {
             let all = results.checkers.values().flat_map(|checker| &checker.violations);
@@ -109,11 +115,12 @@ impl Race {
                 ),
             };
         }
-        race.cause = last.filter(|_| is_replay).and_then(|pause| {
+        race.cause = last.filter(|_| is_replay && controls.runs > 0).and_then(|pause| {
             let first = pause.own_frames().next()?;
             let caller = pause.own_frames().find_map(|frame| frame.function.as_ref()).filter(|_| !first.is_named());
             let below = caller.map(|function| format!(", below {function}")).unwrap_or_default();
-            Some(format!("a race: a replay has the violation if a thread pauses at {first}{below}"))
+            let controls = plural(controls.runs, "run", "runs");
+            Some(format!("a race: a replay has the violation if a thread pauses at {first}{below}; {controls} without pauses did not"))
         });
         Some(race)
     }

@@ -12,6 +12,7 @@ use super::{
 use crate::{
     text::{at, clip, count, plural},
     verdict,
+    violations::failed_program,
     wrap::{COLUMNS, wrap},
 };
 
@@ -39,14 +40,14 @@ impl Explanation {
         match (&self.violation, &self.moment, &self.proof) {
             (Some(violation), ..) => {
                 let certain = Vec::from_iter(self.certain.iter().flat_map(|text| row("certain", text, 4)));
-                let first_command = commands.first().map_or(0, |lines| lines.len() + 1);
-                lines.extend(self::violation(violation, &self.cause_rows(), LINES_MAX - certain.len() - first_command));
+                lines.extend(self::violation(violation, &self.cause_rows()));
                 lines.extend(certain);
             }
             (_, Some(moment), _) => lines.extend(self::moment(moment)),
             (.., Some(proof)) => {
                 lines.extend(verdict::text(self.verdict, &self.parts, self.exit, COLUMNS).lines().map(str::to_owned));
                 lines.push(String::new());
+                lines.extend(self.cause_rows().iter().flat_map(|it| row(it.name, it.text, 8)));
                 lines.extend(self::proof(proof));
             }
             _ => {}
@@ -60,12 +61,26 @@ impl Explanation {
             }
         }
         lines.extend(self.race.iter().flat_map(super::Race::lines));
+        lines.extend(self.timeline.iter().flat_map(super::Paths::lines));
         lines.extend(self.crash.iter().flat_map(Crash::lines));
         lines.iter().map(|line| format!("{}\n", line.trim_end())).collect()
     }
 
-    /// Returns the rows about the cause of the violation. A proof by replays replaces what the records suggest.
+    /// Returns the rows about the cause, and those that tell what the timeline has shown. A row without a name continues the
+    /// one before it.
     pub(crate) fn cause_rows(&self) -> Vec<CauseRow<'_>> {
+        let mut rows = self.conclusions();
+        for (name, sentences) in
+            self.timeline.iter().flat_map(|it| [("the write", it.facts()), ("waits", &it.waits[..])])
+        {
+            let names = [name].into_iter().chain(std::iter::repeat(""));
+            rows.extend(sentences.iter().zip(names).map(|(text, name)| CauseRow { name, text, is_cause: false }));
+        }
+        rows
+    }
+
+    /// A proof by replays, or the path of a write, replaces what the records suggest.
+    fn conclusions(&self) -> Vec<CauseRow<'_>> {
         let Some(violation) = &self.violation else { return Vec::new() };
         let replays = self.crash.as_ref().and_then(|crash| crash.replays.as_ref());
         if let Some(Replays { cause_text: Some(cause), text, .. }) = replays {
@@ -77,6 +92,10 @@ impl Explanation {
         if let Some(cause) = self.race.as_ref().and_then(|race| race.cause.as_ref()) {
             return vec![CauseRow { name: "likely cause", text: cause, is_cause: true }];
         }
+        let of_replays = replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false });
+        if self.timeline.as_ref().is_some_and(|timeline| !timeline.facts().is_empty()) {
+            return Vec::from_iter(of_replays);
+        }
         let (shown, circumstance): (Vec<_>, Vec<_>) = violation.cause.iter().partition(|cause| cause.is_shown);
         let mut rows =
             Vec::from_iter(shown.iter().map(|it| CauseRow { name: "likely cause", text: &it.text, is_cause: true }));
@@ -86,24 +105,26 @@ impl Explanation {
         }
         let context = of_disk.into_iter().chain(circumstance.iter().map(|cause| &cause.text));
         rows.extend(context.map(|text| CauseRow { name: "context", text, is_cause: false }));
-        rows.extend(replays.map(|replays| CauseRow { name: "replays", text: &replays.text, is_cause: false }));
+        rows.extend(of_replays);
         rows
     }
 }
 
-fn violation(violation: &ExplainedViolation, causes: &[CauseRow], room: usize) -> Vec<String> {
+fn violation(violation: &ExplainedViolation, causes: &[CauseRow]) -> Vec<String> {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     let key = violation.key.as_ref().map(|key| format!(", on {key}")).unwrap_or_default();
     let node = violation.node.as_ref().map_or_else(|| "not recorded".to_owned(), describe);
-    let mut lines = row("violated", &format!("{}{time}{key}", violation.property), 1);
+    let mut lines = match failed_program(&violation.property) {
+        Some(program) => row("failed", &format!("{program}{time}"), 1),
+        None => row("violated", &format!("{}{time}{key}", violation.property), 1),
+    };
     lines.extend(row("", &violation.summary, 5));
     let said = violation.said.iter().zip(["it said"].into_iter().chain(std::iter::repeat("")));
     lines.extend(said.flat_map(|(line, name)| row(name, line, 3)).take(SAID_MAX));
     lines.extend(violation.outage.as_ref().map_or_else(|| row("node", &node, 3), |it| outage(it, 4)));
     let cause = Vec::from_iter(causes.iter().flat_map(|cause| row(cause.name, cause.text, 8)));
-    // Each fault takes two lines at most, and the number of the others takes one.
-    let most = (room.saturating_sub(lines.len() + cause.len() + 1) / 2).clamp(1, FAULTS_MAX);
-    lines.extend(faults(&violation.faults, no_faults(violation), most));
+    lines.extend(faults(&violation.faults, no_faults(violation), FAULTS_MAX));
+    lines.extend(needless(violation).iter().flat_map(|text| row("", text, 2)));
     lines.extend(cause);
     lines
 }
@@ -123,9 +144,16 @@ fn no_cause(violation: &ExplainedViolation) -> &'static str {
 /// Returns the words for a violation that lists no faults.
 pub fn no_faults(violation: &ExplainedViolation) -> &'static str {
     match violation.time.is_some() || violation.key.is_some() || violation.is_before_faults {
+        _ if !violation.needless.is_empty() => "none that matters was in force",
         true => "none was in force",
         false => "not known, because the violation has no time",
     }
+}
+
+/// Returns a sentence about the faults that replays have ruled out.
+pub fn needless(violation: &ExplainedViolation) -> Option<String> {
+    let faults = plural(violation.needless.len() as u64, "other fault", "other faults");
+    (!violation.needless.is_empty()).then(|| format!("A replay without {faults} has such a violation, too."))
 }
 
 /// Describes what a node did, and its state then, such as `n3: read → 3, as the leader of term 4, with commit index 120
@@ -135,7 +163,8 @@ pub fn describe(node: &DecisiveNode) -> String {
     let did = did.as_ref().map(|did| format!(": {}", clip(did, 120))).unwrap_or_default();
     let state = state.as_ref().map(|state| format!(", {}", describe_state(state))).unwrap_or_default();
     let until = if node.has_ended && node.state.is_some() { " until it ended" } else { "" };
-    format!("{name}{did}{state}{until}")
+    let role = node.role.as_ref().map(|role| format!(" ({role})")).unwrap_or_default();
+    format!("{name}{role}{did}{state}{until}")
 }
 
 fn describe_state(state: &NodeState) -> String {

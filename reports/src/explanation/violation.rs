@@ -14,6 +14,7 @@ use harness::{
     checker::{Violation, Witness, WitnessEvent, WitnessOperation, assertions},
     history::{Effect, Fault, Operation, Outcome, Processes},
     runner::PROCESS_LIVENESS,
+    shrink::NeededFaults,
     test::Commands,
     verdict::Origin,
 };
@@ -40,6 +41,8 @@ pub struct ExplainedViolation {
     /// The fault that explains the violation, followed by the others that were in force, and then by those between the
     /// operations that contradict each other.
     pub faults: Vec<FaultEffect>,
+    /// The IDs of the earlier faults without which a replay has had the violation, too.
+    pub needless: Vec<u64>,
     /// The leaders and the outcomes of operations, if the violation is an outage.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outage: Option<Outage>,
@@ -53,6 +56,8 @@ pub struct ExplainedViolation {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct DecisiveNode {
     pub name: String,
+    /// Its role in the system file, if that has several.
+    pub role: Option<String>,
     /// The answer or the step, such as `read → 3` or `became leader of term 3`.
     pub did: Option<String>,
     /// The time in ns since the start of the run.
@@ -81,6 +86,21 @@ impl ExplainedViolation {
         Self::at_node(records, checker, violation, Origin::of_earlier(checker, violation).node.as_deref(), outage)
     }
 
+    /// Lists the faults that were enough in a replay, and drops what blames the others.
+    pub(super) fn keep_faults(&mut self, records: &Records, needed: &NeededFaults) {
+        let earlier = records.in_force((0, self.time.unwrap_or(u64::MAX)));
+        let (enough, needless): (Vec<_>, Vec<_>) = earlier.partition(|fault| needed.enough.contains(&fault.id));
+        self.needless = needless.iter().map(|fault| fault.id).collect();
+        self.cause.take_if(|cause| cause.fault.is_some_and(|id| self.needless.contains(&id)));
+        self.faults.retain(|fault| needed.enough.contains(&fault.id));
+        let node = self.node.as_ref().map(|node| node.name.as_str());
+        for fault in enough.into_iter().rev().filter(|_| !needed.is_cut_short) {
+            if self.faults.iter().all(|listed| listed.id != fault.id) {
+                self.faults.push(FaultEffect::new(records, fault, node));
+            }
+        }
+    }
+
     /// `origin` is the node on which the violation arose, if it is known.
     pub(super) fn at_node(
         records: &Records,
@@ -93,9 +113,11 @@ impl ExplainedViolation {
         let mut between = None;
         let (key, blame) = match &violation.witness {
             // The data of a node may have gone wrong at any time.
-            _ if checker == harness::checker::replicas::NAME => {
+            Witness::Operations { operations, .. } if checker == harness::checker::replicas::NAME => {
                 between = violation.time.map(|time| (0, time));
-                (None, None)
+                // The last dump has the rarer data.
+                let answer = operations.last().and_then(|dump| Answer::of(records, dump));
+                (None, answer.map(|answer| Blame { answer, sign: None }))
             }
             Witness::Operations { key, operations, context, .. } => {
                 let (blame, period) = of_operations(records, violation, operations, context).unzip();
@@ -138,12 +160,14 @@ impl ExplainedViolation {
             key,
             node: answer.zip(node).map(|(answer, node)| DecisiveNode {
                 name: node.to_owned(),
+                role: None,
                 state: records.active_state(node, answer.period()).filter(|_| is_timed),
                 did: Some(answer.text).filter(|text| !text.is_empty()),
                 time: answer.end,
                 has_ended: violation.property == PROCESS_LIVENESS,
             }),
             faults: fault.into_iter().chain(others).map(|fault| FaultEffect::new(records, fault, node)).collect(),
+            needless: Vec::new(),
             outage,
             is_before_faults: records.in_force((0, until)).next().is_none(),
             cause: sign.map(|sign| Cause {

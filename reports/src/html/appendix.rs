@@ -80,13 +80,8 @@ pub fn warnings(run: &Run) -> Markup {
     let of_run = run.results.iter().flat_map(|results| &results.warnings);
     let all: Vec<&String> = of_run.chain(&run.notes).collect();
     html! {
-        section #warnings {
-            h2 { "Warnings" }
-            @if all.is_empty() {
-                p { "None." }
-            } @else {
-                ul { @for warning in all { li { (warning) } } }
-            }
+        @if !all.is_empty() {
+            section #warnings { h2 { "Warnings" } ul { @for warning in all { li { (super::prose(warning)) } } } }
         }
     }
 }

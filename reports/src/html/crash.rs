@@ -21,12 +21,11 @@ pub fn section(crash: &Crash) -> Markup {
         section #crash {
             h2 { "What happened to " (crash.node) " and its files" }
             @if !crash.steps.is_empty() {
-                p { (crash.incidents[crash.focus].describe(&crash.node)) }
                 div.scroll { (picture(&crash.steps)) }
                 p.hint { "The steps are in their order, but not to scale. Those with a dashed outline were lost, or did not succeed. Filled ones among them are the proved cause." }
                 (table(&crash.steps))
             }
-            @for hint in &crash.hints { p.hint { (hint) } }
+            @for hint in &crash.hints { p.hint { (super::prose(hint)) } }
             h3 { "Restarts and disk faults before the violation" }
             @for (position, it) in crash.incidents.iter().enumerate() { (incident(it, &crash.node, position == crash.focus)) }
         }

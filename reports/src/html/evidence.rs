@@ -31,8 +31,8 @@ pub fn checkers(run: &Run) -> Markup {
                     @for (name, result) in run.checkers() { tr {
                         td class={ "verdict " (ink(result).class()) } { (sign(result)) " " (word(result)) }
                         td { code { (name) } }
-                        td { (found(result)) }
-                        td.counts { @for (name, number) in result.counts.iter().filter(|(name, _)| *name != NOT_JUDGED) { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " } }
+                        td { @if result.violations.is_empty() { (super::prose(&found(result))) } @else { a href="#violations" { "see above" } } }
+                        td.counts { @for (name, number) in result.counts.iter().filter(|(name, number)| *name != NOT_JUDGED && **number > 0) { span { (words(crate::glossary::count(name))) " " b { (count(*number)) } } " " } }
                     } }
                     @if results.checkers.is_empty() { tr { td colspan="4" { "No checker was selected." } } }
                 }
@@ -85,7 +85,7 @@ fn fault_table(faults: &[Fault]) -> Markup {
                     @if !fault.parameters.is_empty() { br; small { (parameters(fault)) } } }
                 td { (fault.target) @if !fault.nodes.is_empty() { br; small { (fault.nodes.join(" ")) } } }
                 (effect(fault.evidence.effect))
-                td { (fault.evidence.note) (numbers(fault)) }
+                td { (super::prose(&fault.evidence.note)) (numbers(fault)) }
             } } }
         } }
         @if faults.len() > FAULTS { p.hint { (plural((faults.len() - FAULTS) as u64, "more fault is", "more faults are")) " in schedule.json." } }

@@ -1,9 +1,12 @@
 //! The rows of the first screen of the HTML page that explain the run.
 
-use super::violation::anchor;
+use super::{prose, violation::anchor};
 use crate::{
-    explanation::{CauseRow, ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, no_faults},
+    explanation::{
+        CauseRow, ExplainedViolation, Explanation, Outage, Proof, describe, describe_fault, needless, no_faults,
+    },
     text::{at, clip},
+    violations::failed_program,
     wrap::options,
 };
 use maud::{Markup, html};
@@ -19,16 +22,13 @@ const KEY: usize = 60;
 pub fn rows(explanation: &Explanation) -> Markup {
     html! {
         @if let Some(violation) = &explanation.violation { (self::violation(violation)) }
-        @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
-            dt { (name[..1].to_uppercase()) (name[1..]) }
-            dd { @if is_cause { strong { (text) } } @else { (text) } }
-        }
+        (causes(explanation))
         @if let Some(crash) = &explanation.crash {
             dt { "Before" }
-            dd { (crash.incidents[crash.focus].outline(&crash.node)) " " a href="#crash" { "Details" } }
+            dd { a href="#crash" { "The restarts, disk faults and files of " (crash.node) } }
         }
         @if let Some(race) = &explanation.race { (super::race::row(race)) }
-        @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (certain) } }
+        @if let Some(certain) = &explanation.certain { dt { "Certain" } dd { (prose(certain)) } }
         @if let Some(proof) = &explanation.proof { (self::proof(proof)) }
         @if !explanation.commands.is_empty() {
             dt { "Next" }
@@ -37,12 +37,28 @@ pub fn rows(explanation: &Explanation) -> Markup {
     }
 }
 
+pub fn causes(explanation: &Explanation) -> Markup {
+    html! {
+        @for CauseRow { name, text, is_cause } in explanation.cause_rows() {
+            dt { @if let Some((first, rest)) = name.split_at_checked(1) { (first.to_uppercase()) (rest) } }
+            dd { @if is_cause { strong { (prose(text)) } } @else { (prose(text)) } }
+        }
+    }
+}
+
 fn violation(violation: &ExplainedViolation) -> Markup {
     html! {
-        dt { "Violated" }
-        dd { a href={ "#" (anchor(0)) } { (violation.property)
+        @let program = failed_program(&violation.property);
+        dt { @if program.is_some() { "Failed" } @else { "Violated" } }
+        dd { a href={ "#" (anchor(0)) } { (program.unwrap_or(&violation.property))
             @if let Some(time) = violation.time { ", at " (at(time)) } }
             @if let Some(key) = &violation.key { ", on " code { (clip(key, KEY)) } } }
+        (circumstances(violation))
+    }
+}
+
+pub fn circumstances(violation: &ExplainedViolation) -> Markup {
+    html! {
         @if !violation.said.is_empty() {
             dt { "It said" }
             dd { @for line in violation.said.iter().take(SAID_MAX) { div { code { (line) } } } }
@@ -54,7 +70,8 @@ fn violation(violation: &ExplainedViolation) -> Markup {
         dt { "Faults" }
         dd { @if violation.faults.is_empty() { (no_faults(violation)) }
             @for fault in violation.faults.iter().take(FAULTS_MAX) { div { (describe_fault(fault)) } }
-            @if violation.faults.len() > FAULTS_MAX { a href="#faults" { "and " (violation.faults.len() - FAULTS_MAX) " more" } } }
+            @if violation.faults.len() > FAULTS_MAX { div { "and " (violation.faults.len() - FAULTS_MAX) " more" } }
+            @if let Some(text) = needless(violation) { div { (text) } } }
     }
 }
 

@@ -164,7 +164,7 @@ fn errors(run: &Run) -> Markup {
                         td.number { (count(*times)) }
                         td { (outcome) }
                         td { code { (f) } }
-                        td { (error) }
+                        td { (super::prose(error)) }
                     } } }
                 } }
             }

@@ -6,11 +6,13 @@ mod columns;
 mod crash;
 mod data;
 mod evidence;
-mod explanation;
+pub mod explanation;
+mod happenings;
 mod history;
 mod measure;
 mod messages;
 mod moment;
+mod path;
 mod proof;
 mod race;
 mod second;
@@ -22,30 +24,33 @@ use crate::{
     explanation::{Explanation, Question, Records, moments, with_records},
     headline::Headline,
     log_line::NodeLines,
+    output::Output,
     paint::Ink,
     run::Run,
     text::{from_here, plural},
     verdict::{self, reason_of},
+    violations::title,
     write,
 };
-use harness::verdict::Reason;
+use harness::{store::read_json, verdict::Reason};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::path::Path;
 
-const STYLE: &str = include_str!("page.css");
-const COPY: &str = include_str!("script/copy.js");
+pub const STYLE: &str = include_str!("page.css");
+pub const COPY: &str = include_str!("script/copy.js");
 /// The parts of the script that need the data, in their order.
-const SCRIPT: [&str; 7] = [
+const SCRIPT: [&str; 8] = [
     include_str!("script/run.js"),
     include_str!("script/view.js"),
     include_str!("script/charts.js"),
     include_str!("script/zoom.js"),
     include_str!("script/cursor.js"),
     include_str!("script/search.js"),
+    include_str!("script/happenings.js"),
     include_str!("script/start.js"),
 ];
 /// The page may run its own inline scripts and styles, but load nothing, even if a value in the history contains HTML.
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
+pub const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 /// An empty icon, so that the browser does not request one.
 const ICON: &str = "data:,";
 /// The number of moments at which the page knows how far the logs of the nodes reached.
@@ -58,8 +63,7 @@ const MOMENTS_NEAR: u64 = 1_000_000;
 /// # Errors
 /// If the file cannot be written.
 pub fn write(run: &Run, path: &Path) -> Result<(), ReportError> {
-    let lines = NodeLines::read(run);
-    let page = with_records(run, &moments_of(run), |records| page(run, records, &lines));
+    let page = with_records(run, &moments_of(run), |records| page(run, records));
     write::atomically(path, page.into_string().as_bytes())
         .map_err(|source| ReportError::Write { path: path.to_owned(), source })
 }
@@ -80,21 +84,29 @@ fn moments_of(run: &Run) -> Vec<u64> {
     all
 }
 
-fn page(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
+fn page(run: &Run, records: &Records) -> Markup {
     let has_times = !run.is_timeless();
     let headline = run.results.as_ref().map_or_else(Headline::missing, Headline::new);
     let explanation = Explanation::of(run, &Question::Run, &from_here(run.dir.path()).display().to_string()).ok();
+    let explained = explanation.as_ref().and_then(|it| it.violation.as_ref());
+    let failure = explained.and_then(|it| Some((it.time?, title(&it.property))));
+    let timeline = explanation.as_ref().and_then(|it| it.timeline.as_ref());
+    let output = Output::around(run, failure.as_ref().map_or(run.end, |(time, _)| *time));
+    let lines = &NodeLines::read(run, &output);
     let head = html! {
-        title { (headline.word) " · " (run.summary_line()) }
+        title { (headline.word) " · " @if let Some(it) = explained { (title(&it.property)) " · " } (run.summary_line()) }
         style { (PreEscaped(STYLE)) }
     };
     let body = html! {
         main {
             (masthead(run, &headline, explanation.as_ref()))
+            @if let Some(timeline) = timeline { (path::section("path", timeline, records.nodes)) }
+            @if let Ok(followed) = read_json(&run.dir.followed()) { (path::section("followed", &followed, records.nodes)) }
             @if let Some(crash) = explanation.as_ref().and_then(|it| it.crash.as_ref()) { (crash::section(crash)) }
             @if has_times { (second::section(run, records)) }
-            (violation::section(run))
+            (violation::section(run, &headline.reason))
             (messages::section(run))
+            @if has_times { (happenings::section(run, &output, timeline.map_or(&[], |it| &it.nearby), failure)) }
             (evidence::checkers(run))
             (evidence::faults(run))
             (proof::section(run))
@@ -142,14 +154,14 @@ fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -
     html! {
         header class={ "masthead " (tone) } {
             h1 { span.sign aria-hidden="true" { (headline.sign) } " " (headline.word) }
-            p.reason { (reason.line) }
+            p.reason { (prose(&reason.line)) }
             (verdict::list(&reason))
             p.line { (run.summary_line()) }
             dl {
                 @if let Some(explanation) = explanation { (explanation::rows(explanation)) }
                 @if !terms.is_empty() {
                     dt { "Terms" }
-                    dd { @for term in &terms { div { (term) } } }
+                    dd { @for term in &terms { div { (prose(term)) } } }
                 }
                 @if let Some(test) = &run.test {
                     dt { "Seed" }
@@ -165,6 +177,16 @@ fn masthead(run: &Run, headline: &Headline, explanation: Option<&Explanation>) -
                 }
             }
         }
+    }
+}
+
+/// Returns a sentence with the parts between backticks as code. All of it is escaped.
+pub fn prose(text: &str) -> Markup {
+    let are_paired = text.matches('`').count().is_multiple_of(2);
+    html! {
+        @if are_paired {
+            @for (position, part) in text.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } }
+        } @else { (text) }
     }
 }
 
@@ -198,8 +220,10 @@ fn charts(run: &Run, records: &Records, lines: &[NodeLines]) -> Markup {
             noscript { p { "The charts need JavaScript; the pictures beside this page show the same." } }
             @if !run.faults.is_empty() { (chart("faults", "Faults", "a row for each kind")) }
             @if !run.lanes.is_empty() { (chart("roles", "Roles", if run.has_terms() { "what each node was; numbers are terms" } else { "what each node was" })) }
-            (chart("latency", "Latency", "every operation that matches the search, by the time of its invocation"))
-            (chart("throughput", "Throughput", "completed operations a second; the strip shows when operations succeeded"))
+            @if !run.operations.is_empty() {
+                (chart("latency", "Latency", "every operation that matches the search, by the time of its invocation"))
+                (chart("throughput", "Throughput", "completed operations a second; the strip shows when operations succeeded"))
+            }
         }
     }
 }

@@ -21,9 +21,11 @@ pub fn section(run: &Run) -> Markup {
             (served(results))
             p { (results.coverage.len() - never.len()) " of " (results.coverage.len()) " situations came up."
                 @if !never.is_empty() { " About what did not, the verdict says nothing: " (never.join(", ")) "." } }
-            details open[results.coverage.len() <= UNFOLDED] {
-                summary { "Every situation" }
-                (situations(results, previous.as_ref()))
+            @if never.len() < results.coverage.len() {
+                details open[results.coverage.len() <= UNFOLDED && never.is_empty()] {
+                    summary { "Every situation" }
+                    (situations(results, previous.as_ref()))
+                }
             }
             @if let (Some(previous), Some(test)) = (&previous, &run.test) {
                 h3 { "Since the last valid run of this plan" }
@@ -57,7 +59,7 @@ fn served(results: &Results) -> Markup {
         Some(number) => html! { td.number { (count(*number)) } },
     };
     html! {
-        @if !kinds.is_empty() {
+        @if kinds.values().flat_map(BTreeMap::values).any(|count| *count > 0) {
             div.scroll { table.narrow {
                 thead { tr { th { "Successful during" } th.number { "Reads" } th.number { "Writes" } } }
                 tbody { @for (kind, counts) in &kinds { tr { td { (kind) } (number(counts, "read")) (number(counts, "write")) } } }
@@ -79,7 +81,7 @@ fn situations(results: &Results, previous: Option<&Previous>) -> Markup {
                 td { (crate::glossary::situation(&situation.name)) }
                 (times(situation.count))
                 @if let Some(previous) = previous { (times(before(situation, previous))) }
-                td { (situation.summary) }
+                td { (super::prose(&situation.summary)) }
             } } }
         } }
     }

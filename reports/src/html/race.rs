@@ -7,7 +7,7 @@ pub fn row(race: &Race) -> Markup {
     html! {
         dt { "Pauses" }
         dd {
-            (race.summary)
+            (super::prose(&race.summary))
             @for (position, pause) in race.pauses.iter().enumerate() {
                 details open[position + 1 == race.pauses.len()] {
                     summary { (at_exactly(pause.start)) ": " (pause.describe()) }
@@ -15,7 +15,7 @@ pub fn row(race: &Race) -> Markup {
                     @for sentence in &pause.meanwhile { div { "Meanwhile, " (sentence) "." } }
                 }
             }
-            @if let Some(hint) = &race.hint { div { (hint) } }
+            @if let Some(hint) = &race.hint { div { (super::prose(hint)) } }
         }
     }
 }

@@ -57,6 +57,9 @@ pub fn section(run: &Run, records: &Records) -> Markup {
     };
     let marks = marks(&violation.witness);
     let (start, end) = (time.saturating_sub(BEFORE), time.saturating_add(AFTER));
+    if marks.is_empty() && run.lanes.is_empty() {
+        return html! {};
+    }
     let is_outside = |mark: &&Mark| mark.is_accused && (mark.start > end || mark.end.is_some_and(|end| end < start));
     let outside = marks.iter().filter(is_outside).count();
     html! {

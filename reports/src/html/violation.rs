@@ -2,13 +2,14 @@
 //! table.
 
 use super::{
-    event,
+    event, prose,
     timeline::{gradients, timeline},
 };
 use crate::{
     run::Run,
     text::{at, at_exactly, between, clip},
     timeline::Evidence,
+    violations::title,
 };
 use harness::checker::{Violation, Witness, WitnessEvent, WitnessOperation};
 use maud::{Markup, html};
@@ -22,8 +23,8 @@ const ROWS: usize = 200;
 type Found<'a> = (usize, &'a str, &'a Violation);
 
 /// Returns the section, which is empty if there is no violation. Violations of the same property are grouped, and only
-/// the first one of all is unfolded.
-pub fn section(run: &Run) -> Markup {
+/// the first one of all is unfolded. `reason` is the sentence at the top of the page.
+pub fn section(run: &Run, reason: &str) -> Markup {
     let mut groups: Vec<Vec<Found>> = Vec::new();
     for (position, (checker, violation)) in run.violations().into_iter().enumerate() {
         let is_related = |group: &&mut Vec<Found>| group[0].1 == checker && group[0].2.property == violation.property;
@@ -38,10 +39,10 @@ pub fn section(run: &Run) -> Markup {
                 h2 { "What was violated" }
                 (gradients())
                 @for group in &groups {
-                    (shown(run, group[0]))
+                    (shown(run, group[0], reason))
                     @if group.len() > 1 { details.related {
-                        summary { (group.len() - 1) " more of " (group[0].2.property) }
-                        @for found in &group[1..] { (shown(run, *found)) }
+                        summary { (group.len() - 1) " more: " (title(&group[0].2.property)) }
+                        @for found in &group[1..] { (shown(run, *found, reason)) }
                     } }
                 }
             }
@@ -54,14 +55,14 @@ pub fn section(run: &Run) -> Markup {
     }
 }
 
-fn shown(run: &Run, (position, checker, violation): Found) -> Markup {
+fn shown(run: &Run, (position, checker, violation): Found, reason: &str) -> Markup {
     html! {
         @if position == 0 {
-            article.violation id=(anchor(position)) { (one(run, checker, violation)) }
+            article.violation id=(anchor(position)) { (one(run, checker, violation, reason.contains(&violation.summary))) }
         } @else {
             details.violation id=(anchor(position)) {
-                summary { (violation.property) @if let Some(time) = violation.time { " at " (at(time)) } ": " (violation.summary) }
-                (one(run, checker, violation))
+                summary { (title(&violation.property)) @if let Some(time) = violation.time { " at " (at(time)) } ": " (prose(&violation.summary)) }
+                (one(run, checker, violation, true))
             }
         }
     }
@@ -72,14 +73,21 @@ pub fn anchor(position: usize) -> String {
     format!("violation-{}", position + 1)
 }
 
-fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
+fn one(run: &Run, checker: &str, violation: &Violation, is_summary_shown: bool) -> Markup {
+    // A sentence about a failed program is followed by its output.
+    let has_output = crate::violations::failed_program(&violation.property).is_some();
+    let own = if has_output { violation.explanation.len().min(1) } else { violation.explanation.len() };
+    let (sentences, output) = violation.explanation.split_at(own);
     html! {
-        h3 { "✗ " (violation.property) " " small { "found by " (checker)
+        h3 { "✗ " (title(&violation.property)) " " small { "found by " (checker)
             @if let Some(time) = violation.time { ", at " (at(time)) } } }
-        p.accusation { (violation.summary) }
-        @if !violation.explanation.is_empty() {
-            ol { @for sentence in &violation.explanation { li { (sentence) } } }
+        @if !is_summary_shown { p.accusation { (prose(&violation.summary)) } }
+        @match sentences {
+            [] => {}
+            [only] => { p { (prose(only)) } }
+            _ => { ol { @for sentence in sentences { li { (prose(sentence)) } } } }
         }
+        @if !output.is_empty() { pre { (output.join("\n")) } }
         @match &violation.witness {
             Witness::Operations { key, initial, minimal, operations, order, .. } => {
                 p.hint {
@@ -87,7 +95,7 @@ fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
                     @if *minimal { "All of these operations are needed to prove the violation." }
                     @else if order.edges.is_empty() { "Whether each of these operations is needed was not established." } }
                 @if let Some(evidence) = Evidence::of(&violation.witness) { (timeline(run, evidence)) }
-                (operation_table(operations))
+                (operation_table(run, operations))
             }
             Witness::Nodes { events } if events.iter().all(|event| event.message().is_some()) => (super::messages::proof(events)),
             Witness::Nodes { events } => (event_table(events)),
@@ -96,7 +104,8 @@ fn one(run: &Run, checker: &str, violation: &Violation) -> Markup {
     }
 }
 
-fn operation_table(operations: &[WitnessOperation]) -> Markup {
+fn operation_table(run: &Run, operations: &[WitnessOperation]) -> Markup {
+    let is_in_history = |it: &WitnessOperation| run.operations.last().is_none_or(|last| it.index <= last.call);
     let named = operations.iter().any(WitnessOperation::is_transaction);
     html! {
         div.scroll { table {
@@ -104,7 +113,7 @@ fn operation_table(operations: &[WitnessOperation]) -> Markup {
                 th.number { "Invoked" } th.number { "Completed" } th.number { "Took" } th { "Node" } } }
             tbody { @for operation in operations.iter().take(ROWS) { tr {
                 @if named { td { strong { (operation.name.as_deref().unwrap_or("–")) } } }
-                td.number { (event(operation.index)) }
+                td.number { @if is_in_history(operation) { (event(operation.index)) } @else { "–" } }
                 td.number { (operation.process) }
                 td { code { (operation.text) } }
                 td { (operation.outcome) }

@@ -35,7 +35,7 @@ impl Coverage {
                 (count(unreached(named.iter()).count() as u64)) " of " (plural(named.len() as u64, "function", "functions"))
                 " never ran in the " (plural(self.trials, "trial", "trials")) " that measured this. "
                 "A function that the compiler has also inlined may have run as a part of its caller."
-                @if named.iter().any(|function| function.line.is_some()) { " " a href=(LCOV_FILE) { (LCOV_FILE) } " has all that have a line." }
+                @if self.lcov().is_some() { " " a href=(LCOV_FILE) { (LCOV_FILE) } " has those whose source is on this machine." }
             }
             @if !left_out.is_empty() {
                 p.muted {
@@ -67,7 +67,7 @@ impl Coverage {
         groups
     }
 
-    /// Returns the text of the lcov file, unless no function has a line.
+    /// Returns the text of the lcov file, unless no source file is on this machine.
     pub fn lcov(&self) -> Option<String> {
         let mut files = BTreeMap::<&PathBuf, BTreeMap<(u32, &str), bool>>::new();
         for function in &self.functions.named {
@@ -75,12 +75,15 @@ impl Coverage {
             // A generic function has a copy for each of its types.
             *files.entry(&line.file).or_default().entry((line.number, &function.name)).or_default() |= function.has_run;
         }
+        // genhtml stops at the first source file that it cannot read.
+        files.retain(|file, _| file.is_file());
         let mut text = String::new();
         for (file, functions) in &files {
             let _infallible = writeln!(text, "SF:{}", file.display().to_string().replace('\n', " "));
             let mut lines = BTreeMap::<u32, bool>::new();
             for ((line, name), has_run) in functions {
-                let name = name.replace('\n', " ");
+                // genhtml ends a name at its first comma.
+                let name = name.replace('\n', " ").replace(',', ";");
                 let _infallible = writeln!(text, "FN:{line},{name}\nFNDA:{},{name}", u8::from(*has_run));
                 *lines.entry(*line).or_default() |= has_run;
             }

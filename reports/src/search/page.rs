@@ -1,9 +1,15 @@
 //! The page of a search. All texts of runs are escaped, and the page loads nothing.
 
 use super::{accepted, ends, events, evidence, trend, undecided, warnings};
-use crate::{Explanation, Question, glossary, html::frame, serve::STYLE, text::from_here, verdict};
+use crate::{
+    Explanation, Headline, Question, glossary,
+    html::{COPY, POLICY, STYLE, explanation, frame, prose},
+    paint::Ink,
+    text::from_here,
+    verdict,
+};
 use harness::{
-    exit::Exit,
+    checker::{Results, Verdict},
     search::{Case, Finding, State, Tally},
     store::RunDir,
 };
@@ -14,47 +20,45 @@ use std::{
 };
 
 pub const FILE: &str = "report.html";
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; img-src data:";
-const MORE_STYLE: &str = "h2 { margin-top: 28px; } h3 { font-size: 15px; margin: 0; } svg { margin: 0; max-width: 100%; }
-pre { overflow-x: auto; } section { background: var(--panel); padding: 12px 16px; margin: 12px 0; }
-section p { margin: 6px 0; overflow-wrap: anywhere; } .columns { display: flex; flex-wrap: wrap; gap: 0 48px; align-items: start; }
-.columns table { width: auto; } .columns td { min-width: 0; font-weight: normal; }
-.events td { font-weight: normal; white-space: normal; overflow-wrap: anywhere; }";
+const MORE_STYLE: &str = "main > h2 { margin-top: 40px; } svg { max-width: 100%; }
+polyline { fill: none; stroke: var(--ok); stroke-width: 1.5; } .muted, .violation.muted h3 { color: var(--muted); }
+.violation.muted { border-left-color: var(--muted); } .violation, .events td { overflow-wrap: anywhere; }
+.columns { display: flex; flex-wrap: wrap; gap: 16px 48px; align-items: start; } .columns table { width: auto; min-width: 0; }";
 /// The size of the chart, and the room for its scale on the left and on top, in pixels.
 const CHART: (f64, f64) = (600.0, 120.0);
 const MARGIN: (f64, f64) = (44.0, 8.0);
 
 pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Coverage>) -> String {
     let (exit, reason) = state.verdict_in_parts();
-    let tone = match exit {
-        Exit::Valid => "good",
-        Exit::Violation | Exit::Gate | Exit::Trouble | Exit::BadInput => "bad",
-        _ => "doubt",
-    };
+    let Headline { word, sign, tone, .. } =
+        Headline::new(&Results { verdict: Verdict::Valid, exit_code: exit.into(), ..Results::default() });
     let head = html! {
-        title { "Search in " (state.system) }
+        title { (word) " · Search in " (state.system) }
         style { (PreEscaped(STYLE)) (PreEscaped(MORE_STYLE)) }
     };
     let body = html! {
-        h1 { "Search in " (state.system) ": " span class=(tone) { (reason.line) } }
-        (verdict::list(&reason))
-        p.muted {
+        header class={ "masthead " (Ink::from(tone).class()) } {
+            h1 { span.sign aria-hidden="true" { (sign) } " " (word) }
+            p.reason { "Search in " (state.system) ": " (prose(&reason.line)) }
+            @if state.findings.is_empty() { (verdict::list(&reason)) }
+        }
+        @for one in &state.findings { (finding(one, folder)) }
+        h2 { "The trials" }
+        p {
             "Seed " (state.seed) ", " (format!("{:.0}", state.spent_s)) " s"
             "; " (super::worlds(state))
             @if let Some(profile) = &state.profile { "; " (profile) } "."
         }
         p { "Trials: " (ends(&state.account)) "." }
-        @for warning in warnings(state) { p.doubt { (warning) } }
-        @for one in &state.findings { (finding(one, folder)) }
+        @if !state.findings.is_empty() { (verdict::list(&reason)) }
+        @for warning in warnings(state) { p { (prose(&warning)) } }
         @for (kind, group) in state.groups() {
-            section {
-                p.doubt { (undecided(kind, &group)) }
-                @if let Some(reproduce) = &group.reproduce { pre { (reproduce) } }
-            }
+            p { (prose(&undecided(kind, &group))) }
+            @if let Some(reproduce) = &group.reproduce { (explanation::command("", reproduce)) }
         }
         h2 { "New situations over time" }
         p { (trend(state)) "." }
-        (chart(state))
+        @if !state.coverage.discoveries().is_empty() { (chart(state)) }
         h2 { @if state.has_open_finding() { "Not reached yet" } @else { "Never reached" } }
         @for (what, names) in ["Faults", "Workloads", "Situations"].into_iter().zip(state.coverage.unreached()) {
             p { b { (what) ": " } @if names.is_empty() { "none" } @else { (Vec::from_iter(names.iter().map(|name| glossary::situation(name))).join(", ")) } }
@@ -72,18 +76,16 @@ pub fn page(state: &State, folder: &Path, coverage: Option<&super::functions::Co
         (moments(state))
         @if let Some(coverage) = coverage { (coverage.section()) }
     };
-    frame(POLICY, head, body).into_string()
+    frame(POLICY, head, html! { main { (body) } footer {} script type="module" { (PreEscaped(COPY)) } }).into_string()
 }
 
 fn finding(finding: &Finding, folder: &Path) -> Markup {
     html! {
-        section {
-            h3 class=(if finding.is_accepted { "muted" } else { "bad" }) {
-                (finding.number) ". " (finding.title()) (accepted(finding.is_accepted))
-            }
+        article.violation.muted[finding.is_accepted] {
+            h3 { (finding.number) ". " (prose(&finding.title())) (accepted(finding.is_accepted)) }
             p.muted { (evidence(finding)) "." }
             @for (position, one) in finding.cases.iter().enumerate() {
-                (case((one, &finding.name_of(one)), folder, &finding.folder(Path::new(""), position)))
+                (case((one, (finding.cases.len() > 1).then(|| finding.name_of(one))), folder, &finding.folder(Path::new(""), position)))
             }
             @for symptom in finding.symptoms_without_case() { p { b { (symptom) } " has no saved run." } }
         }
@@ -91,14 +93,17 @@ fn finding(finding: &Finding, folder: &Path) -> Markup {
 }
 
 /// Shows a case, whose files are at this place in the folder of the search.
-fn case((case, name): (&Case, &str), folder: &Path, place: &Path) -> Markup {
+fn case((case, name): (&Case, Option<String>), folder: &Path, place: &Path) -> Markup {
     let (run, link) = (folder.join(place).join("run"), place.display().to_string());
     let explanation = Explanation::read(&RunDir::new(&run), &Question::Run, &from_here(&run).display().to_string());
     html! {
-        p { b { (name) } (accepted(case.is_accepted)) ": " (case.observed.summary) }
-        pre { (case.reproduce) }
+        p { @if let Some(name) = name { b { (name) } (accepted(case.is_accepted)) ": " } (prose(&case.observed.summary)) }
+        @if let Ok(explained) = &explanation { dl.terms {
+            @if let Some(violation) = &explained.violation { (explanation::circumstances(violation)) }
+            (explanation::causes(explained))
+        } }
+        (explanation::command("", &case.reproduce))
         p { a href={ (link) "/run/report.html" } { "Report of its run" } " · " a href={ (link) "/test.toml" } { "Saved test" } }
-        @if let Ok(explanation) = explanation { details { summary { "Explanation" } pre { (explanation.text()) } } }
     }
 }
 
@@ -135,7 +140,7 @@ fn sources(state: &State) -> Markup {
         table {
             tr { th { "source" } th.number { "trials" } th.number { "seconds" } th.number { "findings" } }
             @for (name, row) in &state.sources {
-                tr { td { (name) } td.number { (row.trials) } td.number { (format!("{:.1}", row.wall_s)) } td.number { (row.findings) } }
+                tr { td { (name) } td.number { (row.trials) } td.number { (format!("{:.1}", row.wall_s)) } td.number { @if row.findings > 0 { (row.findings) } } }
             }
         }
     }
@@ -145,18 +150,24 @@ fn crash_points(state: &State) -> Markup {
     html! {
         @if let Some(sentence) = super::points(state) {
             h2 { "Crash points" }
-            details {
-                summary { (sentence) ". One call has a row for each context in which it was made." }
+            p { (sentence) "." }
+            @let (tried, untried): (Vec<_>, Vec<_>) = state.coverage.points.rows().partition(|row| row.kills + row.power_failures + row.errors > 0);
+            @if !untried.is_empty() { details {
+                summary { "Not tried" }
+                @for point in BTreeSet::from_iter(untried.iter().map(|row| row.point.to_string())) { div { (point) } }
+            } }
+            @if !tried.is_empty() { details {
+                summary { "Tried, with a row for each context of a call" }
                 table.events {
                     tr { th { "call and file" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
-                    @for row in state.coverage.points.rows() {
+                    @for row in tried {
                         tr {
                             td { (row.point) @if let Some(variant) = &row.variant { " (" (variant) ")" } }
                             td.number { (row.kills) } td.number { (row.power_failures) } td.number { (row.errors) }
                         }
                     }
                 }
-            }
+            } }
         }
     }
 }
@@ -173,8 +184,8 @@ fn moments(state: &State) -> Markup {
                 tr { th { "a node" } th { "seen" } th.number { "faults planned" } th.number { "begun" } }
                 @for (event, row) in rows {
                     tr {
-                        td { (event) } td { (Vec::from_iter(row.contexts.keys().cloned()).join("; ")) }
-                        td.number { (row.tried) } td.number { (row.hit) }
+                        td { (prose(&event.to_string())) } td { (Vec::from_iter(row.contexts.keys().cloned()).join("; ")) }
+                        @for count in [row.tried, row.hit] { td.number { @if count > 0 { (count) } } }
                     }
                 }
             }
@@ -183,10 +194,13 @@ fn moments(state: &State) -> Markup {
 }
 
 fn tallies(head: [&str; 3], rows: &BTreeMap<String, Tally>) -> Markup {
+    if rows.values().all(|tally| tally.tried == 0) {
+        return html! {};
+    }
     html! {
         table {
             tr { th { (head[0]) } th.number { (head[1]) } th.number { (head[2]) } }
-            @for (name, tally) in rows { tr { td { (name) } td.number { (tally.tried) } td.number { (tally.worked) } } }
+            @for (name, tally) in rows.iter().filter(|(_, tally)| tally.tried > 0) { tr { td { (name) } td.number { (tally.tried) } td.number { (tally.worked) } } }
         }
     }
 }

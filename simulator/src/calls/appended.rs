@@ -2,18 +2,18 @@
 //! name, and [logs](crate::guest::keep_as_log).
 
 use crate::{
-    Opening, Unflushed,
+    Growth, Opening, Unflushed,
     kernel::{Descriptor, FileId, Inode, Kernel, Kind, Reply, Stop},
 };
 use nix::fcntl::OFlag;
-use rustc_hash::{FxHashMap, FxHashSet};
-use std::{collections::BTreeMap, fs::Permissions, os::unix::fs::PermissionsExt};
+use rustc_hash::FxHashMap;
+use std::{collections::BTreeMap, fs::Permissions, os::unix::fs::PermissionsExt, path::PathBuf};
 
 #[derive(Default)]
 pub struct Appended {
     /// See [`crate::Simulation::appended`].
     suffix: Option<&'static str>,
-    logs: FxHashSet<Inode>,
+    logs: FxHashMap<Inode, Growth>,
     /// The files with that suffix, each with what killed programs have left behind.
     named: FxHashMap<Inode, Unflushed>,
     /// The openings of these files. Some may be closed by now.
@@ -34,11 +34,19 @@ impl Appended {
     }
 
     pub fn has(&self, file: Inode) -> bool {
-        self.logs.contains(&file) || self.is_named(file)
+        self.logs.contains_key(&file) || self.is_named(file)
     }
 
-    pub fn add_log(&mut self, file: Inode) {
-        self.logs.insert(file);
+    pub fn add_log(&mut self, file: Inode, path: PathBuf) {
+        self.logs.entry(file).or_insert(Growth { path, appends: Vec::new() });
+    }
+
+    pub fn note_growth(&mut self, file: Inode, length: u64, time: i64) {
+        self.logs.entry(file).and_modify(|log| log.appends.push([length, time.cast_unsigned()]));
+    }
+
+    pub fn into_logs(self) -> Vec<Growth> {
+        self.logs.into_values().collect()
     }
 
     pub fn note_write(&mut self, id: FileId, bytes: &[u8]) {

@@ -77,6 +77,7 @@ impl Kernel {
             self.record_output(&bytes);
         }
         self.note_change(device, &change);
+        self.trace_write(id, inode, offset, &bytes);
 
         let count = self.progress(bytes.len())?;
         if flags & O_DSYNC != 0 {

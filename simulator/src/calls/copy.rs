@@ -127,7 +127,10 @@ impl Kernel {
     /// Removes bytes that [`Kernel::peek`] has returned.
     fn discard(&mut self, id: FileId, count: usize) -> Reply<()> {
         match self.file(id).kind {
-            Kind::Socket(socket) => _ = self.network().receive(socket, count, false)?,
+            Kind::Socket(socket) => {
+                let (bytes, peer) = self.network().receive(socket, count, false)?;
+                self.trace_receive(socket, peer, &bytes);
+            }
             Kind::Stream => _ = self.take_bytes(id, count)?,
             _ => _ = self.file(id).duplicate.seek(SeekFrom::Current(count as i64))?,
         }

@@ -171,6 +171,7 @@ impl Kernel {
 
     /// Passes an answer to the asker with this ticket, unless it was killed.
     pub(super) fn answer(&mut self, ticket: u32, answer: Result<(), Errno>) {
+        self.trace_answer(ticket, answer.is_ok());
         let tid = ticket as Tid;
         let Some(call) = self.threads.get_mut(&tid).and_then(|thread| thread.call.as_mut()) else {
             return self.complete_request(ticket, answer);
@@ -206,6 +207,7 @@ impl Kernel {
         let reply = perform(self, &mut change);
         let result = self.check_space(reply).inspect_err(|_| self.tell(device, Moment::Never, change.clone()))?;
         self.note_change(device, &change);
+        self.trace_change(device, &change);
         self.ask_after(device, change, result)
     }
 

@@ -84,8 +84,10 @@ impl Kernel {
                 return Ok(self.cues.grown_at(file, length).ok_or(Errno::ENODATA)?);
             }
             Request::KeepAsLog { file } => {
-                let file = self.inode_in_memory(file)?;
-                self.appended.add_log(file);
+                let inode = self.inode_in_memory(file)?;
+                let (id, _) = self.find(Descriptor(file))?;
+                let path = self.file(id).path();
+                self.appended.add_log(inode, path);
             }
             Request::Unflushed { file } => {
                 let file = self.inode_in_memory(file)?;
@@ -119,6 +121,7 @@ impl Kernel {
                 if usize::from(header_bytes) < size_of::<u32>() || source == joint.target {
                     return error(EINVAL);
                 }
+                self.trace_relay([source, joint.target]);
                 self.network().join(source, joint);
             }
             Request::PartAll { splicer } => self.network().part_all(splicer),

@@ -112,6 +112,9 @@ impl Kernel {
 
     /// Sends a signal to a process, if that still exists.
     pub fn send_signal(&mut self, pid: Tid, signal: i32) {
+        if signal == SIGKILL {
+            self.trace_waits(pid);
+        }
         let Some(process) = self.processes.get_mut(&pid) else { return };
         if signal == SIGSTOP {
             process.is_paused = true;

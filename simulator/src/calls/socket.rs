@@ -88,6 +88,7 @@ impl Kernel {
         assert_eq!(taken, socket, "no other thread has run in between");
         let connection = self.own(descriptor.into(), socket)?;
         self.inherit_options(file, connection);
+        self.trace_open(socket);
         Ok(descriptor)
     }
 
@@ -109,7 +110,11 @@ impl Kernel {
             self.network().disconnect(socket);
             return Ok(0);
         };
-        match self.network().connect(socket, address) {
+        let result = self.network().connect(socket, address);
+        if result == Err(Errno::EINPROGRESS) {
+            self.trace_open(socket);
+        }
+        match result {
             Err(Errno::EINPROGRESS | Errno::EALREADY) if self.is_blocking(file) => {
                 self.block(file, POLLOUT).and(error(EINPROGRESS))
             }

@@ -29,7 +29,11 @@ impl Kernel {
         let length = transfer.buffers.length();
         let reply = match kind {
             _ if !transfer.fits(kind) => return Err(Stop::Pass),
-            Kind::Private(_) | Kind::Plain | Kind::Output | Kind::Epoll => return Err(Stop::Pass),
+            Kind::Private(inode) => {
+                self.trace_read(file, inode, transfer.offset, length);
+                return Err(Stop::Pass);
+            }
+            Kind::Plain | Kind::Output | Kind::Epoll => return Err(Stop::Pass),
             Kind::Random => return self.fill_randomly(&transfer.buffers),
             Kind::Socket(_) if length == 0 && transfer.flags.is_none() => return Ok(0),
             Kind::Socket(socket) => self.receive(socket, &transfer),
@@ -99,6 +103,9 @@ impl Kernel {
         let family = self.network().socket(socket).family;
         let (bytes, peer) = self.network().receive(socket, room, transfer.has(MessageFlags::MSG_PEEK))?;
         let count = room.min(bytes.len());
+        if !transfer.has(MessageFlags::MSG_PEEK) {
+            self.trace_receive(socket, peer, &bytes[..count]);
+        }
         // A stream discards its bytes with this flag, and a datagram tells its whole length.
         let truncates = transfer.has(MessageFlags::MSG_TRUNC);
         if peer.is_some() || !truncates {
@@ -181,7 +188,11 @@ impl Kernel {
         };
         let bytes = self.outgoing(transfer, count)?;
         self.record_output(&bytes);
+        let copy = self.for_timeline(&bytes);
         self.network().send(id, bytes, peer)?;
+        if let Some(copy) = copy {
+            self.trace_send(id, peer, copy);
+        }
         Ok(count as i64)
     }
 

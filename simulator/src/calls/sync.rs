@@ -101,6 +101,7 @@ impl Kernel {
         let watch = self.disks.watch(scope.device);
         let Scope { device, file, is_data_only, .. } = scope;
         let stack = self.stack_for(device);
+        self.trace_sync(asker.ticket, device, file, scope.range.clone());
         self.write_back(device, file, scope.range.as_ref().map_or(WHOLE, whole_pages));
         self.report(
             device,

@@ -9,6 +9,8 @@ use nix::errno::Errno;
 pub struct Call {
     pub number: i64,
     pub arguments: [u64; 6],
+    /// The true time at which it was made.
+    pub begun: i64,
     /// Whether the call has parked before.
     pub is_resumed: bool,
     pub deadline: Option<Deadline>,

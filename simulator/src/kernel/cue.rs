@@ -60,6 +60,7 @@ impl Kernel {
         if self.thread().pid == self.first {
             return;
         }
+        self.appended.note_growth(file, length, self.now);
         let appends = self.cues.appends.entry(file).or_default();
         appends.drain(..appends.len().saturating_sub(APPENDS_MAX));
         appends.push_back((length, self.now));

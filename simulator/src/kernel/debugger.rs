@@ -6,14 +6,16 @@
 
 use super::{
     Kernel,
-    remote::{Connection, Order},
+    remote::{Connection, Order, signal_for_gdb},
     step,
 };
 use crate::{
     Debugging,
     linux::{Event, Tid, instructions::INT3},
 };
-use nix::libc::{SI_KERNEL, SIGINT, SIGTRAP, SYS_clone, SYS_fork, SYS_vfork, TRAP_BRKPT, TRAP_TRACE};
+use nix::libc::{
+    SI_KERNEL, SIGINT, SIGTRAP, SYS_clone, SYS_exit, SYS_exit_group, SYS_fork, SYS_vfork, TRAP_BRKPT, TRAP_TRACE,
+};
 use std::{collections::BTreeSet, io, os::unix::net::UnixListener, thread, time::Duration};
 
 /// The real time between two looks for a connection.
@@ -33,6 +35,8 @@ pub struct Session {
     pub stopped: Tid,
     pub chosen: Tid,
     pub breakpoints: BTreeSet<u64>,
+    /// The signals at which gdb does not want to stop, by its own numbers.
+    pub passed: BTreeSet<u64>,
     order: Order,
 }
 
@@ -81,6 +85,7 @@ impl Kernel {
                         stopped: first,
                         chosen: first,
                         breakpoints,
+                        passed: BTreeSet::new(),
                         order: Order::default(),
                     };
                 }
@@ -94,7 +99,15 @@ impl Kernel {
             session.stopped = tid;
             session.chosen = tid;
         }
-        self.serve_gdb(Some(format!("T{signal:02x}thread:{tid:x};{reason}")));
+        self.serve_gdb(Some(format!("T{:02x}thread:{tid:x};{reason}", signal_for_gdb(signal))));
+    }
+
+    /// Stops before the current thread gets a signal. It gets it whatever gdb orders.
+    pub(super) fn show_signal_to_gdb(&mut self, signal: i32) {
+        let is_wanted = self.debugger.session.as_ref().is_some_and(|it| !it.passed.contains(&signal_for_gdb(signal)));
+        if is_wanted && self.wishes_of_gdb().is_some() {
+            self.stop_for_gdb(self.current, signal, "");
+        }
     }
 
     /// Stops between two turns if gdb's user has pressed Ctrl-C.
@@ -109,7 +122,12 @@ impl Kernel {
     /// Ends the session of a process that has ended or has loaded another program. The simulation then runs to its end.
     pub(super) fn end_session(&mut self, pid: Tid, code: i32) {
         if let Some(mut session) = self.debugger.session.take_if(|session| session.pid == pid) {
-            let news = if code > 128 { format!("X{:02x}", code - 128) } else { format!("W{code:02x}") };
+            let has_exited = self.threads.get(&self.current).is_some_and(|thread| thread.pid == pid)
+                && [SYS_exit, SYS_exit_group].contains(&self.call.number);
+            let news = match code > 128 && !has_exited {
+                true => format!("X{:02x}", signal_for_gdb(code - 128)),
+                false => format!("W{code:02x}"),
+            };
             session.connection.send(news.as_bytes());
             session.connection.await_acknowledgement();
         }

@@ -21,6 +21,7 @@ use std::{
     io, mem,
     ops::RangeInclusive,
     os::{fd::AsRawFd, unix::fs::MetadataExt},
+    path::PathBuf,
 };
 
 pub type FileId = u64;
@@ -90,6 +91,10 @@ pub struct OpenFile {
 }
 
 impl OpenFile {
+    pub fn path(&self) -> PathBuf {
+        std::fs::read_link(format!("/proc/self/fd/{}", self.duplicate.as_raw_fd())).unwrap_or_default()
+    }
+
     /// Returns the type in its real mode, such as S_IFREG.
     pub fn file_type(&self) -> u32 {
         self.duplicate.metadata().map_or(0, |status| status.mode() & S_IFMT)
@@ -235,7 +240,10 @@ impl Kernel {
             self.files.open.entry(observer).and_modify(|observer| observer.epoll.remove_file(id));
         }
         match file.kind {
-            Kind::Socket(socket) => self.network().close(socket),
+            Kind::Socket(socket) => {
+                self.trace_close(socket);
+                self.network().close(socket);
+            }
             Kind::Timer => self.timers.remove(TimerId::File(id)),
             Kind::Device(host) => self.network().hosts[host].device = None,
             Kind::Watch(device) => self.remove_watch(device, id),

@@ -30,6 +30,8 @@ mod step;
 pub mod storage;
 pub mod sysfs;
 mod thread;
+mod thread_local;
+mod timeline;
 mod trail;
 mod trap_signal;
 mod turn;
@@ -111,6 +113,7 @@ pub struct Kernel {
     /// `None` if the caller does not ask for the used files.
     pub used: Option<UsedFiles>,
     log: Option<BufWriter<File>>,
+    timeline: Option<timeline::Timeline>,
     vdso: Vdso,
     /// The answers to `cpuid` so far.
     processor: FxHashMap<[u32; 2], [u32; 4]>,
@@ -131,6 +134,7 @@ pub struct Host {
 pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probes) -> io::Result<Probed> {
     linux::process::ensure_single_thread()?;
     let log = simulation.log.as_ref().map(File::create).transpose()?.map(BufWriter::new);
+    let timeline = probes.timeline.as_ref().map(timeline::Timeline::create).transpose()?;
     let _processor = machine::enter(simulation)?;
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(simulation.seed);
     let mut kernel = Kernel {
@@ -170,6 +174,7 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
         missing_for: BTreeMap::new(),
         used: used.is_some().then(UsedFiles::default),
         log,
+        timeline,
         vdso: Vdso::create(machine::SHARED_MEMORY)?,
         processor: FxHashMap::default(),
         random_code: rdrand::RandomCode::default(),
@@ -194,7 +199,9 @@ pub fn run(simulation: &Simulation, used: Option<&mut UsedFiles>, probes: &Probe
     }
     kernel.missing_for.retain(|_, processes| processes.is_empty());
     kernel.recorder.so_far.unneeded_files = kernel.missing_for.into_keys().collect();
+    kernel.timeline.map(timeline::Timeline::finish).transpose()?;
     Ok(Probed {
+        logs: kernel.appended.into_logs(),
         outcome: Outcome { end, fingerprint: kernel.recorder.fingerprint() },
         stacks: kernel.unwinder.so_far,
         observations: Observations {

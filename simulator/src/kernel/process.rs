@@ -10,6 +10,7 @@ use crate::{
     clock::NEVER,
     linux::{self, Event, Memory, Pointer, Tid, Tracee, descriptor, processor::ARCH_SET_CPUID, vdso},
     net::HostId,
+    timeline::Action,
 };
 use nix::libc::*;
 use std::{collections::BTreeMap, fs, fs::File, io, os::unix::fs::MetadataExt};
@@ -155,6 +156,10 @@ impl Kernel {
             self.fail(format!("the simulator cannot follow a new process: {error}"));
         }
         self.add_thread(child, pid, host);
+        if !is_thread {
+            let parent = self.thread().pid;
+            self.trace(parent, 0, Action::Fork { child: pid.cast_unsigned() });
+        }
         if !is_vfork {
             self.note_sharing();
         }
@@ -185,6 +190,7 @@ impl Kernel {
         self.forget_closed(0..=i32::MAX);
         self.leave_program(pid, false);
         self.end_session(pid, 0);
+        self.trace_program(pid);
         if let Ok(program) = File::open(format!("/proc/{pid}/exe"))
             && let Ok(status) = program.metadata()
         {
@@ -289,6 +295,7 @@ impl Kernel {
         }
         self.leave_program(pid, true);
         self.end_session(pid, code);
+        self.trace(pid, 0, Action::Exit(code));
         let Some(process) = self.processes.remove(&pid) else { return };
         let has_failed = ![0, 128 + SIGKILL, 128 + SIGTERM].contains(&code);
         let is_recent = |missed: &Missed| process.used - missed.used < LAST_STEPS && self.now - missed.time < LAST_WAIT;

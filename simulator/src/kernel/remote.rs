@@ -1,7 +1,7 @@
 //! The part of gdb's remote serial protocol that reads a process, sets breakpoints and goes on. A write to memory or to a
 //! register would make another run, so it is refused.
 
-use super::{Kernel, debugger::Session, real_status};
+use super::{Kernel, debugger::Session, real_status, thread_local};
 use crate::linux::{Memory, Pointer, Tid, descriptor};
 use nix::unistd::geteuid;
 use std::{
@@ -95,6 +95,22 @@ impl Connection {
     }
 }
 
+/// Returns the number that a signal of Linux has in the protocol.
+pub fn signal_for_gdb(signal: i32) -> u64 {
+    const UNKNOWN: u64 = 143;
+    const STANDARD: [u64; 32] = [
+        0, 1, 2, 3, 4, 5, 6, 10, 8, 9, 30, 11, 31, 13, 14, 15, UNKNOWN, 20, 19, 17, 18, 21, 22, 16, 24, 25, 26, 27, 28,
+        23, 32, 12,
+    ];
+    match signal {
+        0..32 => STANDARD[signal as usize],
+        32 => 77,
+        33..64 => signal as u64 + 12,
+        64 => 78,
+        _ => UNKNOWN,
+    }
+}
+
 fn number(digits: &str) -> Option<u64> {
     u64::from_str_radix(digits, 16).ok()
 }
@@ -136,10 +152,20 @@ impl Kernel {
         let thread = |digits| number(digits).map(|tid| tid as Tid).filter(|tid| threads.contains(tid));
         let memory = Memory(*threads.last()?);
         let name_length =
-            if request.starts_with(['q', 'v', 'Z', 'z']) { request.find([':', ',', ';']) } else { Some(1) };
+            if request.starts_with(['q', 'Q', 'v', 'Z', 'z']) { request.find([':', ',', ';']) } else { Some(1) };
         let (name, rest) = request.split_at_checked(name_length.unwrap_or(request.len()))?;
         Some(match name {
-            "qSupported" => format!("PacketSize={PACKET_BYTES:x};qXfer:auxv:read+;swbreak+"),
+            "qSupported" => format!("PacketSize={PACKET_BYTES:x};qXfer:auxv:read+;swbreak+;QPassSignals+"),
+            "QPassSignals" => {
+                session.passed = rest.get(1..)?.split(';').filter_map(number).collect();
+                OK.to_owned()
+            }
+            "qGetTLSAddr" => {
+                let [tid, offset, module] = Vec::from_iter(rest.get(1..)?.split(','))[..] else { return None };
+                let tid = thread(tid)?;
+                let block = thread_local::block(tid, self.registers_of(tid).fs_base, number(module)?)?;
+                format!("{:x}", block.checked_add(number(offset)?)?)
+            }
             "vCont?" => "vCont;c;C;s;S".to_owned(),
             "qAttached" => "1".to_owned(),
             "?" => format!("T05thread:{:x};", session.stopped),

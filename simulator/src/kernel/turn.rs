@@ -64,6 +64,7 @@ impl Entry {
 
 impl Kernel {
     pub(super) fn take_turn(&mut self, tid: Tid) {
+        self.trace_waits_if_due();
         self.current = tid;
         self.memory = Memory(tid);
         let mut signal = 0;
@@ -93,6 +94,7 @@ impl Kernel {
                 Event::Signal(number) => self.emulate_instruction(number).unwrap_or_else(|| {
                     self.note_crash_signal(number);
                     signal = self.deliver(number);
+                    self.show_signal_to_gdb(number);
                     None
                 }),
                 Event::Halted | Event::Returned => Some(self.spin_pause()),
@@ -171,6 +173,7 @@ impl Kernel {
 
     /// Returns for how long the thread has to pause before its call is served, if at all.
     fn begin_call(&mut self) -> Option<i64> {
+        let begun = self.now;
         let thread = self.thread();
         let Invocation { number, arguments } = thread.tracee.begin_call();
         if number == SYS_mprotect {
@@ -184,7 +187,7 @@ impl Kernel {
             self.process().own_code.is_loading = true;
             return None;
         }
-        thread.call = Some(Call { number, arguments, ..Call::default() });
+        thread.call = Some(Call { number, arguments, begun, ..Call::default() });
         if number == SYS_close {
             self.trap_random_instructions();
             let code = &mut self.process().own_code;

@@ -6,7 +6,10 @@ use super::{
     socket::{Socket, State},
     tcp::{Connection, Phase},
 };
-use crate::clock::{MICROSECOND, NEVER};
+use crate::{
+    clock::{MICROSECOND, NEVER},
+    timeline::FlowId,
+};
 use nix::{
     errno::Errno,
     libc::{POLLERR, POLLIN},
@@ -119,6 +122,7 @@ impl Network {
         let socket = self.socket(id);
         socket.local = local;
         socket.peer = Some(peer);
+        socket.flow = Some(FlowId::Stream { port: peer.port(), sequence: syn.sequence, is_from_opener: false });
         socket.options = options;
         socket.listener = Some(listener);
         socket.state = State::Connected(Box::new(connection));

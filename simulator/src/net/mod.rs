@@ -5,6 +5,7 @@
 
 mod delivery;
 mod diagnosis;
+mod flow;
 mod interface;
 mod list;
 mod netlink;
@@ -97,7 +98,7 @@ enum Event {
 }
 
 impl Host {
-    fn address(&self) -> Option<IpAddr> {
+    pub fn address(&self) -> Option<IpAddr> {
         self.device.map(|(address, _)| address.into())
     }
 

@@ -5,7 +5,7 @@ use super::{
     packet::Packet,
     tcp::{Connection, Phase},
 };
-use crate::clock::NEVER;
+use crate::{clock::NEVER, timeline::FlowId};
 use nix::{
     errno::Errno::{self, *},
     libc::{POLLERR, POLLHUP, POLLIN, POLLOUT, POLLRDHUP},
@@ -56,6 +56,8 @@ pub struct Socket {
     /// The time of the next timer.
     pub(super) timer: i64,
     pub(super) joint: Option<Joint>,
+    /// The direction of its connection in which it sends.
+    pub(super) flow: Option<FlowId>,
 }
 
 /// The options that change the behaviour of a socket here.
@@ -176,6 +178,7 @@ impl Network {
             listener: None,
             timer: NEVER,
             joint: None,
+            flow: None,
         };
         self.serial += 1;
         self.sockets.insert(self.serial, socket);
@@ -312,7 +315,9 @@ impl Network {
         if !socket.is_stream() {
             return Ok(());
         }
-        self.socket(id).state = State::Connected(Box::new(Connection::open(self.rng.random(), None, self.now)));
+        let sequence = self.rng.random();
+        self.socket(id).flow = Some(FlowId::Stream { port: local.port(), sequence, is_from_opener: true });
+        self.socket(id).state = State::Connected(Box::new(Connection::open(sequence, None, self.now)));
         self.hosts[host].connections.insert(ends, id);
         self.drive(id, |_| ());
         Err(EINPROGRESS)

@@ -1,11 +1,25 @@
 //! `whitewater explain`: says what happened in a run, and why.
 
+mod faults;
+mod losses;
 mod pauses;
 mod replays;
+mod timeline;
 
-use crate::{Failure, cli::ExplainOptions, exit::Exit};
+use crate::{Failure, cli::ExplainOptions, commands::carry_out::render, exit::Exit};
 use harness::store::{RunDir, folder_of, missing};
-use reports::{Explanation, Question, text::from_here, wrap::beside};
+use replays::Replays;
+use reports::{Explanation, Inquiry, Question, text::from_here, wrap::beside};
+use std::time::Duration;
+
+struct Explainer {
+    run: RunDir,
+    name: String,
+    question: Question,
+    budget: Option<Duration>,
+    /// `None` until a replay is needed.
+    replays: Option<Replays>,
+}
 
 pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
     let run = RunDir::new(folder_of(&options.run));
@@ -18,22 +32,85 @@ pub fn run(options: &ExplainOptions) -> Result<Exit, Failure> {
         (None, None) => Question::Run,
     };
     let name = from_here(&options.run).display().to_string();
-    let read =
-        || Explanation::read(&run, &question, &name).map_err(|error| Failure::bad_input(format!("{name}: {error}")));
-    let mut explanation = read()?;
-    let budget = options.budget.map(|budget| budget.0);
-    let replayed = match explanation.awaits_replays(budget.is_some()) {
-        _ if options.key.is_some() => None,
-        Some(subject) => Some(replays::find_cause(&run, subject, budget)),
-        None => explanation.awaits_fewer_pauses(budget.is_some()).then(|| pauses::find_pauses(&run, budget)),
-    };
-    if let Some(replayed) = replayed {
-        match replayed {
-            Ok(()) => explanation = read()?,
+    let mut explainer = Explainer { run, name, question, budget: options.budget.map(|budget| budget.0), replays: None };
+    if !options.follow.is_empty() || options.capture.is_some() {
+        return explainer.show_payloads(options).map(|()| Exit::Valid);
+    }
+    let mut explanation = explainer.read()?;
+    if explainer.budget != Some(Duration::ZERO) {
+        match explainer.investigate(&mut explanation) {
+            Ok(()) => {}
             Err(failure) if failure.exit == Exit::Interrupted => return Ok(Exit::Interrupted),
-            Err(failure) => eprint!("{}", beside("warning: ", &format!("no cause was proved: {}", failure.text))),
+            Err(failure) => warn("no cause was proved", &failure),
         }
     }
     options.format.print(&explanation, || explanation.text())?;
     Ok(Exit::Valid)
+}
+
+fn warn(effect: &str, failure: &Failure) {
+    eprint!("{}", beside("warning: ", &format!("{effect}: {}", failure.text)));
+}
+
+impl Explainer {
+    fn read(&self) -> Result<Explanation, Failure> {
+        let Explainer { run, question, name, .. } = self;
+        Explanation::read(run, question, name).map_err(|error| Failure::bad_input(format!("{name}: {error}")))
+    }
+
+    fn replays(&mut self) -> Result<&Replays, Failure> {
+        let replays = self.replays.take().map_or_else(|| Replays::open(&self.run, self.budget), Ok)?;
+        Ok(self.replays.insert(replays))
+    }
+
+    /// Makes the replays whose results the run's folder lacks. Each kind may make the later ones needless.
+    fn investigate(&mut self, explanation: &mut Explanation) -> Result<(), Failure> {
+        let has_more_time = self.budget.is_some();
+        if let Some(inquiry) = Inquiry::of_failure(&self.run, &self.question) {
+            match timeline::follow_writes(self.replays()?, inquiry) {
+                Ok(()) => *explanation = self.refresh()?,
+                Err(failure) if failure.exit == Exit::Interrupted => return Err(failure),
+                Err(failure) => warn("no messages are shown", &failure),
+            }
+        }
+        if !matches!(self.question, Question::Run) {
+            return Ok(());
+        }
+        if let Some(subject) = explanation.awaits_replays(has_more_time) {
+            losses::find_cause(self.replays()?, subject)?;
+            *explanation = self.refresh()?;
+        } else if explanation.awaits_fewer_pauses(has_more_time) {
+            pauses::find_pauses(self.replays()?)?;
+            *explanation = self.refresh()?;
+        }
+        if let Some(subject) = explanation.awaits_fewer_faults(has_more_time) {
+            faults::find_needed(self.replays()?, subject)?;
+            *explanation = self.refresh()?;
+        }
+        Ok(())
+    }
+
+    fn refresh(&self) -> Result<Explanation, Failure> {
+        render(&self.run);
+        self.read()
+    }
+
+    fn show_payloads(&mut self, options: &ExplainOptions) -> Result<(), Failure> {
+        if !self.run.simulation().exists() {
+            return Err(Failure::bad_input("--follow and --capture need a run of `test --deterministic`"));
+        }
+        if self.budget == Some(Duration::ZERO) {
+            return Err(Failure::bad_input("--follow and --capture need a replay, so --budget cannot be 0"));
+        }
+        let inquiry = Inquiry::of_strings(&self.run, &options.follow).map_err(Failure::bad_input)?;
+        let replays = self.replays()?;
+        let replay = timeline::record_unchanged(replays)?;
+        options.capture.iter().try_for_each(|path| timeline::capture(replays, &replay, path))?;
+        if options.follow.is_empty() {
+            return Ok(());
+        }
+        let paths = inquiry.answer(&replay.run).map_err(Failure::trouble)?;
+        render(&self.run);
+        options.format.print(&paths.paths, || paths.text())
+    }
 }

@@ -242,6 +242,23 @@ fn gdb_stops_at_a_breakpoint_and_steps_on_without_a_change_to_the_run() {
 }
 
 #[test]
+#[ignore = "needs a sandbox and gdb"]
+fn gdb_shows_the_variables_of_a_thread_stops_at_a_signal_and_tells_it_from_an_exit() {
+    let source = "__thread int own = 41; void handle(int signal) { _exit(139); }
+        int main() { own++; signal(SIGUSR1, handle); close(-1); sleep(1); raise(SIGCHLD); raise(SIGUSR1); }";
+    let system = account(&format!("echo '{source}' | cc -g -include unistd.h -include signal.h -x c - -o account"), "");
+    system.simulate("--nemesis none --time-limit 2s", 1);
+    let mut replay = Replay(system.command("replay latest --stop-at 500ms").stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(replay.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let gdb = lines.find_map(|line| line.strip_suffix("# account").map(str::to_owned)).unwrap();
+    let script = "-ex 'print own' -ex 'print (int) errno' -ex continue -ex continue";
+    let command = format!("{gdb} -nx -batch -iex 'set debuginfod enabled off' {script} 2>&1");
+    let said = super::stdout(&Command::new("sh").args(["-c", &command]).current_dir(system.folder()).output().unwrap());
+    assert_has(&said, &["$1 = 42", "$2 = 9", "received signal SIGUSR1", "exited with code 0213"]);
+    assert_has(&Vec::from_iter(lines).join(" "), &["exact: the same fingerprint"]);
+}
+
+#[test]
 #[ignore = "needs a sandbox"]
 fn measuring_the_functions_changes_no_run() {
     let system = account(BUILD, "mutex masked");

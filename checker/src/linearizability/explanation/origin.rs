@@ -116,7 +116,17 @@ impl<'a, O: Object> Conflict<'a, O> {
             Some(order.into_iter().filter_map(|id| calls[id as usize].1.checked_sub(core)).collect())
         };
         let is_change = |entry: &Entry<O::Op>| self.history.model.kind(&entry.op) != OpKind::Pure;
-        let begun = self.attempts.iter().enumerate().filter(|(_, (_, entry))| entry.call < until && is_change(entry));
+        // An equal operation that was executed twice fits just as well, as among the additions to a counter.
+        let stands_out = |failed: &Operation| {
+            let is_equal =
+                |other: &&Operation| other.call != failed.call && other.f == failed.f && other.input == failed.input;
+            may_be_timeout(failed) || !self.texts.operations.iter().any(is_equal)
+        };
+        let begun = self
+            .attempts
+            .iter()
+            .enumerate()
+            .filter(|(_, (source, entry))| entry.call < until && is_change(entry) && stands_out(self.all[*source]));
         let begun: Vec<usize> = begun.map(|(i, _)| i).collect();
         let Some(mut needed) = order(&begun) else { return Vec::new() };
         let mut at = 0;
@@ -273,18 +283,19 @@ impl<'a> Texts<'a> {
     }
 }
 
+fn may_be_timeout(operation: &Operation) -> bool {
+    operation.error.as_deref().is_none_or(|error| {
+        let error = error.to_lowercase();
+        ["timeout", "timed out", "deadline"].iter().any(|word| error.contains(word))
+    })
+}
+
 /// Returns the most likely reason why operations took effect although they were reported as failed.
 fn likely(attempts: &[Described]) -> &'static str {
     let is_mismatch = |attempt: &Described| attempt.operation.error.as_deref() == Some(MISMATCH);
-    let may_be_timeout = |attempt: &Described| {
-        attempt.operation.error.as_deref().is_none_or(|error| {
-            let error = error.to_lowercase();
-            ["timeout", "timed out", "deadline"].iter().any(|word| error.contains(word))
-        })
-    };
     if attempts.iter().all(is_mismatch) {
         "the request was executed twice, or by replicas whose data differ"
-    } else if attempts.iter().any(may_be_timeout) {
+    } else if attempts.iter().any(|attempt| may_be_timeout(attempt.operation)) {
         "the client reports `fail` for a timeout"
     } else {
         "this error does not prove that the operation had no effect"

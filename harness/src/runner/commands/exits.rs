@@ -84,10 +84,9 @@ fn accuse(operation: &Operation, faults: &[Fault], ended: Option<&End>) -> (Viol
     let place = operation.node.as_ref().map(|node| format!("{node}: ")).unwrap_or_default();
     let printed = if output.is_empty() { "It printed nothing." } else { "Its last output:" };
     let objection = ended.and_then(|it| it.facts.objection()).map(|words| format!("It failed {words}. "));
-    let first =
-        format!("{} {}{printed}", Fault::around(faults, operation.call_time..=end), objection.unwrap_or_default());
+    let first = format!("{} {}{printed}", Fault::around(faults, end..=end), objection.unwrap_or_default());
     let violation = Violation {
-        property: format!("Success of {name}"),
+        property: format!("{}{name}", Commands::PROPERTY),
         summary: format!("{place}{name} failed by itself: {error}"),
         explanation: [first].into_iter().chain(output).collect(),
         time: Some(end),

@@ -391,6 +391,7 @@ impl NodeProcess {
     fn append(&self, path: &Path, outputs: &mut Vec<Output>) -> Result<(Stdio, u64), WorldError> {
         let opened = open_output(path, &self.output_error).and_then(|output| {
             let stream = output.stream()?;
+            output.note_times(path);
             outputs.push(output);
             io::Result::Ok((stream, fs::metadata(path)?.len()))
         });

@@ -10,7 +10,7 @@ use crate::{
 };
 use harness::{
     disk::{CallResult, Unsynced},
-    history::Fault,
+    history::{Effect, Fault},
     nemesis::{FaultKind, Need},
     store::OutputStart,
 };
@@ -101,7 +101,7 @@ impl NodeRecords<'_> {
             let is_told = incidents.iter().flat_map(|it| &it.fault).any(|told| told.id == fault.id);
             hits(fault, self.node)
                 && FaultKind::of(fault).is_some_and(needs_disk)
-                && (!is_told || !self.failures(fault).is_empty())
+                && (!is_told && fault.evidence.effect == Effect::Installed || !self.failures(fault).is_empty())
         };
         let faults = self.records.in_force((0, limit)).filter(is_of_disk);
         let of_disk = Vec::from_iter(faults.map(|fault| self.disk_fault(fault)));

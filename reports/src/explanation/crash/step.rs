@@ -123,8 +123,22 @@ impl NodeRecords<'_> {
                 let is_update = |it: &&WitnessOperation| {
                     self.records.operation(it).is_some_and(|known| known.outcome == Outcome::Ok && !known.only_reads())
                 };
-                let updates = operations.iter().filter(is_update);
-                updates.filter_map(|it| Some(promise(it.end?, &format!("a client got ok for {}", it.text)))).collect()
+                // A node that was down has had no part in an acknowledgement.
+                let was_up = |it: &&WitnessOperation| {
+                    it.end.is_some_and(|end| !self.records.life(self.node).is_absent((it.start, end)))
+                };
+                let from = |it: &WitnessOperation| {
+                    let other = self
+                        .records
+                        .operation(it)
+                        .and_then(|it| self.records.node_of(it))
+                        .filter(|it| *it != self.node);
+                    other.map(|node| format!(" from {node}")).unwrap_or_default()
+                };
+                let updates = operations.iter().filter(is_update).filter(was_up);
+                updates
+                    .filter_map(|it| Some(promise(it.end?, &format!("a client got ok for {}{}", it.text, from(it)))))
+                    .collect()
             }
             Witness::Nodes { events } => {
                 let sent = events.iter().filter(|event| event.node == self.node && event.message().is_some());

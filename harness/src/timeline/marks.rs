@@ -1,0 +1,187 @@
+//! Makes some writes recognisable. A workload's values are small numbers, which occur all over a system's messages. In a replay,
+//! clients send a few of them as long numbers, called *marks*, and the history gets the small ones back.
+//!
+//! Other runs have no marks, so no verdict depends on whether a system takes long numbers. The virtual time of a call does not
+//! depend on its bytes, so the history of the replay usually stays the same. Its user has to check that.
+
+use crate::{
+    history::{Invocation, Operation, ProcessId},
+    lock,
+    outcome::Completion,
+    store::is_transaction,
+};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{LazyLock, Mutex},
+};
+
+/// The mark of the value 0. Marks fit into 32 bits with a sign, and are no time of this decade in seconds.
+const FIRST: u64 = 1_357_000_000;
+/// A marked addition adds a multiple of `SUM_LIMIT` besides its amount, from `FIRST_FACTOR` on. The remainder is the true sum.
+const SUM_LIMIT: u64 = 100_000;
+const FIRST_FACTOR: u64 = 135_700;
+const ADDITION: &str = "add-and-get";
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Marks {
+    values: BTreeSet<u64>,
+    /// The additions to a counter are all alike. Each is known by its process and the number of its earlier ones.
+    additions: Vec<(ProcessId, usize)>,
+}
+
+/// The marks of a simulation, and the number of additions of each process so far.
+#[derive(Default)]
+pub(crate) struct Marker {
+    marks: Marks,
+    additions: Mutex<BTreeMap<ProcessId, usize>>,
+}
+
+impl Marks {
+    pub(crate) const FILE: &str = "/tmp/.whitewater/marks";
+
+    /// Each simulation reads the file, so that one with marks makes the same system calls as one without.
+    pub(crate) fn marker() -> Option<&'static Marker> {
+        static MARKER: LazyLock<Option<Marker>> = LazyLock::new(|| {
+            let bytes = simulator::guest::is_inside().then(|| std::fs::read(Marks::FILE))?.ok()?;
+            Some(Marker { marks: serde_json::from_slice(&bytes).ok()?, ..Marker::default() })
+        });
+        MARKER.as_ref().filter(|marker| !marker.marks.is_empty())
+    }
+
+    pub fn is_empty(&self) -> bool {
+        *self == Marks::default()
+    }
+
+    pub fn is_addition(operation: &Operation) -> bool {
+        operation.f == ADDITION
+    }
+
+    /// Returns the values in the argument or the result of a function, without keys, positions and times.
+    pub fn values_in(f: &str, value: &Value) -> Vec<u64> {
+        let mut found = Vec::new();
+        visit(f, &mut value.clone(), &mut |number| found.push(*number));
+        found
+    }
+
+    /// Returns the mark.
+    pub fn add_value(&mut self, value: u64) -> u64 {
+        self.values.insert(value);
+        FIRST.saturating_add(value)
+    }
+
+    /// Returns the mark of an addition of this history.
+    pub fn add_addition(&mut self, addition: &Operation, history: &[Operation]) -> u64 {
+        let earlier = history.iter().take_while(|it| it.call < addition.call);
+        let count = earlier.filter(|it| it.process == addition.process && Marks::is_addition(it)).count();
+        self.additions.push((addition.process, count));
+        addition.input[1].as_u64().unwrap_or(0) + surplus(self.additions.len() - 1)
+    }
+
+    /// Returns the bytes by which a mark is recognised: its digits, its bytes in both orders, and its form in protobuf.
+    pub fn forms(mark: u64) -> Vec<Vec<u8>> {
+        let bits = u64::BITS - mark.leading_zeros();
+        let little = mark.to_le_bytes()[..bits.div_ceil(8) as usize].to_vec();
+        let group = |shift: u32| (mark >> shift) as u8 & 0x7f | if shift + 7 < bits { 0x80 } else { 0 };
+        let varint = (0..bits).step_by(7).map(group).collect();
+        vec![mark.to_string().into_bytes(), little.iter().copied().rev().collect(), little, varint]
+    }
+}
+
+fn surplus(position: usize) -> u64 {
+    (FIRST_FACTOR + position as u64) * SUM_LIMIT
+}
+
+impl Marker {
+    pub fn mark(&self, process: ProcessId, invocation: &Invocation) -> Invocation {
+        let mut marked = invocation.clone();
+        let mut added = 0;
+        if invocation.f == ADDITION {
+            let mut counts = lock(&self.additions);
+            let count = counts.entry(process).or_default();
+            added = self.marks.additions.iter().position(|it| *it == (process, *count)).map_or(0, surplus);
+            *count += 1;
+        }
+        visit(&invocation.f, &mut marked.value, &mut |number| {
+            *number += if self.marks.values.contains(number) { FIRST } else { added };
+        });
+        marked
+    }
+
+    pub fn unmark(&self, f: &str, completion: &mut Completion) {
+        let mut restore = |number: &mut u64| match number.checked_sub(FIRST) {
+            Some(value) if self.marks.values.contains(&value) => *number = value,
+            Some(_) if !self.marks.additions.is_empty() => *number %= SUM_LIMIT,
+            _ => {}
+        };
+        visit(f, &mut completion.value, &mut restore);
+        completion.found.iter_mut().for_each(|found| visit_numbers(found, &mut restore));
+    }
+}
+
+/// Calls `change` with each value in the argument or the result of a function.
+fn visit(f: &str, value: &mut Value, change: &mut dyn FnMut(&mut u64)) {
+    // The steps of a transaction and the changes of a watch have their value in the third place.
+    if f == "watch" || is_transaction(value) {
+        let steps = value.as_array_mut().into_iter().flatten();
+        return steps.filter_map(|step| step.get_mut(2)).for_each(|value| visit_numbers(value, change));
+    }
+    let has_key = value[0].is_string();
+    let Some(rest) = (if has_key { value.get_mut(1) } else { Some(value) }) else { return };
+    match rest {
+        // A lease has a time after its holder, and a job may have a receipt.
+        Value::Array(pair) if ["grant", "renew", "take", "ack"].contains(&f) => {
+            pair.iter_mut().take(1).for_each(|first| visit_numbers(first, change));
+        }
+        _ => visit_numbers(rest, change),
+    }
+}
+
+fn visit_numbers(value: &mut Value, change: &mut dyn FnMut(&mut u64)) {
+    if let Some(mut number) = value.as_u64() {
+        change(&mut number);
+        *value = number.into();
+    }
+    value.as_array_mut().into_iter().flatten().for_each(|element| visit_numbers(element, change));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_values_get_marks_and_the_history_gets_them_back() {
+        let mut marker = Marker::default();
+        let mark = marker.marks.add_value(7);
+        for (f, plain, marked) in [
+            ("cas", json!(["k7", [7, 8]]), json!(["k7", [mark, 8]])),
+            ("grant", json!(["k1", [7, 7]]), json!(["k1", [mark, 7]])),
+            ("watch", json!([[7, "k1", 7]]), json!([[7, "k1", mark]])),
+            ("watch", json!({"after": 7}), json!({"after": 7})),
+            ("txn", json!([["r", 7, [6, 7]]]), json!([["r", 7, [6, mark]]])),
+            ("broadcast", json!(7), json!(mark)),
+        ] {
+            assert_eq!(marker.mark(0, &Invocation::new(f, plain.clone())).value, marked);
+            let mut completion = Completion::ok(marked);
+            marker.unmark(f, &mut completion);
+            assert_eq!(completion.value, plain);
+        }
+    }
+
+    #[test]
+    fn a_marked_addition_that_counts_twice_shows_in_the_sum() {
+        let marker = Marker { marks: Marks { additions: vec![(3, 1)], ..Marks::default() }, ..Marker::default() };
+        let amount = |process| marker.mark(process, &Invocation::new(ADDITION, json!(["k1", 1]))).value[1].as_u64();
+        assert_eq!([3, 4, 3, 3].map(amount), [1, 1, 13_570_000_001, 1].map(Some));
+        let mut read = Completion::ok(json!(["k1", 3 + 2 * 13_570_000_001_u64]));
+        marker.unmark("read", &mut read);
+        assert_eq!(read.value[1], 5);
+    }
+
+    #[test]
+    fn a_mark_has_its_usual_binary_forms() {
+        assert_eq!(Marks::forms(300), [&b"300"[..], &[1, 0x2c], &[0x2c, 1], &[0xac, 2]]);
+    }
+}

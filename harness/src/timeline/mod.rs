@@ -1,0 +1,27 @@
+//! Reads the timeline that the simulator records in a replay: the messages, files and output of all programs.
+//!
+//! - `marks`: makes some writes recognisable in that replay.
+//! - `parties`: the node of each process and of each connection.
+//! - `scan`: finds byte strings in the payloads.
+//! - `capture`: writes the messages as a file for Wireshark.
+
+mod capture;
+mod marks;
+mod parties;
+mod scan;
+
+pub use capture::write_capture;
+pub use marks::Marks;
+pub use parties::{Parties, Party};
+pub use scan::{Found, Scanner, excerpt};
+pub use simulator::timeline::*;
+
+use serde::{Deserialize, Serialize};
+
+/// Asks a replay for its timeline.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Request {
+    pub marks: Marks,
+    /// See [`Recording::waits_at`].
+    pub waits_at: Option<u64>,
+}

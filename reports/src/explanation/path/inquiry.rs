@@ -1,0 +1,305 @@
+//! Decides what a replay has to record for an explanation, and takes the answers from its timeline in one pass.
+
+use super::{
+    Path, Paths,
+    facts::Facts,
+    nearby::Nearby,
+    steps::Steps,
+    subject::{Case, Subject},
+    trail::{Sighting, Tracker, Trail, Transfer},
+    waits::{Stuck, Waits},
+};
+use crate::{
+    explanation::{Question, Records, chosen, crash::Caller, decisive_outage, with_records},
+    lane::State,
+    run::Run,
+    text::{at, plural},
+};
+use harness::{
+    checker::Violation,
+    exit::Exit,
+    source_lines,
+    store::{RunDir, read_json, replace_json},
+    timeline::{self, Action, Marks, Parties, Party, Request},
+    verdict::{Evidence, Manner},
+};
+use std::{collections::BTreeMap, io};
+
+const STRINGS_MAX: usize = 8;
+const STRING_BYTES_MAX: usize = 1024;
+const WRITES_SHOWN: usize = 2;
+const STEPS_MAX: usize = 120;
+const FRAMES_MAX: usize = 3;
+/// The harness notes a hang within this time before or after it kills the process, in ns.
+const KILL_TIME: u64 = 50_000_000;
+/// Steps within this time before a wrong answer are never left out as repeats, in ns.
+const JUST_BEFORE: u64 = 200_000_000;
+/// The type and the major version of the first record of TLS.
+const TLS_START: [u8; 2] = [0x16, 3];
+
+#[doc(hidden)]
+pub struct Inquiry {
+    run: Run,
+    violation: Option<Violation>,
+    strings: Vec<String>,
+    /// With the time at which they are examined.
+    stuck: Option<(Stuck, u64)>,
+    /// The greatest number of writes that are followed.
+    writes: usize,
+}
+
+/// All that the steps and sentences about a timeline refer to.
+pub(super) struct Scene<'a> {
+    pub run: &'a Run,
+    pub records: &'a Records<'a>,
+    pub case: &'a Case<'a>,
+    pub parties: &'a Parties,
+    pub epoch: u64,
+    /// The end of the part of the timeline that was read.
+    pub until: u64,
+}
+
+/// The results of the pass over a timeline.
+struct Reading {
+    parties: Parties,
+    tracker: Tracker,
+    nearby: Nearby,
+    waits: Option<Waits>,
+    has_tls: bool,
+    full_at: Option<u64>,
+}
+
+impl Inquiry {
+    /// Returns `None` if a timeline would add nothing to the answer, or has done so before.
+    pub fn of_failure(dir: &RunDir, question: &Question) -> Option<Inquiry> {
+        let run = Run::load(dir).ok().filter(|_| !matches!(question, Question::At(_)))?;
+        run.test.as_ref().filter(|test| test.deterministic)?;
+        let violation = chosen(&run, question).ok()?.map(|(_, violation)| violation.clone());
+        let stuck = stuck(&run, violation.as_ref());
+        let is_useful = stuck.is_some() || violation.is_some() && !run.is_one_machine();
+        let is_new = Paths::read(&run, violation.as_ref()).is_none();
+        (is_useful && is_new).then(|| Inquiry { run, violation, strings: Vec::new(), stuck, writes: usize::MAX })
+    }
+
+    /// # Errors
+    /// If the strings are beyond the limits.
+    pub fn of_strings(dir: &RunDir, strings: &[String]) -> Result<Inquiry, String> {
+        if strings.len() > STRINGS_MAX || strings.iter().any(|it| !(1..=STRING_BYTES_MAX).contains(&it.len())) {
+            return Err(format!("--follow takes up to {STRINGS_MAX} strings of 1 to {STRING_BYTES_MAX} bytes"));
+        }
+        let run = Run::load(dir).map_err(|error| error.to_string())?;
+        Ok(Inquiry { run, violation: None, strings: strings.to_vec(), stuck: None, writes: 0 })
+    }
+
+    pub fn request(&self) -> Request {
+        let marks = self.with_case(|_, case| self.subjects(case).1);
+        Request { marks, waits_at: self.stuck.map(|(_, time)| self.epoch() + time) }
+    }
+
+    /// Goes on with one mark, and then with none. Returns false if there was none.
+    pub fn use_fewer_marks(&mut self) -> bool {
+        let marked = self.with_case(|_, case| self.subjects(case).0.iter().filter(|it| it.is_marked).count());
+        self.writes = usize::from(marked > 1);
+        marked > 0
+    }
+
+    /// Returns the time up to which a replay has to be like the run.
+    pub fn until(&self) -> u64 {
+        let missed = self.with_case(|_, case| case.answer.as_ref().filter(|_| case.is_missing).map(|it| it.end));
+        let of_violation = self.violation.as_ref().and_then(|violation| violation.time);
+        self.stuck.map(|(_, time)| time).or(missed).or(of_violation).unwrap_or(u64::MAX)
+    }
+
+    /// Saves the result in the run's folder, and returns it.
+    ///
+    /// # Errors
+    /// If the timeline cannot be read, or the result cannot be written.
+    pub fn answer(&self, replay: &RunDir) -> Result<Paths, String> {
+        let paths = self.with_case(|records, case| self.paths(records, case, replay));
+        let paths = paths.map_err(|error| format!("the timeline of the replay cannot be read: {error}"))?;
+        let file = if self.strings.is_empty() { self.run.dir.paths() } else { self.run.dir.followed() };
+        replace_json(&file, &paths).map_err(|error| format!("{}: {error}", file.display()))?;
+        Ok(paths)
+    }
+
+    fn epoch(&self) -> u64 {
+        self.run.epoch.unwrap_or(0)
+    }
+
+    fn with_case<T>(&self, work: impl FnOnce(&Records, &Case) -> T) -> T {
+        with_records(&self.run, &[], |records| {
+            let case = self.violation.as_ref().and_then(|violation| Case::of(records, violation));
+            work(records, &case.unwrap_or_default())
+        })
+    }
+
+    fn subjects<'a>(&self, case: &Case<'a>) -> (Vec<Subject<'a>>, Marks) {
+        let value_bytes = self.run.test.as_ref().and_then(|test| test.value_bytes);
+        let (mut subjects, marks) = case.subjects(&self.run.operations, value_bytes, self.writes);
+        subjects.extend(self.strings.iter().map(|string| Subject::of_string(string)));
+        (subjects, marks)
+    }
+
+    fn read(&self, replay: &RunDir, subjects: &[Subject], until: u64) -> io::Result<Reading> {
+        let mut reading = Reading {
+            parties: Parties::new(self.run.lives.iter().map(|life| life.node.clone()).collect()),
+            tracker: Tracker::new(subjects),
+            nearby: Nearby::default(),
+            waits: self.stuck.map(|(stuck, time)| Waits::new(stuck, time.saturating_sub(KILL_TIME))),
+            has_tls: false,
+            full_at: None,
+        };
+        for event in timeline::read(&replay.timeline())? {
+            let mut event = event?;
+            event.time = event.time.saturating_sub(self.epoch());
+            if event.time > until.saturating_add(KILL_TIME) {
+                break;
+            }
+            reading.parties.observe(&event);
+            reading.waits.iter_mut().for_each(|waits| waits.observe(&event, &reading.parties));
+            if event.time <= until {
+                reading.has_tls |= matches!(&event.action, Action::Send(_, bytes) if is_start_of_tls(bytes));
+                reading.full_at = (event.action == Action::Full).then_some(event.time);
+                reading.tracker.observe(&event, &reading.parties, self.epoch());
+                reading.nearby.observe(event, &reading.parties);
+            }
+        }
+        Ok(reading)
+    }
+
+    fn paths(&self, records: &Records, case: &Case, replay: &RunDir) -> io::Result<Paths> {
+        let (subjects, _) = self.subjects(case);
+        let until = self.until();
+        let Reading { mut parties, tracker, nearby, waits, has_tls, full_at } = self.read(replay, &subjects, until)?;
+        let until = full_at.unwrap_or(until);
+        let mut trails = tracker.finish(&mut parties);
+        for (position, life) in self.run.lives.iter().enumerate() {
+            let record = read_json(&replay.node_files(&life.node)).unwrap_or_default();
+            trails.iter_mut().for_each(|it| it.add_losses(Party::Node(position), &record, self.epoch(), until));
+        }
+        let scene = Scene { run: &self.run, records, case, parties: &parties, epoch: self.epoch(), until };
+        let mut paths = scene.paths(&subjects, &trails, replay);
+
+        let mut notes = Vec::new();
+        if let Some(time) = full_at {
+            notes.push(format!(
+                "The timeline ends at {}, because it had reached {} GiB.",
+                at(time),
+                timeline::BYTES_MAX >> 30
+            ));
+            paths.iter_mut().for_each(|path| path.facts.clear());
+        }
+        if !paths.is_empty() {
+            notes.extend(has_tls.then(|| "Some connections use TLS, so their bytes cannot be seen.".to_owned()));
+            notes.push(
+                "Not seen does not mean not sent: compressed, encrypted or encoded bytes, pipes, Unix sockets and memory maps \
+                 do not show."
+                    .to_owned(),
+            );
+        } else if !case.writes.is_empty() {
+            notes.push(
+                "No write is followed, because the replay took another course with a recognisable value. `--follow` takes any \
+                 string of the run."
+                    .to_owned(),
+            );
+        }
+        Ok(Paths {
+            violation: self.violation.as_ref().map(|violation| violation.summary.clone()),
+            paths,
+            waits: waits.map(|waits| waits.sentences(&scene, replay)).unwrap_or_default(),
+            notes,
+            nearby: if self.strings.is_empty() { nearby.finish(&parties) } else { Vec::new() },
+        })
+    }
+}
+
+fn is_start_of_tls(bytes: &[u8]) -> bool {
+    // The rest of the header is a minor version and a length. A ClientHello has the type 1.
+    matches!(bytes.strip_prefix(&TLS_START), Some([1..=3, _, _, 1, ..]))
+}
+
+/// Returns the processes that hang if the failure is a hang, a deadlock or an outage, and a time at which they do.
+fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
+    let results = run.results.as_ref().filter(|results| violation.is_some() || Exit::of(results) == Exit::Gate)?;
+    let ends = Evidence::read(&run.dir, results).ends;
+    let mut hung = ends.iter().filter(|end| matches!(end.facts.manner, Manner::Hang | Manner::Deadlock));
+    let is_subject = |time: u64| violation.is_none_or(|it| it.time.is_some_and(|seen| seen.abs_diff(time) < KILL_TIME));
+    if let Some(end) = hung.find(|end| end.facts.excuse().is_none() && is_subject(end.time)) {
+        return Some((Stuck::Family(end.process), end.time));
+    }
+    decisive_outage(run, results, violation).map(|(start, end)| (Stuck::Nodes, start.midpoint(end)))
+}
+
+/// Returns the first frames of the program's own code in each stack.
+pub(super) fn sources(replay: &RunDir, stacks: impl Iterator<Item = u64>) -> BTreeMap<u64, Vec<String>> {
+    let all = source_lines::frames(replay, &Vec::from_iter(stacks));
+    let own = all.into_iter().map(|(stack, frames)| {
+        let named = frames.iter().map(Caller::of).filter(|frame| !frame.is_runtime && frame.is_named());
+        (stack, named.take(FRAMES_MAX).map(|frame| frame.to_string()).collect())
+    });
+    own.collect()
+}
+
+impl Scene<'_> {
+    /// Returns the path of each string. Of the writes, a repeated one stands alone, unless the system repeats them all.
+    fn paths(&self, subjects: &[Subject], trails: &[Trail], replay: &RunDir) -> Vec<Path> {
+        let mut chosen =
+            Vec::from_iter(subjects.iter().zip(trails).map(|(subject, trail)| Facts { scene: self, subject, trail }));
+        let repeated =
+            Vec::from_iter(chosen.iter().enumerate().filter_map(|(position, it)| Some((position, it.repeat()?))));
+        let is_routine = repeated.len() > WRITES_SHOWN && 2 * repeated.len() > chosen.len();
+        let repeat = repeated.into_iter().next().filter(|_| !is_routine);
+        if let Some((position, _)) = repeat {
+            chosen = vec![chosen.swap_remove(position)];
+        } else if let Some(first) = subjects.first().and_then(|subject| subject.operation) {
+            chosen.truncate(if Marks::is_addition(first) { 1 } else { WRITES_SHOWN });
+        }
+        let steps = Vec::from_iter(chosen.iter().map(|it| Steps::of(self, it.subject, it.trail).shortened(STEPS_MAX)));
+        let sources = sources(replay, steps.iter().flat_map(|it| &it.steps).map(|(_, stack)| *stack));
+        let path = |(facts, Steps { steps, left_out, .. }): (&Facts, Steps)| {
+            let mut notes = facts.notes();
+            notes.extend(
+                (left_out > 0)
+                    .then(|| format!("{} left out.", plural(left_out, "further step is", "further steps are"))),
+            );
+            let with_source =
+                |(step, stack)| super::PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
+            Path {
+                title: facts.subject.title.clone(),
+                facts: repeat.as_ref().map_or_else(|| facts.sentences(), |(_, text)| vec![text.clone()]),
+                steps: steps.into_iter().map(with_source).collect(),
+                notes,
+                is_repeated: repeat.is_some(),
+            }
+        };
+        chosen.iter().zip(steps).map(path).collect()
+    }
+
+    pub fn receiver(&self, sent: &Transfer) -> Option<Party> {
+        let party = sent.read.map(|(_, party)| party).or_else(|| self.parties.receiver(sent.flow))?;
+        // A node opens no connection to a client, but to a proxy whose other side is not known.
+        (party != Party::Clients || sent.seen.party == party || !sent.flow.id.is_from_opener()).then_some(party)
+    }
+
+    pub fn is_just_before_answer(&self, time: u64) -> bool {
+        self.case.answer.as_ref().is_some_and(|answer| time + JUST_BEFORE >= answer.end)
+    }
+
+    pub fn label(&self, seen: &Sighting) -> String {
+        self.label_at(seen.party, seen.time)
+    }
+
+    /// Returns a name such as `n1 (leader)`.
+    pub fn label_at(&self, party: Party, time: u64) -> String {
+        if party == Party::Clients {
+            return "a client".to_owned();
+        }
+        let node = self.parties.name(party);
+        let state = self.records.state(node, time).map(|state| state.role);
+        let state = state.filter(|state| ![State::Running, State::Down].contains(state)).map(State::name);
+        match Vec::from_iter(self.run.role_of(node).into_iter().chain(state)).join(", ") {
+            roles if roles.is_empty() => node.to_owned(),
+            roles => format!("{node} ({roles})"),
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The path of a write: who sent its bytes to whom, who stored and synced them, and where a copy was lost or repeated. It comes
+//! from the timeline of a replay, and needs no knowledge of a protocol.
+//!
+//! - `inquiry`: what a replay has to record, and the single pass over its timeline.
+//! - `subject`: the writes that bear on a violation, and the bytes by which they are known.
+//! - `trail`: each place at which these bytes were seen.
+//! - `steps`, `facts`: a trail as a list of steps, and in a few sentences.
+//! - `waits`: what a process that hangs waits for.
+//! - `nearby`: all events just before the failure.
+//! - `text`: all this for the terminal.
+
+mod facts;
+mod inquiry;
+mod nearby;
+mod steps;
+mod subject;
+mod text;
+mod trail;
+mod waits;
+
+pub use inquiry::Inquiry;
+pub use nearby::{Category, Happening};
+
+use crate::run::Run;
+use harness::{checker::Violation, store::read_json};
+use serde::{Deserialize, Serialize};
+
+/// All that is kept of a timeline. Times are in ns since the start of the run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Paths {
+    /// The summary of the violation, if they are about one.
+    violation: Option<String>,
+    pub paths: Vec<Path>,
+    /// Sentences about processes that hang.
+    pub waits: Vec<String>,
+    /// Sentences about what the timeline cannot show.
+    pub notes: Vec<String>,
+    pub(crate) nearby: Vec<Happening>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Path {
+    /// Such as `write k1 7`.
+    pub title: String,
+    /// The most important steps in sentences.
+    pub facts: Vec<String>,
+    pub steps: Vec<PathStep>,
+    /// Sentences on how the bytes were recognised, and on what is left out.
+    pub notes: Vec<String>,
+    /// Whether a node has appended one request to a file twice.
+    pub is_repeated: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PathStep {
+    pub time: u64,
+    pub kind: PathStepKind,
+    /// A node, or `clients`. A fault has neither.
+    pub from: Option<String>,
+    pub to: Option<String>,
+    pub text: String,
+    /// The bytes around the followed ones.
+    pub excerpt: Option<String>,
+    /// The first frames of the program's own code.
+    pub source: Vec<String>,
+    pub fault: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PathStepKind {
+    Message,
+    UnreadMessage,
+    Write,
+    Sync,
+    Read,
+    Print,
+    Loss,
+    /// The end of the followed operation, and that of another one of the witness.
+    Outcome,
+    Answer,
+    /// A fault, a restart or a new leader.
+    Context,
+}
+
+impl Paths {
+    /// Returns what `explain` has saved about this violation, or without one about a missed limit.
+    pub(crate) fn read(run: &Run, violation: Option<&Violation>) -> Option<Paths> {
+        let saved: Paths = read_json(&run.dir.paths()).ok()?;
+        (saved.violation.as_ref() == violation.map(|it| &it.summary)).then_some(saved)
+    }
+
+    pub(super) fn has_repeat(&self) -> bool {
+        self.paths.iter().any(|path| path.is_repeated)
+    }
+
+    pub(super) fn facts(&self) -> &[String] {
+        self.paths.first().map_or(&[], |path| &path.facts)
+    }
+}
+
+impl PathStep {
+    fn new(time: u64, kind: PathStepKind, from: Option<&str>, text: String) -> PathStep {
+        let from = from.map(str::to_owned);
+        PathStep { time, kind, from, to: None, text, excerpt: None, source: Vec::new(), fault: None }
+    }
+}

@@ -1,0 +1,206 @@
+//! Turns a trail into the steps of a path, with the faults and the answers among them.
+
+use super::{
+    PathStep, PathStepKind as Kind,
+    inquiry::Scene,
+    subject::Subject,
+    trail::{FileCopy, Removal, Sighting, Trail, Transfer},
+};
+use crate::{
+    fault_row::named,
+    text::{at, clip, count, duration},
+};
+use harness::{
+    history::{Effect, Outcome},
+    timeline::Party,
+};
+use std::collections::BTreeMap;
+
+/// A process has at most so many steps of one kind for each receiver or file, besides those just before the wrong answer.
+const REPEATS_MAX: usize = 2;
+/// A message that is read later than this, in ns, is called late.
+const PROMPT: u64 = 10_000_000;
+const ANSWERS_MAX: usize = 4;
+const LETTERS_MAX: usize = 80;
+
+pub(super) struct Steps<'a> {
+    scene: &'a Scene<'a>,
+    /// Each with the number of its stack.
+    pub steps: Vec<(PathStep, u64)>,
+    pub left_out: u64,
+    repeats: BTreeMap<(Kind, u32, String), usize>,
+    repeats_max: usize,
+}
+
+impl<'a> Steps<'a> {
+    pub fn of(scene: &'a Scene<'a>, subject: &Subject, trail: &Trail) -> Steps<'a> {
+        let repeats_max = if subject.operation.is_some() { REPEATS_MAX } else { usize::MAX };
+        let mut steps =
+            Steps { scene, steps: Vec::new(), left_out: trail.left_out, repeats: BTreeMap::new(), repeats_max };
+        trail.sent.iter().for_each(|sent| steps.message(sent, trail));
+        trail.copies.iter().for_each(|copy| steps.copy(copy));
+        for (seen, path) in &trail.reads {
+            steps.add(Kind::Read, seen, path, format!("{} read it from {path}", scene.label(seen)));
+        }
+        for seen in &trail.prints {
+            steps.add(Kind::Print, seen, "", format!("{} printed it", scene.label(seen)));
+        }
+        for (copy, seen, removal) in trail.losses() {
+            steps.add(Kind::Loss, seen, &copy.path, loss(scene.parties.name(seen.party), &copy.path, removal));
+        }
+        let times = || steps.steps.iter().map(|(step, _)| step.time);
+        if let Some((first, last)) = times().min().zip(times().max()) {
+            steps.answers(subject, first);
+            steps.context(first, if subject.operation.is_some() { scene.until } else { last });
+        }
+        steps.steps.sort_by_key(|(step, _)| step.time);
+        steps
+    }
+
+    /// Leaves out the steps in the middle.
+    pub fn shortened(mut self, most: usize) -> Steps<'a> {
+        if self.steps.len() > most {
+            self.left_out += self.steps.drain(most / 2..self.steps.len() - most / 2).len() as u64;
+        }
+        self
+    }
+
+    /// Returns the step unless it is left out. `target` is its receiver or its file.
+    fn add(&mut self, kind: Kind, seen: &Sighting, target: &str, text: String) -> Option<&mut PathStep> {
+        let repeats = self.repeats.entry((kind, seen.process, target.to_owned())).or_default();
+        *repeats += 1;
+        if *repeats > self.repeats_max && !self.scene.is_just_before_answer(seen.time) {
+            self.left_out += 1;
+            return None;
+        }
+        let excerpt = Some(seen.excerpt.clone()).filter(|excerpt| !excerpt.is_empty());
+        let step = PathStep::new(seen.time, kind, Some(self.scene.parties.name(seen.party)), text);
+        self.steps.push((PathStep { excerpt, ..step }, seen.stack));
+        self.steps.last_mut().map(|(step, _)| step)
+    }
+
+    fn message(&mut self, sent: &Transfer, trail: &Trail) {
+        let scene = self.scene;
+        let receiver = scene.receiver(sent);
+        if sent.seen.party == Party::Clients && receiver == Some(Party::Clients) {
+            return;
+        }
+        let to = receiver.map_or_else(|| sent.flow.to.to_string(), |party| scene.label_at(party, sent.seen.time));
+        let (kind, fate) = match sent.read {
+            Some((time, _)) if time - sent.seen.time > PROMPT => {
+                (Kind::Message, format!(", which read it {} later", duration(time - sent.seen.time)))
+            }
+            None if trail.left_out == 0 && receiver.is_some() => {
+                (Kind::UnreadMessage, format!(", {}", unread(scene, sent)))
+            }
+            _ => (Kind::Message, String::new()),
+        };
+        let name = receiver.map(|party| scene.parties.name(party));
+        let text = format!("{} sent it to {to}{fate}", scene.label(&sent.seen));
+        if let Some(step) = self.add(kind, &sent.seen, name.unwrap_or_default(), text) {
+            step.to = name.map(str::to_owned);
+        }
+    }
+
+    fn copy(&mut self, FileCopy { seen, path, range, sync, .. }: &FileCopy) {
+        let text = format!("{} wrote it to {path}, at byte {}", self.scene.label(seen), count(range.start));
+        if self.add(Kind::Write, seen, path, text).is_some()
+            && let Some((sync, is_done)) = sync
+            && !self
+                .steps
+                .iter()
+                .any(|(step, _)| step.time == sync.time && matches!(step.kind, Kind::Sync | Kind::Loss))
+        {
+            let node = self.scene.parties.name(sync.party);
+            match is_done {
+                true => self.add(Kind::Sync, sync, path, format!("{node} synced {path}")),
+                false => self.add(Kind::Loss, sync, path, format!("{node} failed to sync {path}")),
+            };
+        }
+    }
+
+    fn answers(&mut self, subject: &Subject, start: u64) {
+        let Scene { records, case, parties, until, .. } = self.scene;
+        let Some(own) = subject.operation else { return };
+        let clients = parties.name(Party::Clients);
+        let mut add = |time: u64, kind, node: Option<&str>, text: String| {
+            if (start..=*until).contains(&time)
+                && !self.steps.iter().any(|(it, _)| it.time == time && it.kind >= Kind::Outcome)
+            {
+                let step = PathStep::new(time, kind, node.or(Some(clients)), text);
+                self.steps.push((PathStep { to: node.map(|_| clients.to_owned()), ..step }, 0));
+            }
+        };
+        let node = records.node_of(own);
+        let from = node.map(|node| format!(" from {node}")).unwrap_or_default();
+        let error = clip(own.error.as_deref().unwrap_or_default(), LETTERS_MAX);
+        let (node, text) = match own.outcome {
+            Outcome::Ok => (node, format!("the client got ok{from}")),
+            Outcome::Fail => (None, format!("the client took it for failed: {error}")),
+            Outcome::Info => (None, format!("the client gave up, with an unknown outcome: {error}")),
+        };
+        own.end_time.into_iter().for_each(|time| add(time, Kind::Outcome, node, text.clone()));
+        let others = case.witness.iter().rev().take(ANSWERS_MAX).filter(|it| it.outcome == Outcome::Ok.name());
+        let others = others.filter_map(|it| Some((it.end?, records.answered_by(it), &it.text)));
+        for (time, node, text) in case.answer.iter().map(|it| (it.end, it.node, &it.text)).chain(others) {
+            add(
+                time,
+                Kind::Answer,
+                node,
+                format!("{} answered `{}`", node.unwrap_or("the system"), clip(text, LETTERS_MAX)),
+            );
+        }
+    }
+
+    fn context(&mut self, start: u64, end: u64) {
+        let records = self.scene.records;
+        let mut add = |time: u64, node: Option<&str>, text: String, fault: Option<u64>| {
+            if time <= end && (time >= start || fault.is_some()) {
+                self.steps.push((PathStep { fault, ..PathStep::new(time, Kind::Context, node, text) }, 0));
+            }
+        };
+        for fault in records.in_force((start, end)).filter(|fault| fault.evidence.effect == Effect::Installed) {
+            let until = fault.healed.map_or_else(|| "the end".to_owned(), at);
+            add(fault.started.unwrap_or(0), None, format!("fault until {until}: {}", named(fault)), Some(fault.id));
+        }
+        for life in records.lives {
+            for (down, up) in &life.down {
+                add(*down, Some(&life.node), format!("{} was down", life.node), None);
+                add(*up, Some(&life.node), format!("{} started", life.node), None);
+            }
+        }
+        for (node, span) in records.leaderships() {
+            if records.last_leader(span.start).is_some_and(|(former, _)| former != node) {
+                add(span.start, Some(node), format!("{node} was seen as the leader"), None);
+            }
+        }
+    }
+}
+
+pub(super) fn loss(node: &str, path: &str, removal: Removal) -> String {
+    match removal {
+        Removal::Lost { is_whole: true } => format!("the disk of {node} lost the write to {path}"),
+        Removal::Lost { is_whole: false } => format!("the disk of {node} lost a part of the write to {path}"),
+        Removal::Deleted => {
+            format!("{node} deleted or replaced the file with its last visible copy, written as {path}")
+        }
+        Removal::Truncated => format!("{node} cut its last visible copy off {path}"),
+        Removal::Overwritten => format!("{node} overwrote its last visible copy, in {path}"),
+    }
+}
+
+/// Returns words for a message that was not read, with the state of its link or of its receiver.
+pub(super) fn unread(scene: &Scene, sent: &Transfer) -> String {
+    let time = sent.seen.time;
+    let [from, to] = [Some(sent.seen.party), scene.receiver(sent)].map(|it| it.map_or("", |it| scene.parties.name(it)));
+    let mut cuts = scene.records.in_force((time, time)).flat_map(|fault| &fault.links_cut);
+    let life = scene.records.life(to);
+    let reason = match life.down.iter().find(|(down, up)| *up > time && *down <= scene.until) {
+        _ if cuts.any(|link| link.from == from && link.to == to) => ": the link was cut".to_owned(),
+        _ if life.is_paused(time) => ": it was paused".to_owned(),
+        Some((down, _)) => format!(": it was down from {}", at(*down)),
+        None if scene.until < u64::MAX => format!(" by {}", at(scene.until)),
+        None => String::new(),
+    };
+    format!("which did not read it{reason}")
+}

@@ -1,0 +1,141 @@
+//! Chooses the writes to follow for a violation, and the bytes by which each is recognised.
+
+use crate::{
+    explanation::{
+        Records,
+        data::{seen, written},
+        missing,
+        sign::Answer,
+    },
+    operation::Sentence,
+    text::clip,
+};
+use harness::{
+    checker::{Violation, Witness, WitnessOperation},
+    history::{Operation, Outcome},
+    runner::start_of_long_value,
+    timeline::Marks,
+};
+use std::cmp::Reverse;
+
+/// Each mark makes it likelier that the replay differs from the run.
+const VALUES_MAX: usize = 2;
+/// A wrong sum does not tell which addition is to blame, so the last ones before it are all followed.
+const ADDITIONS_MAX: usize = 12;
+const TITLE_LETTERS: usize = 60;
+
+/// A write, or a string of the user.
+pub(super) struct Subject<'a> {
+    pub title: String,
+    pub operation: Option<&'a Operation>,
+    /// The first one is text.
+    pub forms: Vec<Vec<u8>>,
+    pub is_marked: bool,
+}
+
+/// The operations of a violation.
+#[derive(Default)]
+pub(super) struct Case<'a> {
+    pub witness: &'a [WitnessOperation],
+    /// The answer that shows the violation. If that is a missing write, it is the first answer without it.
+    pub answer: Option<Answer<'a>>,
+    pub is_missing: bool,
+    /// The writes with their values, the most important first. An addition has no value of its own.
+    pub writes: Vec<(&'a Operation, Option<u64>)>,
+}
+
+impl<'a> Subject<'a> {
+    pub fn of_string(string: &str) -> Subject<'a> {
+        let title = clip(&harness::timeline::excerpt(string.as_bytes()), TITLE_LETTERS);
+        Subject { title, operation: None, forms: vec![string.into()], is_marked: false }
+    }
+}
+
+impl<'a> Case<'a> {
+    pub fn of(records: &Records<'a>, violation: &'a Violation) -> Option<Case<'a>> {
+        let Witness::Operations { operations: witness, .. } = &violation.witness else { return None };
+        let last = witness.iter().max_by_key(|it| (it.end.is_some() && it.end == violation.time, it.end))?;
+        let missing = missing::find(records, violation, witness, last);
+        let known = missing.as_ref().map(|missing| missing.known.start);
+        let mut operations = Vec::from_iter(witness.iter().filter_map(|it| records.operation(it)));
+        operations.sort_by_key(|it| (Some(it.call_time) != known, !is_write(it), Reverse(it.last_time())));
+
+        let mut writes = additions(records, &operations);
+        if writes.is_empty() {
+            let lacking = missing.as_ref().and_then(|missing| Some((*operations.first()?, missing.value?.as_u64()?)));
+            let carried = operations.iter().flat_map(|it| values(it).into_iter().map(move |value| (*it, value)));
+            for (operation, value) in lacking.into_iter().chain(carried) {
+                if writes.len() < VALUES_MAX && writes.iter().all(|(_, known)| *known != Some(value)) {
+                    writes.extend(writer(records, operation, value).map(|writer| (writer, Some(value))));
+                }
+            }
+        }
+        let is_missing = missing.is_some();
+        let answer = missing.map_or_else(|| Answer::of(records, last), |missing| missing.missed);
+        Some(Case { witness, answer, is_missing, writes })
+    }
+
+    /// Gives the first `count` writes their marks. Long values need none.
+    pub fn subjects(&self, history: &[Operation], value_bytes: Option<u64>, count: usize) -> (Vec<Subject<'a>>, Marks) {
+        let mut marks = Marks::default();
+        let subject = |&(operation, value): &(&'a Operation, Option<u64>)| Subject {
+            title: clip(&Sentence::new(operation).to_string(), TITLE_LETTERS),
+            operation: Some(operation),
+            forms: match (value, value_bytes) {
+                (Some(value), Some(most)) => vec![start_of_long_value(value, most).into()],
+                (Some(value), None) => Marks::forms(marks.add_value(value)),
+                (None, _) => Marks::forms(marks.add_addition(operation, history)),
+            },
+            is_marked: value_bytes.is_none(),
+        };
+        (self.writes.iter().take(count).map(subject).collect(), marks)
+    }
+}
+
+fn is_write(operation: &Operation) -> bool {
+    operation.outcome != Outcome::Fail && !sent(operation).is_empty()
+}
+
+/// Returns the values that an operation brings into the system.
+fn sent(operation: &Operation) -> Vec<u64> {
+    match written(operation)[..] {
+        [] => Marks::values_in(&operation.f, &operation.input),
+        ref items => items.iter().filter_map(|item| item.value.as_u64()).collect(),
+    }
+}
+
+/// Returns the values of an operation that may bear on a violation. Of a collection, these are the repeated elements.
+fn values(operation: &Operation) -> Vec<u64> {
+    let mut values = if is_write(operation) { sent(operation) } else { Vec::new() };
+    let seen = seen(operation);
+    for (_, value) in &seen {
+        let mut elements = Vec::from_iter(value.as_array().into_iter().flatten().filter_map(|it| it.as_u64()));
+        elements.sort_unstable();
+        values.extend(elements.windows(2).filter(|pair| pair[0] == pair[1]).map(|pair| pair[0]).chain(value.as_u64()));
+    }
+    if seen.is_empty() && operation.outcome == Outcome::Ok {
+        values.extend(Marks::values_in(&operation.f, &operation.output).first());
+    }
+    values
+}
+
+/// Returns the first operation that has sent a value which another one has carried.
+fn writer<'a>(records: &Records<'a>, carrier: &Operation, value: u64) -> Option<&'a Operation> {
+    let keys = Sentence::new(carrier).keys;
+    let shares_key = |it: &Operation| keys.is_empty() || Sentence::new(it).keys.iter().any(|key| keys.contains(key));
+    let writers = records.operations.iter().filter(|it| sent(it).contains(&value) && shares_key(it));
+    writers.min_by_key(|it| it.outcome == Outcome::Fail)
+}
+
+/// Returns the additions to the counter of a witness, if it has one.
+fn additions<'a>(records: &Records<'a>, witness: &[&'a Operation]) -> Vec<(&'a Operation, Option<u64>)> {
+    let Some((first, end)) = witness.first().zip(witness.iter().map(|it| it.last_time()).max()) else {
+        return Vec::new();
+    };
+    let all = records.operations.iter().take_while(|it| it.call_time <= end);
+    let is_possible =
+        |it: &&Operation| Marks::is_addition(it) && it.input[0] == first.input[0] && it.outcome != Outcome::Fail;
+    let mut all = Vec::from_iter(all.filter(is_possible));
+    all.sort_by_key(|it| (it.call != first.call, Reverse(it.last_time())));
+    all.into_iter().take(ADDITIONS_MAX).map(|it| (it, None)).collect()
+}

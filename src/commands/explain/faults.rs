@@ -1,0 +1,62 @@
+//! Runs the replays with which `explain` finds the faults that a violation does not need.
+
+use super::replays::Replays;
+use crate::Failure;
+use harness::{
+    checker::{Results, Witness},
+    exit::Exit,
+    nemesis::PlannedFault,
+    shrink::NeededFaults,
+    simulation::Simulated,
+    store::{RunDir, read_json, replace_json},
+    verdict::{Accusation, Evidence},
+};
+use std::time::Instant;
+
+/// These replays only shorten the explanation, so they get one part in so many of the budget.
+const SHARE: u32 = 4;
+
+/// Saves the result in the run's folder.
+pub fn find_needed(replays: &Replays, subject: &Accusation) -> Result<(), Failure> {
+    let Replays { run, results, .. } = replays;
+    let until = subject.time.unwrap_or(u64::MAX);
+    let begun = results.faults.iter().filter(|fault| fault.started.is_some_and(|start| start <= until));
+    let own = starts(run, results, |it| it == subject);
+    // Other faults may cause the same bug at another time, and would be taken for the cause of this violation.
+    let tolerance = replays.test.fail_over().as_nanos() as u64 / 2;
+    let is_same = |start: &u64| own.iter().any(|own| own.abs_diff(*start) <= tolerance);
+    let deadline = Instant::now() + replays.budget / SHARE;
+    let replay = |change: &str, faults: &[PlannedFault]| {
+        if Instant::now() > deadline {
+            return Ok(None);
+        }
+        let has_shown = match replays.simulate(|test| Simulated::start(test, faults, None)) {
+            Ok(None) => return Ok(None),
+            Ok(Some(replay)) => {
+                let results = read_json(&replay.run.results()).map_err(Failure::trouble)?;
+                starts(&replay.run, &results, |it| it.is_same_bug(subject)).iter().any(is_same)
+            }
+            // The runner refuses some parts of a schedule.
+            Err(failure) if failure.exit == Exit::BadInput => false,
+            Err(failure) => return Err(failure),
+        };
+        eprintln!("a replay {change}: the violation is {}", if has_shown { "there" } else { "gone" });
+        Ok(Some(has_shown))
+    };
+    let needed = NeededFaults::find(subject, &replays.faults, &begun.map(|fault| fault.id).collect(), replay)?;
+    let path = run.needed_faults();
+    replace_json(&path, &needed).map_err(|error| Failure::trouble(format!("{}: {error}", path.display())))
+}
+
+/// Returns when the witness of each chosen violation begins. Final reads show all losses at the same time.
+fn starts(run: &RunDir, results: &Results, is_chosen: impl Fn(&Accusation) -> bool) -> Vec<u64> {
+    let evidence = Evidence::read(run, results);
+    let all =
+        results.checkers.iter().flat_map(|(checker, result)| result.violations.iter().map(move |it| (checker, it)));
+    let chosen = all.filter(|(checker, violation)| evidence.find(checker, violation).is_some_and(&is_chosen));
+    let starts = chosen.map(|(_, violation)| match &violation.witness {
+        Witness::Operations { operations, .. } => operations.iter().map(|operation| operation.start).min(),
+        _ => violation.time,
+    });
+    starts.map(Option::unwrap_or_default).collect()
+}

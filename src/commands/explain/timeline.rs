@@ -1,0 +1,54 @@
+//! Runs the replay with which `explain` records the timeline of a run.
+
+use super::replays::{Replay, Replays};
+use crate::Failure;
+use harness::{
+    simulation::{Record, Simulated, first_difference},
+    timeline::{self, Request, write_capture},
+};
+use reports::Inquiry;
+use std::{fs::File, io::BufWriter, os::unix::fs::OpenOptionsExt, path::Path};
+
+/// Saves the paths of the writes of a violation in the run's folder.
+pub fn follow_writes(replays: &Replays, mut inquiry: Inquiry) -> Result<(), Failure> {
+    let mut replay = record(replays, inquiry.request())?;
+    while let Some(time) = first_difference(&replays.run, &replay.run).filter(|time| *time <= inquiry.until()) {
+        if !inquiry.use_fewer_marks() {
+            return Err(inexact(replays, &replay));
+        }
+        eprintln!("that replay differs from the run at {}; its marks may have done that", reports::text::at(time));
+        replay = record(replays, inquiry.request())?;
+    }
+    inquiry.answer(&replay.run).map(drop).map_err(Failure::trouble)
+}
+
+/// Returns a replay with the same bytes as the run.
+pub fn record_unchanged(replays: &Replays) -> Result<Replay, Failure> {
+    let replay = record(replays, Request::default())?;
+    if first_difference(&replays.run, &replay.run).is_some() { Err(inexact(replays, &replay)) } else { Ok(replay) }
+}
+
+pub fn capture(replays: &Replays, replay: &Replay, path: &Path) -> Result<(), Failure> {
+    let named = |error| format!("{}: {error}", path.display());
+    let file = File::options().create(true).write(true).truncate(true).mode(0o600).open(path);
+    let file = BufWriter::new(file.map_err(|error| Failure::bad_input(named(error)))?);
+    let events = timeline::read(&replay.run.timeline()).map_err(Failure::machine)?;
+    let is_complete =
+        write_capture(events, replays.results.epoch, file).map_err(|error| Failure::trouble(named(error)))?;
+    let part = if is_complete { "the messages" } else { "only the first messages, because the timeline was full" };
+    eprintln!("{} has {part}", path.display());
+    Ok(())
+}
+
+fn record(replays: &Replays, request: Request) -> Result<Replay, Failure> {
+    eprintln!("replaying the run to record its messages and file operations");
+    let replay = replays.simulate(|test| Simulated::start_recording(test, &replays.faults, request))?;
+    replay.ok_or_else(|| Failure::trouble("the replay did not end in time; a greater --budget gives it more"))
+}
+
+fn inexact(replays: &Replays, replay: &Replay) -> Failure {
+    let compared =
+        Record::read(&replay.run).and_then(|it| it.repeats(&replays.record, Some(replays.results.epoch)).map(drop));
+    let reason = compared.err().unwrap_or_else(|| "its history differs".to_owned());
+    Failure::trouble(format!("a replay does not repeat the run: {reason}"))
+}
