@@ -25,7 +25,7 @@ const HARNESS: &[(&str, &str)] = &[
     ("exit", "checker"),
     ("client", "history net outcome"),
     ("store", "checker history outcome test"),
-    ("timeline", "history outcome store"),
+    ("timeline", "client history outcome store"),
     ("points", "disk store test"),
     ("assertions", "checker disk store"),
     ("monitor", "checker client history net store test"),

@@ -122,6 +122,7 @@ fn a_hanging_command_is_shown_with_the_connection_that_its_peer_has_forgotten() 
 #[ignore = "needs a sandbox and Python"]
 fn any_string_of_a_valid_run_can_be_followed_and_its_messages_captured() {
     let system = SmallSystem::new("serve(through_n1(on_disk()))");
+    let system = system.replace("system.toml", "[client]", "cluster.long_numbers = true\n[client]");
     system.simulate("--nodes 2 --workload set --nemesis none --time-limit 500ms", 0);
     let said = system.run("explain --follow element --follow absent --capture all.pcap --budget 20m", 0);
     assert_has(&said, &["n2 sent it to n1", "n1 wrote it to log", "n1 synced log", "`absent` were seen nowhere"]);
@@ -130,7 +131,7 @@ fn any_string_of_a_valid_run_can_be_followed_and_its_messages_captured() {
         .stdin(fs::File::open(system.folder().join("all.pcap")).expect("a capture"))
         .output();
     let dump = super::stdout(&dump.expect("tcpdump is installed"));
-    assert_has(&dump, &["Flags [S.]", ".7000: Flags [F.]", "(correct)", "\"element\""]);
+    assert_has(&dump, &["Flags [S.]", ".7000: Flags [F.]", "(correct)", "\"element\": 135700"]);
     assert!(!dump.contains("incorrect"));
     assert_has(&system.run("explain --follow=", 254), &["1 to 1024 bytes"]);
 }

@@ -287,7 +287,8 @@ impl Clients {
         invocation: &Invocation,
         timeout: Duration,
     ) -> io::Result<(Event, bool)> {
-        let Answer { node, completion, is_unavailable } = match (self.workload.value_bytes(), Marks::marker()) {
+        let marker = Marks::marker(self.workload.data(), self.system.takes_long_numbers());
+        let Answer { node, completion, is_unavailable } = match (self.workload.value_bytes(), marker) {
             (Some(most), _) => long_values::call(client, invocation, timeout, most).await,
             (None, Some(marker)) => {
                 let mut answer = client.call(&marker.mark(process, invocation), timeout).await;

@@ -93,6 +93,11 @@ pub trait System: Send + Sync {
     fn offers_extra(&self, _function: &str) -> bool {
         false
     }
+    /// Returns whether each simulation may send all values as numbers of ten digits, which `explain` can follow.
+    #[doc(hidden)]
+    fn takes_long_numbers(&self) -> bool {
+        false
+    }
     /// Takes the handle with which clients reach nodes on pipes, before the first one starts.
     fn use_pipes(&self, _post: Post) {}
     /// Returns the commands of a node's other processes, if it consists of several, each with a name.

@@ -1,10 +1,12 @@
 //! Makes some writes recognisable. A workload's values are small numbers, which occur all over a system's messages. In a replay,
 //! clients send a few of them as long numbers, called *marks*, and the history gets the small ones back.
 //!
-//! Other runs have no marks, so no verdict depends on whether a system takes long numbers. The virtual time of a call does not
-//! depend on its bytes, so the history of the replay usually stays the same. Its user has to check that.
+//! The virtual time of a call does not depend on its bytes, so the history of that replay may stay the same. Its user has to check
+//! that: a longer value can move a garbage collection or a torn write. So a system that is known to take long numbers gets marks
+//! for all values in each simulation. No other system gets any in a run with a verdict.
 
 use crate::{
+    client::DataType,
     history::{Invocation, Operation, ProcessId},
     lock,
     outcome::Completion,
@@ -19,6 +21,7 @@ use std::{
 
 /// The mark of the value 0. Marks fit into 32 bits with a sign, and are no time of this decade in seconds.
 const FIRST: u64 = 1_357_000_000;
+const VALUES: u64 = i32::MAX as u64 - FIRST;
 /// A marked addition adds a multiple of `SUM_LIMIT` besides its amount, from `FIRST_FACTOR` on. The remainder is the true sum.
 const SUM_LIMIT: u64 = 100_000;
 const FIRST_FACTOR: u64 = 135_700;
@@ -35,6 +38,8 @@ pub struct Marks {
 #[derive(Default)]
 pub(crate) struct Marker {
     marks: Marks,
+    /// Whether each value has a mark.
+    has_all: bool,
     additions: Mutex<BTreeMap<ProcessId, usize>>,
 }
 
@@ -42,16 +47,19 @@ impl Marks {
     pub(crate) const FILE: &str = "/tmp/.whitewater/marks";
 
     /// Each simulation reads the file, so that one with marks makes the same system calls as one without.
-    pub(crate) fn marker() -> Option<&'static Marker> {
+    pub(crate) fn marker(data: DataType, takes_long_numbers: bool) -> Option<&'static Marker> {
         static MARKER: LazyLock<Option<Marker>> = LazyLock::new(|| {
             let bytes = simulator::guest::is_inside().then(|| std::fs::read(Marks::FILE))?.ok()?;
             Some(Marker { marks: serde_json::from_slice(&bytes).ok()?, ..Marker::default() })
         });
-        MARKER.as_ref().filter(|marker| !marker.marks.is_empty())
-    }
-
-    pub fn is_empty(&self) -> bool {
-        *self == Marks::default()
+        static FOR_ALL: LazyLock<Marker> = LazyLock::new(|| Marker { has_all: true, ..Marker::default() });
+        use DataType::{ListAppend, Queue, Register, RegisterGroup, RwRegister, Set};
+        // The other types compute with their values.
+        let is_opaque = matches!(data, Register | Set | Queue | ListAppend | RwRegister | RegisterGroup);
+        match MARKER.as_ref()? {
+            _ if takes_long_numbers && is_opaque => Some(&FOR_ALL),
+            marker => (marker.marks != Marks::default()).then_some(marker),
+        }
     }
 
     pub fn is_addition(operation: &Operation) -> bool {
@@ -94,6 +102,12 @@ fn surplus(position: usize) -> u64 {
 }
 
 impl Marker {
+    /// Turns a value into its mark, and the mark into the value. So no wrong answer becomes a right one.
+    fn exchange(&self, number: u64) -> u64 {
+        let has_mark = |value: &u64| *value < VALUES && (self.has_all || self.marks.values.contains(value));
+        if has_mark(&number) { number + FIRST } else { number.checked_sub(FIRST).filter(has_mark).unwrap_or(number) }
+    }
+
     pub fn mark(&self, process: ProcessId, invocation: &Invocation) -> Invocation {
         let mut marked = invocation.clone();
         let mut added = 0;
@@ -104,16 +118,15 @@ impl Marker {
             *count += 1;
         }
         visit(&invocation.f, &mut marked.value, &mut |number| {
-            *number += if self.marks.values.contains(number) { FIRST } else { added };
+            *number = self.exchange(*number) + added;
         });
         marked
     }
 
     pub fn unmark(&self, f: &str, completion: &mut Completion) {
-        let mut restore = |number: &mut u64| match number.checked_sub(FIRST) {
-            Some(value) if self.marks.values.contains(&value) => *number = value,
-            Some(_) if !self.marks.additions.is_empty() => *number %= SUM_LIMIT,
-            _ => {}
+        let mut restore = |number: &mut u64| {
+            let is_marked_sum = !self.marks.additions.is_empty() && *number >= surplus(0);
+            *number = if is_marked_sum { *number % SUM_LIMIT } else { self.exchange(*number) };
         };
         visit(f, &mut completion.value, &mut restore);
         completion.found.iter_mut().for_each(|found| visit_numbers(found, &mut restore));
@@ -178,6 +191,15 @@ mod tests {
         let mut read = Completion::ok(json!(["k1", 3 + 2 * 13_570_000_001_u64]));
         marker.unmark("read", &mut read);
         assert_eq!(read.value[1], 5);
+    }
+
+    #[test]
+    fn no_two_answers_become_the_same() {
+        let marker = Marker { has_all: true, ..Marker::default() };
+        assert_eq!(marker.exchange(7), FIRST + 7);
+        for number in [0, 7, VALUES - 1, VALUES, FIRST - 1, FIRST, FIRST + VALUES - 1, FIRST + VALUES, u64::MAX] {
+            assert_eq!(marker.exchange(marker.exchange(number)), number);
+        }
     }
 
     #[test]

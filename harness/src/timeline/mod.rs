@@ -25,3 +25,14 @@ pub struct Request {
     /// See [`Recording::waits_at`].
     pub waits_at: Option<u64>,
 }
+
+/// Returns the path of a file from the data directory of its node on, if it is in one.
+pub fn in_data(path: &str) -> Option<&str> {
+    let from_node = path.strip_prefix(crate::view::NODES).or_else(|| Some(path.split_once("/nodes")?.1))?;
+    from_node.strip_prefix('/')?.split_once('/')?.1.strip_prefix("data/")
+}
+
+/// Returns whether programs write to a file only for Whitewater, as to that for the messages of Raft.
+pub fn is_for_whitewater(path: &str) -> bool {
+    path.contains("/.whitewater/") && in_data(path).is_none()
+}

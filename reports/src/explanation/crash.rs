@@ -109,6 +109,10 @@ impl Crash {
         let promises = node.promises(proof);
         let focus = focus(&incidents, suspect, &promises);
         let mut steps = node.steps(&incidents[focus], suspect, promises);
+        // The fault of a disk may outlast the violation.
+        let is_late =
+            |step: &mut Step| step.kind == StepKind::Gap || explained.time.is_some_and(|time| step.time > time);
+        while !incidents[focus].is_restart && steps.pop_if(is_late).is_some() {}
 
         let is_deterministic = run.test.as_ref().is_some_and(|test| test.deterministic);
         let mut hints = source::add_frames(run, &mut steps);

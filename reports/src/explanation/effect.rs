@@ -26,9 +26,17 @@ pub struct FaultEffect {
     pub healed: Option<u64>,
     /// The effect on the node, such as `cut n3 off from n1 and n2`. `None` if it hit only others.
     pub effect: Option<String>,
+    /// The node that led when it began, if the fault names that node.
+    pub leader: Option<String>,
 }
 
 impl FaultEffect {
+    pub(super) fn add_leader(&mut self, records: &Records) {
+        let named = records.faults.iter().filter(|fault| fault.id == self.id).flat_map(|fault| &fault.nodes);
+        let leader = self.started.and_then(|start| records.leader(start.saturating_sub(1))).map(|(leader, _)| leader);
+        self.leader = named.filter(|_| records.nodes.len() > 1).find(|node| Some(node.as_str()) == leader).cloned();
+    }
+
     pub fn new(records: &Records, fault: &Fault, node: Option<&str>) -> FaultEffect {
         let effect = node.filter(|node| hits(fault, node)).map(|node| {
             if !fault.links_cut.is_empty() {
@@ -42,7 +50,7 @@ impl FaultEffect {
             }
         });
         let Fault { id, started, healed, .. } = *fault;
-        FaultEffect { id, nemesis: fault.nemesis.clone(), fault: named(fault), started, healed, effect }
+        FaultEffect { id, nemesis: fault.nemesis.clone(), fault: named(fault), started, healed, effect, leader: None }
     }
 }
 

@@ -183,6 +183,7 @@ impl Explanation {
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
             explanation.needed.iter().for_each(|needed| explained.keep_faults(records, needed));
+            explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
             if !explanation.timeline.as_ref().is_some_and(Paths::has_repeat) {
                 explanation.crash = Crash::of(run, records, violation, &explained, accusation);

@@ -103,7 +103,8 @@ impl Explanation {
         if shown.is_empty() && replays.is_none() {
             rows.push(CauseRow { name: "likely cause", text: no_cause(violation), is_cause: false });
         }
-        let context = of_disk.into_iter().chain(circumstance.iter().map(|cause| &cause.text));
+        let circumstance = circumstance.iter().filter(|_| self.timeline.is_none());
+        let context = of_disk.into_iter().chain(circumstance.map(|cause| &cause.text));
         rows.extend(context.map(|text| CauseRow { name: "context", text, is_cause: false }));
         rows.extend(of_replays);
         rows
@@ -188,7 +189,8 @@ pub fn describe_fault(fault: &FaultEffect) -> String {
     let from = fault.started.map_or_else(|| "never".to_owned(), at);
     let to = fault.healed.map_or_else(|| "the end".to_owned(), at);
     let effect = fault.effect.as_ref().map(|effect| format!(": {effect}")).unwrap_or_default();
-    format!("{} ({from} to {to}){effect}", fault.fault)
+    let leader = fault.leader.as_ref().map(|leader| format!("; {leader} had led")).unwrap_or_default();
+    format!("{} ({from} to {to}){effect}{leader}", fault.fault)
 }
 
 /// Lists at most `most` faults. `none` is the text if there are none.

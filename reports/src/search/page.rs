@@ -154,7 +154,7 @@ fn crash_points(state: &State) -> Markup {
             @let (tried, untried): (Vec<_>, Vec<_>) = state.coverage.points.rows().partition(|row| row.kills + row.power_failures + row.errors > 0);
             @if !untried.is_empty() { details {
                 summary { "Not tried" }
-                @for point in BTreeSet::from_iter(untried.iter().map(|row| row.point.to_string())) { div { (point) } }
+                @for point in BTreeSet::from_iter(untried.iter().map(|row| row.point.to_string())) { div { (prose(&point)) } }
             } }
             @if !tried.is_empty() { details {
                 summary { "Tried, with a row for each context of a call" }
@@ -162,7 +162,7 @@ fn crash_points(state: &State) -> Markup {
                     tr { th { "call and file" } th.number { "kills" } th.number { "power failures" } th.number { "errors" } }
                     @for row in tried {
                         tr {
-                            td { (row.point) @if let Some(variant) = &row.variant { " (" (variant) ")" } }
+                            td { (prose(&row.point.to_string())) @if let Some(variant) = &row.variant { " (" (variant) ")" } }
                             td.number { (row.kills) } td.number { (row.power_failures) } td.number { (row.errors) }
                         }
                     }

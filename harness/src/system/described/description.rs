@@ -98,6 +98,8 @@ pub struct ClusterDescription {
     pub setup_complete: Option<bool>,
     /// The length of the longest text that a register takes.
     pub value_bytes_max: Option<u64>,
+    #[serde(default)]
+    pub(super) long_numbers: bool,
 }
 
 /// How the files of `--commands` run.

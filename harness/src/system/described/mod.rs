@@ -293,6 +293,10 @@ impl System for DescribedSystem {
         }
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        self.description.cluster.long_numbers
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         let client = &self.description.client;
         let is_known =

@@ -116,6 +116,10 @@ impl System for EtcdSystem {
         Box::new(ConnectionClient::<EtcdConnection>::new(spec, mapping))
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        true
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         ["delete", "watch", "grant", "renew"].contains(&function)
     }

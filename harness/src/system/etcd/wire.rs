@@ -49,6 +49,10 @@ impl System for EtcdWireSystem {
         EtcdSystem.client(spec, mapping)
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        EtcdSystem.takes_long_numbers()
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         EtcdSystem.offers_extra(function)
     }

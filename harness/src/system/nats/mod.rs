@@ -80,6 +80,10 @@ impl System for NatsSystem {
         matches!(data, Register | Counter | Set | Queue | UniqueIds | Lock)
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        true
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         jobs::FUNCTIONS.contains(&function) || ["delete", "watch"].contains(&function)
     }

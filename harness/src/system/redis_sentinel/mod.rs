@@ -89,6 +89,10 @@ impl System for RedisSentinelSystem {
         Box::new(RedisClient::new(spec, mapping))
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        true
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         StandardMapping::EXTRA_FUNCTIONS.contains(&function) || coordination::FUNCTIONS.contains(&function)
     }

@@ -94,6 +94,10 @@ impl System for ZooKeeperSystem {
         Box::new(ConnectionClient::<ZooKeeperConnection>::new(spec, mapping))
     }
 
+    fn takes_long_numbers(&self) -> bool {
+        true
+    }
+
     fn offers_extra(&self, function: &str) -> bool {
         function == "delete"
     }

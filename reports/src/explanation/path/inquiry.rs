@@ -196,12 +196,15 @@ impl Inquiry {
                  do not show."
                     .to_owned(),
             );
-        } else if !case.writes.is_empty() {
+        } else if let Some((_, value)) = case.writes.first() {
             notes.push(
-                "No write is followed, because the replay took another course with a recognisable value. `--follow` takes any \
-                 string of the run."
-                    .to_owned(),
+                "No write is followed, because the replay took another course with a recognisable value.".to_owned(),
             );
+            if value.is_some() && self.run.test.as_ref().is_some_and(|test| test.system_file.is_some()) {
+                notes.push(
+                    "With `long_numbers = true` in `[cluster]`, new runs have such values from the start.".to_owned(),
+                );
+            }
         }
         Ok(Paths {
             violation: self.violation.as_ref().map(|violation| violation.summary.clone()),
@@ -252,6 +255,11 @@ impl Scene<'_> {
         if let Some((position, _)) = repeat {
             chosen = vec![chosen.swap_remove(position)];
         } else if let Some(first) = subjects.first().and_then(|subject| subject.operation) {
+            if Marks::is_addition(first) && !self.case.is_missing {
+                // An addition that no node has repeated can still count twice if a node reads it again.
+                let node = self.case.answer.as_ref().and_then(|answer| self.parties.named(answer.node?));
+                chosen.sort_by_key(|it| !it.trail.reads.iter().any(|(seen, _)| Some(seen.party) == node));
+            }
             chosen.truncate(if Marks::is_addition(first) { 1 } else { WRITES_SHOWN });
         }
         let steps = Vec::from_iter(chosen.iter().map(|it| Steps::of(self, it.subject, it.trail).shortened(STEPS_MAX)));

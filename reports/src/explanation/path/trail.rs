@@ -3,7 +3,7 @@
 use super::subject::Subject;
 use harness::{
     disk::{FileRecord, RecordedCall},
-    timeline::{Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner},
+    timeline::{Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater},
 };
 use std::{collections::BTreeMap, ops::Range};
 
@@ -33,7 +33,7 @@ pub(super) struct FileCopy {
     pub file: FileNumber,
     pub path: String,
     pub range: Range<u64>,
-    /// Whether each write to the file so far was behind the earlier ones.
+    /// Whether the file is in a data directory, and each write to it so far was behind the earlier ones.
     pub is_in_log: bool,
     /// The end of the first sync that has covered it, and whether that has succeeded.
     pub sync: Option<(Sighting, bool)>,
@@ -97,6 +97,7 @@ impl Tracker {
         let Event { time, process, stack, .. } = *event;
         let seen = Sighting { time, party: parties.of(process), process, stack, excerpt: String::new() };
         match &event.action {
+            Action::File { path, .. } if is_for_whitewater(path) => return,
             Action::File { file, call, .. } => self.change(*file, call, &seen),
             Action::Sync { device, file, range, begun, is_done, .. } => {
                 let files = [*device, file.unwrap_or(0)]..=[*device, file.unwrap_or(u64::MAX)];
@@ -185,7 +186,7 @@ impl Trail {
             Action::File { file, path, .. } => {
                 let state = files.entry(*file).or_default();
                 state.copies.push([subject, self.copies.len()]);
-                let is_in_log = !state.is_rewritten;
+                let is_in_log = !state.is_rewritten && in_data(path).is_some();
                 self.copies.push(FileCopy {
                     seen,
                     file: *file,
@@ -281,6 +282,5 @@ impl FileCopy {
 
 /// Returns a path from the data directory on, if it is in one.
 pub(super) fn short(path: &str) -> String {
-    let inside = path.split_once("/nodes/").and_then(|(_, rest)| rest.split_once("/data/"));
-    inside.map_or(path, |(_, rest)| rest).escape_debug().to_string()
+    in_data(path).unwrap_or(path).escape_debug().to_string()
 }

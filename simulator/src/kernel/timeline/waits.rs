@@ -32,7 +32,7 @@ impl Kernel {
 
     fn waiting_thread(&mut self, tid: Tid) -> Option<WaitingThread> {
         let call = self.threads[&tid].call.as_ref().filter(|call| call.is_resumed)?;
-        let name = calls::name(call.number).to_string();
+        let name = calls::name(call.number);
         let since = call.begun.cast_unsigned();
         let flow = call.file.and_then(|file| self.socket_of(file)).and_then(|socket| self.network.flow(socket, None));
         let current = mem::replace(&mut self.current, tid);
