@@ -150,8 +150,7 @@ impl<R: Replayer> Replays<'_, R> {
         for seed in SEEDS {
             match self.replay(loss, BTreeSet::new(), seed)? {
                 Some(Replayed::Gone) => {}
-                // Earlier losses have stayed as they were, and may have caused it.
-                Some(Replayed::Shown(_)) if position == 0 => return Ok(Conclusion::NotTheLoss),
+                // An earlier loss may have caused it, or with another seed, another bug with the same symptom.
                 Some(_) => return Ok(Conclusion::Unclear),
                 None => break,
             }

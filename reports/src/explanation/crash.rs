@@ -19,7 +19,7 @@ pub use replays::Replays;
 pub(super) use source::Caller;
 pub use step::{Mark, Step, StepKind};
 
-use super::{ExplainedViolation, Records};
+use super::{ExplainedViolation, Records, effect::FaultEffect};
 use crate::run::Run;
 use harness::{
     cause::{Conclusion, Investigation, Suspect},
@@ -76,6 +76,11 @@ impl<'a> NodeRecords<'a> {
 }
 
 impl Crash {
+    /// Returns the fault whose loss replays have proved to be the cause.
+    pub(super) fn proved_fault(&self) -> Option<&FaultEffect> {
+        self.replays.as_ref()?.cause_text.as_ref().and(self.incidents[self.focus].fault.as_ref())
+    }
+
     /// Returns `None` if no data was lost before the violation, and none of its nodes had a restart or a disk fault.
     pub(super) fn of(
         run: &Run,

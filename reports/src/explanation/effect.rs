@@ -26,15 +26,19 @@ pub struct FaultEffect {
     pub healed: Option<u64>,
     /// The effect on the node, such as `cut n3 off from n1 and n2`. `None` if it hit only others.
     pub effect: Option<String>,
-    /// The node that led when it began, if the fault names that node.
+    /// The node that led when it began, if the fault names that node, but not all.
     pub leader: Option<String>,
 }
 
 impl FaultEffect {
     pub(super) fn add_leader(&mut self, records: &Records) {
-        let named = records.faults.iter().filter(|fault| fault.id == self.id).flat_map(|fault| &fault.nodes);
+        let mut named = records
+            .faults
+            .iter()
+            .filter(|fault| fault.id == self.id && fault.nodes.len() < records.nodes.len())
+            .flat_map(|fault| &fault.nodes);
         let leader = self.started.and_then(|start| records.leader(start.saturating_sub(1))).map(|(leader, _)| leader);
-        self.leader = named.filter(|_| records.nodes.len() > 1).find(|node| Some(node.as_str()) == leader).cloned();
+        self.leader = named.find(|node| Some(node.as_str()) == leader).cloned();
     }
 
     pub fn new(records: &Records, fault: &Fault, node: Option<&str>) -> FaultEffect {

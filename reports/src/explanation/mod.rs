@@ -188,6 +188,10 @@ impl Explanation {
             if !explanation.timeline.as_ref().is_some_and(Paths::has_repeat) {
                 explanation.crash = Crash::of(run, records, violation, &explained, accusation);
             }
+            if let Some(fault) = explanation.crash.as_ref().and_then(Crash::proved_fault) {
+                let listed = explained.faults.extract_if(.., |listed| listed.id == fault.id).last();
+                explained.faults.insert(0, listed.unwrap_or_else(|| fault.clone()));
+            }
             explained
         });
         for path in explanation.timeline.iter_mut().flat_map(|timeline| &mut timeline.paths) {

@@ -32,7 +32,7 @@ impl NodeRecords<'_> {
         let mut cause_text = None;
         let mut text = match &investigation.conclusion {
             Conclusion::NotTheLoss => {
-                "The lost data is not the cause: the violation also happens in a replay in which the disks keep it."
+                "Such a violation needs no lost data: it also happens in a replay in which the disks keep all changes."
                     .to_owned()
             }
             Conclusion::Unclear => {

@@ -13,7 +13,7 @@ const FRAMES_MAX: usize = 5;
 impl Crash {
     pub(in crate::explanation) fn lines(&self) -> Vec<String> {
         let mut lines = vec![String::new()];
-        let first = self.incidents.len().saturating_sub(INCIDENTS_MAX);
+        let first = self.incidents.len().saturating_sub(if self.proved_fault().is_some() { 0 } else { INCIDENTS_MAX });
         for (position, incident) in self.incidents.iter().enumerate() {
             if position >= first || position == self.focus {
                 lines.extend(self.incident(incident, position == self.focus));

@@ -30,6 +30,8 @@ impl Facts<'_> {
         if self.scene.case.is_missing {
             sentences.extend(self.undelivered());
             sentences.extend(self.losses());
+        } else {
+            sentences.extend(self.last_exchange());
         }
         sentences.extend(self.at_answer(operation));
         sentences
@@ -100,6 +102,8 @@ impl Facts<'_> {
                 Some(_) if copies.any(|copy| copy.is_synced_by(time)) => Stage::Synced,
                 Some(_) => Stage::Written,
                 None if self.first_at(node, 0).is_some_and(|first| first <= time) => Stage::Received,
+                // A spare node may not have joined yet.
+                None if !self.scene.records.nodes.iter().any(|name| name == self.name(node)) => continue,
                 None => Stage::Unseen,
             };
             groups.entry(stage).or_default().push(self.scene.label_at(node, time));
@@ -113,19 +117,24 @@ impl Facts<'_> {
         }
     }
 
+    fn last_exchange(&self) -> Option<String> {
+        let sent = self.trail.last_exchange()?;
+        let to = self.scene.label_at(sent.read?.1, sent.seen.time);
+        let from = self.scene.label(&sent.seen);
+        Some(format!("The last messages with its value began at {}, when {from} sent it to {to}.", at(sent.seen.time)))
+    }
+
     /// Names a message to each node at which the write was never seen.
     fn undelivered(&self) -> Vec<String> {
-        let lacking = self.nodes().filter(|node| self.first_at(*node, 0).is_none());
-        let sentences = lacking.filter_map(|node| {
-            let sent = self.trail.sent.iter().find(|sent| self.scene.receiver(sent) == Some(node))?;
-            let sender = self.name(sent.seen.party);
-            Some(format!(
-                "At {}, {sender} sent it to {}, {}.",
-                at(sent.seen.time),
-                self.name(node),
-                unread(self.scene, sent)
-            ))
-        });
+        let mut receivers = BTreeMap::<_, Vec<String>>::new();
+        for node in self.nodes().filter(|node| self.first_at(*node, 0).is_none()) {
+            if let Some(sent) = self.trail.sent.iter().find(|sent| self.scene.receiver(sent) == Some(node)) {
+                let alike = (self.name(sent.seen.party), unread(self.scene, sent));
+                receivers.entry(alike).or_default().push(self.name(node).to_owned());
+            }
+        }
+        let sentences =
+            receivers.iter().map(|((sender, fate), nodes)| format!("{sender} sent it to {}, {fate}.", listed(nodes)));
         sentences.take(LISTED_MAX).collect()
     }
 

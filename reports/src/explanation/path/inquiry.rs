@@ -32,8 +32,6 @@ const STEPS_MAX: usize = 120;
 const FRAMES_MAX: usize = 3;
 /// The harness notes a hang within this time before or after it kills the process, in ns.
 const KILL_TIME: u64 = 50_000_000;
-/// Steps within this time before a wrong answer are never left out as repeats, in ns.
-const JUST_BEFORE: u64 = 200_000_000;
 /// The type and the major version of the first record of TLS.
 const TLS_START: [u8; 2] = [0x16, 3];
 
@@ -287,10 +285,6 @@ impl Scene<'_> {
         let party = sent.read.map(|(_, party)| party).or_else(|| self.parties.receiver(sent.flow))?;
         // A node opens no connection to a client, but to a proxy whose other side is not known.
         (party != Party::Clients || sent.seen.party == party || !sent.flow.id.is_from_opener()).then_some(party)
-    }
-
-    pub fn is_just_before_answer(&self, time: u64) -> bool {
-        self.case.answer.as_ref().is_some_and(|answer| time + JUST_BEFORE >= answer.end)
     }
 
     pub fn label(&self, seen: &Sighting) -> String {

@@ -64,6 +64,8 @@ pub struct PathStep {
     /// The first frames of the program's own code.
     pub source: Vec<String>,
     pub fault: Option<u64>,
+    /// How often the bytes are in this one call.
+    pub times: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -102,6 +104,6 @@ impl Paths {
 impl PathStep {
     fn new(time: u64, kind: PathStepKind, from: Option<&str>, text: String) -> PathStep {
         let from = from.map(str::to_owned);
-        PathStep { time, kind, from, to: None, text, excerpt: None, source: Vec::new(), fault: None }
+        PathStep { time, kind, from, to: None, text, excerpt: None, source: Vec::new(), fault: None, times: 1 }
     }
 }

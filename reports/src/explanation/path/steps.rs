@@ -16,11 +16,12 @@ use harness::{
 };
 use std::collections::BTreeMap;
 
-/// A process has at most so many steps of one kind for each receiver or file, besides those just before the wrong answer.
+/// A process has at most so many steps of one kind for each receiver or file, and so many again in the last exchange.
 const REPEATS_MAX: usize = 2;
 /// A message that is read later than this, in ns, is called late.
 const PROMPT: u64 = 10_000_000;
 const ANSWERS_MAX: usize = 4;
+const CONTEXT_MAX: usize = 8;
 const LETTERS_MAX: usize = 80;
 
 pub(super) struct Steps<'a> {
@@ -28,15 +29,19 @@ pub(super) struct Steps<'a> {
     /// Each with the number of its stack.
     pub steps: Vec<(PathStep, u64)>,
     pub left_out: u64,
-    repeats: BTreeMap<(Kind, u32, String), usize>,
+    repeats: BTreeMap<(Kind, u32, String, bool), usize>,
+    /// The start of the last exchange between nodes, or else of the wrong answer.
+    recent: u64,
     repeats_max: usize,
 }
 
 impl<'a> Steps<'a> {
     pub fn of(scene: &'a Scene<'a>, subject: &Subject, trail: &Trail) -> Steps<'a> {
         let repeats_max = if subject.operation.is_some() { REPEATS_MAX } else { usize::MAX };
+        let exchange = trail.last_exchange().map(|sent| sent.seen.time);
+        let recent = exchange.or(scene.case.answer.as_ref().map(|answer| answer.start)).unwrap_or(u64::MAX);
         let mut steps =
-            Steps { scene, steps: Vec::new(), left_out: trail.left_out, repeats: BTreeMap::new(), repeats_max };
+            Steps { scene, steps: Vec::new(), left_out: trail.left_out, repeats: BTreeMap::new(), recent, repeats_max };
         trail.sent.iter().for_each(|sent| steps.message(sent, trail));
         trail.copies.iter().for_each(|copy| steps.copy(copy));
         for (seen, path) in &trail.reads {
@@ -54,7 +59,23 @@ impl<'a> Steps<'a> {
             steps.context(first, if subject.operation.is_some() { scene.until } else { last });
         }
         steps.steps.sort_by_key(|(step, _)| step.time);
+        steps.thin_out_context();
+        for (step, _) in steps.steps.iter_mut().filter(|(step, _)| step.times > 1) {
+            step.text += &format!(" ({} times in one call)", step.times);
+        }
         steps
+    }
+
+    /// Of many faults and restarts in a row, only the first and the last ones are kept.
+    fn thin_out_context(&mut self) {
+        let all = std::mem::take(&mut self.steps);
+        for row in all.chunk_by(|(one, _), (next, _)| one.kind == Kind::Context && next.kind == Kind::Context) {
+            let (first, rest) = row.split_at(row.len().min(CONTEXT_MAX / 2));
+            let (middle, last) = rest.split_at(rest.len().saturating_sub(CONTEXT_MAX / 2));
+            let text = format!("left out: {} of the faults, restarts and new leaders", middle.len());
+            let gap = middle.first().map(|(step, _)| (PathStep::new(step.time, Kind::Context, None, text), 0));
+            self.steps.extend(first.iter().cloned().chain(gap).chain(last.iter().cloned()));
+        }
     }
 
     /// Leaves out the steps in the middle.
@@ -67,14 +88,26 @@ impl<'a> Steps<'a> {
 
     /// Returns the step unless it is left out. `target` is its receiver or its file.
     fn add(&mut self, kind: Kind, seen: &Sighting, target: &str, text: String) -> Option<&mut PathStep> {
-        let repeats = self.repeats.entry((kind, seen.process, target.to_owned())).or_default();
+        let from = Some(self.scene.parties.name(seen.party));
+        if let Some((last, _)) =
+            self.steps.iter_mut().rev().take(2).find(|(it, _)| it.time == seen.time && it.kind == kind)
+            && last.from.as_deref() == from
+            && kind != Kind::Loss
+            // All steps of the set-up have the time 0.
+            && seen.time > 0
+        {
+            last.times += 1;
+            return None;
+        }
+        let repeats =
+            self.repeats.entry((kind, seen.process, target.to_owned(), seen.time >= self.recent)).or_default();
         *repeats += 1;
-        if *repeats > self.repeats_max && !self.scene.is_just_before_answer(seen.time) {
+        if *repeats > self.repeats_max {
             self.left_out += 1;
             return None;
         }
         let excerpt = Some(seen.excerpt.clone()).filter(|excerpt| !excerpt.is_empty());
-        let step = PathStep::new(seen.time, kind, Some(self.scene.parties.name(seen.party)), text);
+        let step = PathStep::new(seen.time, kind, from, text);
         self.steps.push((PathStep { excerpt, ..step }, seen.stack));
         self.steps.last_mut().map(|(step, _)| step)
     }
@@ -140,7 +173,12 @@ impl<'a> Steps<'a> {
             Outcome::Info => (None, format!("the client gave up, with an unknown outcome: {error}")),
         };
         own.end_time.into_iter().for_each(|time| add(time, Kind::Outcome, node, text.clone()));
-        let others = case.witness.iter().rev().take(ANSWERS_MAX).filter(|it| it.outcome == Outcome::Ok.name());
+        // The operations of a long witness would hide the steps.
+        let others = case
+            .witness
+            .iter()
+            .filter(|_| case.witness.len() <= ANSWERS_MAX)
+            .filter(|it| it.outcome == Outcome::Ok.name());
         let others = others.filter_map(|it| Some((it.end?, records.answered_by(it), &it.text)));
         for (time, node, text) in case.answer.iter().map(|it| (it.end, it.node, &it.text)).chain(others) {
             add(

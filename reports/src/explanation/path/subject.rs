@@ -137,5 +137,9 @@ fn additions<'a>(records: &Records<'a>, witness: &[&'a Operation]) -> Vec<(&'a O
         |it: &&Operation| Marks::is_addition(it) && it.input[0] == first.input[0] && it.outcome != Outcome::Fail;
     let mut all = Vec::from_iter(all.filter(is_possible));
     all.sort_by_key(|it| (it.call != first.call, Reverse(it.last_time())));
+    // If only one can be followed, it should be one that has counted.
+    if let Some(acknowledged) = all.iter().position(|it| it.outcome == Outcome::Ok) {
+        all[..=acknowledged].rotate_right(1);
+    }
     all.into_iter().take(ADDITIONS_MAX).map(|it| (it, None)).collect()
 }

@@ -9,6 +9,8 @@ use std::{collections::BTreeMap, ops::Range};
 
 /// The greatest number of sightings of a subject that are kept for each party.
 const SIGHTINGS_MAX: usize = 3000;
+/// A message that follows the one before it within this time, in ns, belongs to the same exchange.
+const EXCHANGE_GAP: u64 = 50_000_000;
 
 #[derive(Clone)]
 pub(super) struct Sighting {
@@ -251,6 +253,13 @@ impl Trail {
                 copy.end = Some((seen, Removal::Lost { is_whole }));
             }
         }
+    }
+
+    /// Returns the first message of the last exchange, if a node and no client has begun that. Only messages to nodes count.
+    pub fn last_exchange(&self) -> Option<&Transfer> {
+        let to_nodes = Vec::from_iter(self.sent.iter().filter(|sent| matches!(sent.read, Some((_, Party::Node(_))))));
+        let last = to_nodes.chunk_by(|one, next| next.seen.time - one.seen.time < EXCHANGE_GAP).next_back()?;
+        Some(last[0]).filter(|first| first.seen.party != Party::Clients)
     }
 
     pub fn sightings(&self) -> impl Iterator<Item = &Sighting> {
