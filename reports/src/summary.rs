@@ -83,6 +83,7 @@ fn briefly(results: &Results, sentence: &str) -> String {
 fn accusation(violation: &Violation) -> String {
     let time = violation.time.map(|time| format!(" at {}", at(time))).unwrap_or_default();
     match crate::violations::failed_program(&violation.property) {
+        Some(_) if violation.property == harness::runner::PROCESS_LIVENESS => violation.summary.clone(),
         Some(program) => format!("{program} failed{time}"),
         None => format!("{} violated{time}", violation.property),
     }

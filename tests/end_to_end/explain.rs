@@ -73,5 +73,5 @@ fn a_node_of_a_role_without_clients_is_named_if_it_answered() {
         .replace("system.toml", "[node]\n", replica);
     system.test("--nemesis none --time-limit 2s", 1);
     let said = system.run("explain latest", 0);
-    assert!(said.contains("node n2: ") && said.contains("The records do not show one."), "{said}");
+    assert!(said.contains("node n2 (replica): ") && said.contains("The records do not show one."), "{said}");
 }

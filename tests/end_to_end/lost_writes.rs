@@ -74,7 +74,10 @@ fn a_write_that_a_later_one_has_overwritten_shares_the_blame() {
 #[ignore = "needs a sandbox"]
 fn lost_data_is_not_blamed_for_a_violation_that_happens_without_the_loss() {
     let system = failed(DRIVER, "echo always wrong; exit 1", POWER);
-    assert_has(&system.run("explain latest --budget 1h", 0), &["Such a violation needs no lost data"]);
+    assert_has(
+        &system.run("explain latest --budget 1h", 0),
+        &["none is known to matter", "A replay without 1 fault has such a violation"],
+    );
 }
 
 #[test]

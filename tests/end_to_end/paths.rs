@@ -51,8 +51,11 @@ fn a_write_is_followed_to_the_link_that_drops_it_after_one_replay() {
     assert!(!system.folder().join("runs/latest/paths.json").exists(), "a test records no payloads");
     let said = system.run("explain --budget 20m", 0);
     assert_eq!(said.matches("replaying the run").count(), 1, "{said}");
-    assert_has(&said, &["n1 had synced it; it had not been seen at n2", "which did not read it: the link was cut"]);
-    assert_has(&said, &["the write had not been seen there", "A replay without 1 other fault"]);
+    assert_has(
+        &said,
+        &["n1 had synced it in log; it had not been seen at n2", "which did not read it: the link was cut"],
+    );
+    assert_has(&said, &["the write had not been seen at n2", "A replay without 1 other fault"]);
     let again = system.run("explain", 0);
     assert!(said.ends_with(&again) && !again.contains("pause"), "{again}");
 }
@@ -85,7 +88,7 @@ serve(answer)
     let system = SmallSystem::new(server).replace("system.toml", r#""add""#, r#""add-and-get""#);
     system.simulate("--nodes 2 --workload counter --nemesis none --time-limit 3s", 1);
     let said = system.run("explain --budget 20m", 0);
-    assert_has(&said, &["once, to n2, but n1 appended it to log twice", "In between, n2 sent it to that node"]);
+    assert_has(&said, &["once, to n2, but n1 appended it to log at", "In between, it got it from n2"]);
 }
 
 #[test]
@@ -95,7 +98,26 @@ fn a_copy_that_a_power_failure_takes_is_named() {
         .faults(&["nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], start = '1s', duration = '100ms'"]);
     system.simulate("--workload set --schedule faults.toml --time-limit 3s", 1);
     let said = system.run("explain --budget 20m", 0);
-    assert_has(&said, &["n1 had written it, but not synced it", "the disk of n1 lost the write to log"]);
+    assert_has(&said, &["n1 had written it to log without a sync", "the disk of n1 lost the write to log"]);
+}
+
+#[test]
+#[ignore = "needs a sandbox and Python"]
+fn a_log_that_has_each_value_many_times_is_not_blamed_for_a_duplicate() {
+    let server = r#"
+values = {}
+log = os.open(DATA + "/pages", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+def answer(request):
+    reply = execute(values, request)
+    os.write(log, json.dumps(values).encode())
+    found = reply.get("value") or []
+    return {"value": found + found[:1]} if len(found) > 3 else reply
+serve(answer)
+"#;
+    let system = SmallSystem::new(server);
+    system.simulate("--workload set --nemesis none --time-limit 1s", 1);
+    let said = system.run("explain --budget 20m", 0);
+    assert!(said.matches("n1 wrote it to pages").count() > 1 && !said.contains("appended"), "{said}");
 }
 
 #[test]
@@ -108,7 +130,7 @@ fn a_hanging_command_is_shown_with_the_connection_that_its_peer_has_forgotten() 
     fs::create_dir(system.folder().join("commands")).expect("a folder");
     let name = "commands/serial_driver_wait.py";
     let script = "#!/usr/bin/env python3\nimport os, socket\nif not os.path.exists('/tmp/ran'):\n    exit(open('/tmp/ran', 'w').close())\n\
-                  s = socket.create_connection(('n1', 7000))\ns.send(b'BLPOP jobs')\ns.recv(1)";
+                  s = socket.socket()\nif s.connect_ex(('n1', 7000)):\n    exit()\ns.send(b'BLPOP jobs')\ns.recv(1)";
     let system = system
         .file(name, script)
         .faults(&["nemesis = 'power', kind = 'whole', sync = 0, nodes = ['n1'], start = '2s', duration = '500ms'"]);

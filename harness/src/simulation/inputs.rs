@@ -11,7 +11,6 @@ use crate::{
     nemesis::Cue,
     program, seed,
     test::{StartTime, Test},
-    timeline::Marks,
 };
 use simulator::{PRIVATE_FOLDERS, Simulation};
 use std::{
@@ -48,10 +47,11 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         test.change_paths(|path| project.inside(path));
     }
 
-    let (job, (cues, cue_file)) = match test.is_cued() {
+    let (mut job, (cues, cue_file)) = match test.is_cued() {
         true => (Job::before_cues(&test, &faults), Cue::all(&test, &faults)?),
         false => (Job::new(&test, &faults), Default::default()),
     };
+    job.marks = record.timeline.clone().unwrap_or_default().marks;
     Ok(Simulation {
         seed: seed::derive(test.seed, "simulation"),
         start_s: test.start_time.map(StartTime::seconds),
@@ -63,7 +63,6 @@ pub(super) fn simulation_of(record: &Record) -> io::Result<Simulation> {
         files: vec![
             (JOB.into(), serde_json::to_vec(&job)?),
             (Cue::FILE.into(), cue_file),
-            (Marks::FILE.into(), serde_json::to_vec(&record.timeline.clone().unwrap_or_default().marks)?),
             (Keeping::FILE.into(), Keeping::encode(record.keeping.as_ref())?),
         ],
         is_hidden: Some(project::is_cache),

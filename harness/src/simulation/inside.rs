@@ -37,7 +37,8 @@ pub fn inside(
     if !simulator::guest::is_inside() {
         return Err(Failure::bad_input("this command is a part of `test --deterministic`".to_owned()));
     }
-    let job = read_json::<Job>(Path::new(JOB)).and_then(|job| job.open()).map_err(Failure::trouble);
+    let job = read_json::<Job>(Path::new(JOB)).inspect(|job| job.marks.clone().install());
+    let job = job.and_then(|job| job.open()).map_err(Failure::trouble);
     if let Err(Failure { exit, text }) =
         job.and_then(|(test, faults)| run(test, faults, Arc::new(Forwarder { start: Instant::now() })))
     {

@@ -4,6 +4,7 @@ use super::{PROGRAM, RUNS};
 use crate::{
     nemesis::{self, PlannedFault, ScheduledFault},
     test::{Printed, StartTime, Test, User},
+    timeline::Marks,
 };
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, path::PathBuf};
@@ -22,6 +23,8 @@ pub(crate) struct Job {
     later_seed: Option<(u64, u64)>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     second_mounts: BTreeMap<PathBuf, PathBuf>,
+    #[serde(default, skip_serializing_if = "Marks::is_empty")]
+    pub marks: Marks,
 }
 
 impl Job {
@@ -36,6 +39,7 @@ impl Job {
             printed: test.printed(),
             later_seed: test.later_seed,
             second_mounts: test.second_mounts.clone(),
+            marks: Marks::default(),
         }
     }
 

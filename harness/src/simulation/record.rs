@@ -7,7 +7,7 @@ use crate::{
     program,
     store::{RunDir, read_json},
     test::{Packing, Test, User},
-    timeline::{Marks, Request},
+    timeline::Request,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -187,11 +187,7 @@ impl Record {
             _ => path.clone(),
         };
         // The job has the settings of the simulation, whose paths and format may change without an effect.
-        let changed = old
-            .inputs
-            .iter()
-            .filter(is_changed)
-            .filter(|(path, _)| ![JOB, Keeping::FILE, Marks::FILE].contains(&path.as_str()));
+        let changed = old.inputs.iter().filter(is_changed).filter(|(path, _)| *path != JOB && *path != Keeping::FILE);
         let (private, public): (Vec<_>, Vec<_>) =
             changed.partition(|(path, _)| new.inputs[*path].starts_with(TIME_ONLY));
         let mut changes = Vec::from_iter(public.into_iter().map(name));

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{LazyLock, Mutex},
+    sync::{LazyLock, Mutex, OnceLock},
 };
 
 /// The mark of the value 0. Marks fit into 32 bits with a sign, and are no time of this decade in seconds.
@@ -26,6 +26,8 @@ const VALUES: u64 = i32::MAX as u64 - FIRST;
 const SUM_LIMIT: u64 = 100_000;
 const FIRST_FACTOR: u64 = 135_700;
 const ADDITION: &str = "add-and-get";
+
+static INSTALLED: OnceLock<Marker> = OnceLock::new();
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marks {
@@ -44,21 +46,24 @@ pub(crate) struct Marker {
 }
 
 impl Marks {
-    pub(crate) const FILE: &str = "/tmp/.whitewater/marks";
+    /// The first process of each simulation calls this once.
+    pub(crate) fn install(self) {
+        INSTALLED.get_or_init(|| Marker { marks: self, ..Marker::default() });
+    }
 
-    /// Each simulation reads the file, so that one with marks makes the same system calls as one without.
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Marks::default()
+    }
+
+    /// Returns `None` if clients send all values as they are.
     pub(crate) fn marker(data: DataType, takes_long_numbers: bool) -> Option<&'static Marker> {
-        static MARKER: LazyLock<Option<Marker>> = LazyLock::new(|| {
-            let bytes = simulator::guest::is_inside().then(|| std::fs::read(Marks::FILE))?.ok()?;
-            Some(Marker { marks: serde_json::from_slice(&bytes).ok()?, ..Marker::default() })
-        });
         static FOR_ALL: LazyLock<Marker> = LazyLock::new(|| Marker { has_all: true, ..Marker::default() });
         use DataType::{ListAppend, Queue, Register, RegisterGroup, RwRegister, Set};
         // The other types compute with their values.
         let is_opaque = matches!(data, Register | Set | Queue | ListAppend | RwRegister | RegisterGroup);
-        match MARKER.as_ref()? {
+        match INSTALLED.get()? {
             _ if takes_long_numbers && is_opaque => Some(&FOR_ALL),
-            marker => (marker.marks != Marks::default()).then_some(marker),
+            marker => (!marker.marks.is_empty()).then_some(marker),
         }
     }
 

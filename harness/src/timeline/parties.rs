@@ -12,6 +12,10 @@ pub enum Party {
     Node(usize),
 }
 
+impl Party {
+    pub const CLIENTS: &str = "client";
+}
+
 #[derive(Clone, Default)]
 struct Process {
     party: Party,
@@ -65,7 +69,7 @@ impl Parties {
 
     pub fn name(&self, party: Party) -> &str {
         match party {
-            Party::Clients => "clients",
+            Party::Clients => Party::CLIENTS,
             Party::Node(position) => &self.nodes[position],
         }
     }

@@ -65,6 +65,8 @@ use std::collections::BTreeMap;
 
 /// The property that an outage violates.
 const AVAILABILITY: &str = "Availability";
+/// A replay stops so long before the end of a node is noticed, in ns, so that gdb still finds its process.
+const BEFORE_CRASH: u64 = 1_000_000;
 
 /// The subject of an explanation.
 #[derive(Clone, Debug)]
@@ -182,13 +184,15 @@ impl Explanation {
             let mut explained = ExplainedViolation::at_node(records, checker, violation, node, outage);
             explained.said = accusation.map(|it| violation::said(&it.origin, violation)).unwrap_or_default();
             explained.node.iter_mut().for_each(|node| node.role = run.role_of(&node.name).map(str::to_owned));
-            explanation.needed.iter().for_each(|needed| explained.keep_faults(records, needed));
+            let losses = Vec::from_iter(explanation.timeline.iter().flat_map(Paths::losses));
+            explanation.needed.iter().for_each(|needed| explained.keep_faults(records, violation, needed, &losses));
             explained.faults.iter_mut().for_each(|fault| fault.add_leader(records));
             // A request that was executed twice has nothing to do with what a restart has left in the files.
             if !explanation.timeline.as_ref().is_some_and(Paths::has_repeat) {
                 explanation.crash = Crash::of(run, records, violation, &explained, accusation);
             }
             if let Some(fault) = explanation.crash.as_ref().and_then(Crash::proved_fault) {
+                explained.needless.retain(|id| *id != fault.id);
                 let listed = explained.faults.extract_if(.., |listed| listed.id == fault.id).last();
                 explained.faults.insert(0, listed.unwrap_or_else(|| fault.clone()));
             }
@@ -201,7 +205,7 @@ impl Explanation {
         // Without one pause, all later ones differ.
         let is_reducible = run.test.as_ref().is_some_and(|test| test.deterministic) && explanation.race.is_none();
         explanation.reducible = accusation.filter(|_| is_reducible && !explained.is_before_faults).cloned();
-        explanation.commands = commands(run, name, explained.time.filter(|_| !run.is_timeless()));
+        explanation.commands = commands(run, name, &explained);
         explanation.certain = read_json(&run.dir.certainty()).ok().and_then(|found| certain(&found, run));
         explanation.violation = Some(explained);
         Ok(explanation)
@@ -336,15 +340,17 @@ fn certain(Certainty { kind, certain, runs, open }: &Certainty, run: &Run) -> Op
     ))
 }
 
-/// Returns the commands that show more about a violation at this time.
-fn commands(run: &Run, name: &str, time: Option<u64>) -> Vec<NextCommand> {
+/// Returns the commands that show more about a violation.
+fn commands(run: &Run, name: &str, violation: &ExplainedViolation) -> Vec<NextCommand> {
+    let time = violation.time.filter(|_| !run.is_timeless());
+    let lead = if violation.node.as_ref().is_some_and(|node| node.has_ended) { BEFORE_CRASH } else { 0 };
     let (program, name) = (run.program(), quote(name));
     let next = |shows, command: String| NextCommand { shows, command: format!("{program} {command}") };
     let state = time.filter(|_| !run.is_one_machine()).map(|time| {
         let seconds = format!("{}.{:06}", time / 1_000_000_000, time % 1_000_000_000 / 1000);
         next("the state of each node", format!("explain {name} --at {seconds}"))
     });
-    let replay = match run.stop_command(&name, time) {
+    let replay = match run.stop_command(&name, time.map(|time| time.saturating_sub(lead))) {
         Some(command) => NextCommand { shows: "the nodes, stopped there", command },
         None => next("how often it happens", format!("replay {name} --times 5")),
     };

@@ -145,7 +145,7 @@ fn no_cause(violation: &ExplainedViolation) -> &'static str {
 /// Returns the words for a violation that lists no faults.
 pub fn no_faults(violation: &ExplainedViolation) -> &'static str {
     match violation.time.is_some() || violation.key.is_some() || violation.is_before_faults {
-        _ if !violation.needless.is_empty() => "none that matters was in force",
+        _ if !violation.needless.is_empty() => "none is known to matter",
         true => "none was in force",
         false => "not known, because the violation has no time",
     }
@@ -153,7 +153,12 @@ pub fn no_faults(violation: &ExplainedViolation) -> &'static str {
 
 /// Returns a sentence about the faults that replays have ruled out.
 pub fn needless(violation: &ExplainedViolation) -> Option<String> {
-    let faults = plural(violation.needless.len() as u64, "other fault", "other faults");
+    let count = violation.needless.len() as u64;
+    let faults = if violation.faults.is_empty() {
+        plural(count, "fault", "faults")
+    } else {
+        plural(count, "other fault", "other faults")
+    };
     (!violation.needless.is_empty()).then(|| format!("A replay without {faults} has such a violation, too."))
 }
 

@@ -86,13 +86,34 @@ impl ExplainedViolation {
         Self::at_node(records, checker, violation, Origin::of_earlier(checker, violation).node.as_deref(), outage)
     }
 
-    /// Lists the faults that were enough in a replay, and drops what blames the others.
-    pub(super) fn keep_faults(&mut self, records: &Records, needed: &NeededFaults) {
-        let earlier = records.in_force((0, self.time.unwrap_or(u64::MAX)));
-        let (enough, needless): (Vec<_>, Vec<_>) = earlier.partition(|fault| needed.enough.contains(&fault.id));
+    /// Lists the faults that were enough in a replay, and drops what blames the others. In that replay, a later fault may have done
+    /// the harm of one that was left out. So one stays if a later one is like it, or if it was in force at one of the `losses`.
+    pub(super) fn keep_faults(
+        &mut self,
+        records: &Records,
+        violation: &Violation,
+        needed: &NeededFaults,
+        losses: &[u64],
+    ) {
+        let until = self.time.unwrap_or(u64::MAX);
+        let since = match &violation.witness {
+            Witness::Operations { operations, .. } => operations.iter().map(|it| it.start).min().unwrap_or(0),
+            _ => 0,
+        };
+        let is_replaced = |fault: &&Fault| {
+            let mut later =
+                records.faults.iter().filter(|it| needed.enough.contains(&it.id) && it.started > fault.started);
+            later.any(|it| it.nemesis == fault.nemesis)
+        };
+        let is_harmful = |fault: &&Fault| !fault.links_cut.is_empty() || !fault.nodes_down.is_empty();
+        let at_losses = losses.iter().flat_map(|time| records.in_force((*time, *time))).filter(is_harmful);
+        let mut kept = needed.enough.clone();
+        kept.extend(records.in_force((since, until)).filter(is_replaced).chain(at_losses).map(|fault| fault.id));
+        let (enough, needless): (Vec<_>, Vec<_>) =
+            records.in_force((0, until)).partition(|fault| kept.contains(&fault.id));
         self.needless = needless.iter().map(|fault| fault.id).collect();
         self.cause.take_if(|cause| cause.fault.is_some_and(|id| self.needless.contains(&id)));
-        self.faults.retain(|fault| needed.enough.contains(&fault.id));
+        self.faults.retain(|fault| kept.contains(&fault.id));
         let node = self.node.as_ref().map(|node| node.name.as_str());
         for fault in enough.into_iter().rev().filter(|_| !needed.is_cut_short) {
             if self.faults.iter().all(|listed| listed.id != fault.id) {

@@ -5,6 +5,7 @@ use crate::{
     explanation::{Path, PathStep, PathStepKind as Kind, Paths},
     text::at_exactly,
 };
+use harness::timeline::Party;
 use maud::{Markup, html};
 
 /// The greatest width of all lines together, and the distance between two, in pixels.
@@ -42,7 +43,7 @@ fn picture(path: &Path, nodes: &[String]) -> Markup {
     let mut names = Vec::from_iter(
         path.steps.iter().flat_map(|step| [&step.from, &step.to]).flatten().chain(nodes).map(String::as_str),
     );
-    names.sort_by_key(|name| (*name != "clients", name.len(), *name));
+    names.sort_by_key(|name| (*name != Party::CLIENTS, name.len(), *name));
     names.dedup();
     let lines = Lines { distance: DISTANCE_MAX.min(WIDTH_MAX / names.len().max(1)), names };
     let width = lines.distance * lines.names.len();

@@ -285,7 +285,7 @@ fn related_violations_stand_together_and_only_the_first_one_is_open() {
     checkers.get_mut("raft-safety").expect("a result").violations.push(two_leaders());
     let html = look(&run).html;
     let place = |text: &str| html.find(text).unwrap_or_else(|| panic!("{text:?} is missing"));
-    assert!(place("<article class=\"violation\" id=\"violation-1\">") < place("1 more of Linearizability"));
+    assert!(place("<article class=\"violation\" id=\"violation-1\">") < place("1 more: Linearizability"));
     assert!(place("id=\"violation-3\"") < place("id=\"violation-2\""), "the later one belongs to the first");
     assert_eq!(html.matches("<article").count(), 1);
 }

@@ -88,7 +88,7 @@ fn check_origin(run: &RunDir, recorded: &Recorded) -> Result<(), Failure> {
     let is_at_hand = |file: &SystemFile| fs::read_to_string(&file.path).is_ok_and(|text| text == file.text);
     if made_on != recorded.test.host || !recorded.test.system_file.iter().all(is_at_hand) {
         return Err(Failure::bad_input(
-            "the run is from another machine or another system file; with --budget, replays start its programs here",
+            "the run is from another machine, or its system file has changed; with --budget, replays start its programs here",
         ));
     }
     Ok(())

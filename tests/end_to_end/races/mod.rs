@@ -230,9 +230,11 @@ fn gdb_stops_at_a_breakpoint_and_steps_on_without_a_change_to_the_run() {
     };
 
     let steps = "next\n".repeat(20);
-    let stepped = debug(&format!("break deposit\ncontinue\nbacktrace\nprint lock\ndelete\n{steps}echo stepped\\n"));
+    let stepped = debug(&format!(
+        "handle SIGUSR1 nostop noprint\nbreak deposit\ncontinue\nbacktrace\nprint lock\ndelete\n{steps}echo stepped\\n"
+    ));
     let written = debug("set variable account->balance = 0");
-    let ended = debug("continue");
+    let ended = debug("handle SIGUSR1 nostop noprint\ncontinue");
     assert_eq!(access, 0o700);
     assert_has(&stepped, &["Breakpoint 1, deposit ()", "in work (", "\"mutex\""]);
     assert_has(&stepped, &["usleep(500)", "stepped"]);

@@ -42,7 +42,8 @@ impl NodeRecords<'_> {
             Conclusion::OutOfTime => "No replay has ended in time.".to_owned(),
             Conclusion::Suspect(suspect) if suspect.is_proved() => {
                 cause = self.changes(suspect);
-                cause_text = Some(self.name(suspect, &cause) + &on_other_key(suspect, violation).unwrap_or_default());
+                cause_text =
+                    Some(self.name(suspect, &cause) + &other_violation(suspect, violation).unwrap_or_default());
                 self.proof(suspect)
             }
             Conclusion::Suspect(suspect) => format!(
@@ -130,11 +131,19 @@ impl NodeRecords<'_> {
 }
 
 /// Replays look for any violation of the same kind, and a run with several losses may have one for each.
-fn on_other_key(suspect: &Suspect, violation: &Violation) -> Option<String> {
+fn other_violation(suspect: &Suspect, violation: &Violation) -> Option<String> {
     match (&suspect.violation.as_ref()?.witness, &violation.witness) {
         (Witness::Operations { key: proved, .. }, Witness::Operations { key, .. }) if proved != key => Some(format!(
             " That causes such a violation on {proved}; the one on {key} may come from another lost change."
         )),
+        (Witness::Operations { operations: proved, .. }, Witness::Operations { operations, .. })
+            if proved.first().map(|it| it.index) != operations.first().map(|it| it.index) =>
+        {
+            Some(
+                " That causes such a violation among other operations; this one may come from another lost change."
+                    .to_owned(),
+            )
+        }
         _ => None,
     }
 }

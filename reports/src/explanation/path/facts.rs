@@ -32,6 +32,7 @@ impl Facts<'_> {
             sentences.extend(self.losses());
         } else {
             sentences.extend(self.last_exchange());
+            sentences.extend(self.returned_again());
         }
         sentences.extend(self.at_answer(operation));
         sentences
@@ -58,8 +59,13 @@ impl Facts<'_> {
         of_clients.filter_map(|sent| self.scene.receiver(sent)).filter(|party| *party != Party::Clients).collect()
     }
 
-    /// One request has become two records of a log.
-    pub fn repeat(&self) -> Option<String> {
+    fn appends(&self, party: Party, path: &str) -> Vec<&FileCopy> {
+        self.trail.copies.iter().filter(|it| it.is_in_log && it.seen.party == party && it.path == path).collect()
+    }
+
+    /// One request has become two records of a log. A log of pages has each value many times, so that counts only if each record
+    /// has had its own message, or if most of the followed writes are there once.
+    pub fn repeat(&self, all: &[Facts]) -> Option<String> {
         let [entry] = self.requests()[..] else { return None };
         self.subject.operation.filter(|_| self.is_clear() && !self.scene.case.is_missing)?;
         let mut last = BTreeMap::<_, &FileCopy>::new();
@@ -69,27 +75,32 @@ impl Facts<'_> {
             (is_same_file && first.exists_at(copy.seen.time) && first.seen.time < copy.seen.time)
                 .then_some((first, copy))
         })?;
-        let mut text = format!(
-            "A client sent `{}` once, to {}, but {} appended it to {} twice: at {} and at {}.",
+        let node = second.seen.party;
+        let appends = self.appends(node, &second.path).len();
+        let arrivals = Vec::from_iter(self.trail.arrivals(node));
+        let between = arrivals.iter().rfind(|(time, _)| (first.seen.time..=second.seen.time).contains(time));
+        let is_unusual =
+            2 * all.iter().filter(|other| other.appends(node, &second.path).len() == 1).count() > all.len();
+        let origin = match between {
+            Some((_, sent)) if appends <= arrivals.len() || is_unusual => {
+                format!(
+                    "In between, it got it from {}, which sent it at {}.",
+                    self.scene.label(sent),
+                    at_exactly(sent.time)
+                )
+            }
+            None if is_unusual => "No message was seen to bring it there in between.".to_owned(),
+            _ => return None,
+        };
+        Some(format!(
+            "A client sent `{}` once, to {}, but {} appended it to {} at {} and again at {}. {origin}",
             self.subject.title,
             self.name(entry),
-            self.name(second.seen.party),
+            self.name(node),
             second.path,
             at_exactly(first.seen.time),
             at_exactly(second.seen.time)
-        );
-        let between = self.trail.sent.iter().filter(|sent| {
-            sent.read.is_some_and(|(time, to)| {
-                to == second.seen.party && (first.seen.time..=second.seen.time).contains(&time)
-            })
-        });
-        text += &match between.map(|sent| &sent.seen).next_back() {
-            Some(sent) => {
-                format!(" In between, {} sent it to that node, at {}.", self.scene.label(sent), at_exactly(sent.time))
-            }
-            None => " No message was seen to bring it there in between.".to_owned(),
-        };
-        Some(text)
+        ))
     }
 
     /// Says how far the write had come at each node when its client stopped waiting.
@@ -97,10 +108,13 @@ impl Facts<'_> {
         let time = operation.end_time.unwrap_or(u64::MAX).min(self.scene.until);
         let mut groups = BTreeMap::<_, Vec<String>>::new();
         for node in self.nodes() {
-            let mut copies = self.trail.copies.iter().filter(|copy| copy.seen.party == node && copy.seen.time <= time);
+            let copies = self.trail.copies.iter().filter(|copy| copy.seen.party == node && copy.seen.time <= time);
+            let synced =
+                BTreeSet::from_iter(copies.clone().filter(|copy| copy.is_synced_by(time)).map(|copy| &copy.path));
+            let unsynced =
+                BTreeSet::from_iter(copies.clone().map(|copy| &copy.path).filter(|path| !synced.contains(path)));
             let stage = match copies.clone().next() {
-                Some(_) if copies.any(|copy| copy.is_synced_by(time)) => Stage::Synced,
-                Some(_) => Stage::Written,
+                Some(_) => Stage::Written { unsynced: files(unsynced), synced: files(synced) },
                 None if self.first_at(node, 0).is_some_and(|first| first <= time) => Stage::Received,
                 // A spare node may not have joined yet.
                 None if !self.scene.records.nodes.iter().any(|name| name == self.name(node)) => continue,
@@ -115,6 +129,16 @@ impl Facts<'_> {
             Outcome::Ok => format!("When `{title}` was acknowledged at {}, {parts}.", at(time)),
             Outcome::Fail | Outcome::Info => format!("When `{title}` ended with an error at {}, {parts}.", at(time)),
         }
+    }
+
+    /// The node has sent the value to a client during the wrong answer, and a client had got it before.
+    fn returned_again(&self) -> Option<String> {
+        let answer = self.scene.case.answer.as_ref().filter(|_| self.requests().len() == 1)?;
+        let mut returns = self.trail.arrivals(Party::Clients).filter(|(_, sent)| sent.party != Party::Clients);
+        let (_, first) = returns.next()?;
+        let (_, last) = returns.last().filter(|(time, last)| *time >= answer.start && last.time > first.time)?;
+        let [first, last] = [first, last].map(|sent| format!("{} at {}", self.name(sent.party), at_exactly(sent.time)));
+        Some(format!("Clients got it more than once: first from {first}, and last from {last}."))
     }
 
     fn last_exchange(&self) -> Option<String> {
@@ -138,13 +162,13 @@ impl Facts<'_> {
         sentences.take(LISTED_MAX).collect()
     }
 
-    /// Names the last loss of each node that has no copy left.
+    /// Names the last loss of each node. A copy that the node itself has removed counts only if none is left.
     fn losses(&self) -> Vec<String> {
         let mut losses = Vec::from_iter(self.trail.losses());
         losses.sort_by_key(|(_, seen, _)| std::cmp::Reverse(seen.time));
-        let holders = self.trail.copies.iter().filter(|copy| copy.end.is_none());
-        let mut told = BTreeSet::from_iter(holders.map(|copy| copy.seen.party));
-        losses.retain(|(_, seen, _)| told.insert(seen.party));
+        let has_copy = |party| self.trail.copies.iter().any(|copy| copy.end.is_none() && copy.seen.party == party);
+        let mut told = BTreeSet::new();
+        losses.retain(|(_, seen, removal)| (removal.is_by_disk() || !has_copy(seen.party)) && told.insert(seen.party));
         let sentences = losses.into_iter().rev().map(|(copy, seen, removal)| {
             format!("At {}, {}.", at(seen.time), loss(self.name(seen.party), &copy.path, removal))
         });
@@ -154,26 +178,48 @@ impl Facts<'_> {
     /// Says whether the write had reached the node that gave the wrong answer.
     fn at_answer(&self, operation: &Operation) -> Option<String> {
         let answer = self.scene.case.answer.as_ref().filter(|answer| answer.start != operation.call_time)?;
-        let node = answer.node?;
-        let party = self.scene.parties.named(node)?;
         let text = clip(&answer.text, LETTERS_MAX);
+        let Some(node) = answer.node else {
+            let lacking = self.nodes().filter(|node| self.first_at(*node, 0).is_none_or(|first| first > answer.end));
+            let state = match Vec::from_iter(lacking.map(|node| self.name(node).to_owned())) {
+                lacking if lacking.is_empty() => "had reached each node".to_owned(),
+                lacking => format!("had not been seen at {}", listed(&lacking)),
+            };
+            return Some(format!("When a client got `{text}` at {}, the write {state}.", at_exactly(answer.end)));
+        };
+        let party = self.scene.parties.named(node)?;
         let start =
             format!("When {} answered `{text}` at {}", self.scene.label_at(party, answer.end), at_exactly(answer.end));
         let Some(first) = self.first_at(party, 0).filter(|first| *first <= answer.end) else {
             return Some(format!("{start}, the write had not been seen there."));
         };
-        let during = if first > answer.start { ", during that request" } else { "" };
-        let restart = self.scene.records.life(node).restarts((first, answer.end)).pop().map(|restart| {
-            let again = self
-                .first_at(party, restart)
-                .map_or("not seen there since".to_owned(), |it| format!("seen there again at {}", at(it)));
-            format!(" {node} had restarted at {}, and the write was {again}.", at(restart))
-        });
-        Some(format!(
-            "{start}, the write had reached it, at {}{during}.{}",
-            at_exactly(first),
-            restart.unwrap_or_default()
-        ))
+        let of_nodes = self.trail.arrivals(party).filter(|(_, sent)| ![Party::Clients, party].contains(&sent.party));
+        let arrival = match of_nodes.min_by_key(|(time, _)| *time) {
+            Some((time, sent)) => {
+                let during = if time > answer.start { ", during that request" } else { "" };
+                format!("from {}, at {}{during}", self.name(sent.party), at_exactly(time))
+            }
+            None if self.requests().contains(&party) && self.nodes().count() > 1 => {
+                "from a client, but visibly from no node".to_owned()
+            }
+            None => format!("at {}", at_exactly(first)),
+        };
+        let restart = self.restart(party, (first, answer.end)).unwrap_or_default();
+        Some(format!("{start}, the write had reached it {arrival}.{restart}"))
+    }
+
+    /// Names the restart in a period after which the write was not seen at a node, or else the first one.
+    fn restart(&self, party: Party, period: (u64, u64)) -> Option<String> {
+        let node = self.name(party);
+        let restarts = self.scene.records.life(node).restarts(period);
+        let restart = *restarts.iter().min_by_key(|restart| self.first_at(party, **restart).is_some())?;
+        let read = self.trail.reads.iter().find(|(seen, _)| seen.party == party && seen.time >= restart);
+        let later = match (self.first_at(party, restart), read) {
+            (None, _) => "the write was not seen there since".to_owned(),
+            (Some(time), Some((seen, path))) if seen.time == time => format!("read it from {path} at {}", at(time)),
+            (Some(time), _) => format!("had it again at {}", at(time)),
+        };
+        Some(format!(" {node} restarted at {}, and {later}.", at(restart)))
     }
 
     /// Returns sentences on how far the steps can be trusted.
@@ -211,10 +257,17 @@ impl Facts<'_> {
     }
 }
 
+fn files(paths: BTreeSet<&String>) -> Option<String> {
+    match paths.len() {
+        0 => None,
+        1..=LISTED_MAX => Some(listed(&Vec::from_iter(paths.into_iter().cloned()))),
+        many => Some(format!("{many} files")),
+    }
+}
+
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
-    Synced,
-    Written,
+    Written { unsynced: Option<String>, synced: Option<String> },
     Received,
     Unseen,
 }
@@ -222,9 +275,12 @@ enum Stage {
 impl Stage {
     fn describe(&self, nodes: &str) -> String {
         match self {
-            Stage::Synced => format!("{nodes} had synced it"),
-            Stage::Written => format!("{nodes} had written it, but not synced it"),
-            Stage::Received => format!("{nodes} had it, but in no visible write"),
+            Stage::Written { unsynced, synced } => {
+                let synced = synced.iter().map(|files| format!("synced it in {files}"));
+                let unsynced = unsynced.iter().map(|files| format!("written it to {files} without a sync"));
+                format!("{nodes} had {}", Vec::from_iter(synced.chain(unsynced)).join(", and "))
+            }
+            Stage::Received => format!("{nodes} had received it"),
             Stage::Unseen => format!("it had not been seen at {nodes}"),
         }
     }

@@ -154,7 +154,7 @@ impl Inquiry {
                 break;
             }
             reading.parties.observe(&event);
-            reading.waits.iter_mut().for_each(|waits| waits.observe(&event, &reading.parties));
+            reading.waits.iter_mut().for_each(|waits| waits.observe(&event, &reading.parties, self.epoch()));
             if event.time <= until {
                 reading.has_tls |= matches!(&event.action, Action::Send(_, bytes) if is_start_of_tls(bytes));
                 reading.full_at = (event.action == Action::Full).then_some(event.time);
@@ -228,7 +228,7 @@ fn stuck(run: &Run, violation: Option<&Violation>) -> Option<(Stuck, u64)> {
     if let Some(end) = hung.find(|end| end.facts.excuse().is_none() && is_subject(end.time)) {
         return Some((Stuck::Family(end.process), end.time));
     }
-    decisive_outage(run, results, violation).map(|(start, end)| (Stuck::Nodes, start.midpoint(end)))
+    decisive_outage(run, results, violation).map(|(start, end)| (Stuck::Nodes { outage: start }, start.midpoint(end)))
 }
 
 /// Returns the first frames of the program's own code in each stack.
@@ -242,14 +242,11 @@ pub(super) fn sources(replay: &RunDir, stacks: impl Iterator<Item = u64>) -> BTr
 }
 
 impl Scene<'_> {
-    /// Returns the path of each string. Of the writes, a repeated one stands alone, unless the system repeats them all.
+    /// Returns the path of each string. Of the writes, a repeated one stands alone.
     fn paths(&self, subjects: &[Subject], trails: &[Trail], replay: &RunDir) -> Vec<Path> {
         let mut chosen =
             Vec::from_iter(subjects.iter().zip(trails).map(|(subject, trail)| Facts { scene: self, subject, trail }));
-        let repeated =
-            Vec::from_iter(chosen.iter().enumerate().filter_map(|(position, it)| Some((position, it.repeat()?))));
-        let is_routine = repeated.len() > WRITES_SHOWN && 2 * repeated.len() > chosen.len();
-        let repeat = repeated.into_iter().next().filter(|_| !is_routine);
+        let repeat = chosen.iter().enumerate().find_map(|(position, it)| Some((position, it.repeat(&chosen)?)));
         if let Some((position, _)) = repeat {
             chosen = vec![chosen.swap_remove(position)];
         } else if let Some(first) = subjects.first().and_then(|subject| subject.operation) {
@@ -264,10 +261,9 @@ impl Scene<'_> {
         let sources = sources(replay, steps.iter().flat_map(|it| &it.steps).map(|(_, stack)| *stack));
         let path = |(facts, Steps { steps, left_out, .. }): (&Facts, Steps)| {
             let mut notes = facts.notes();
-            notes.extend(
-                (left_out > 0)
-                    .then(|| format!("{} left out.", plural(left_out, "further step is", "further steps are"))),
-            );
+            notes.extend((left_out > 0).then(|| {
+                format!("{} left out.", plural(left_out, "further occurrence is", "further occurrences are"))
+            }));
             let with_source =
                 |(step, stack)| super::PathStep { source: sources.get(&stack).cloned().unwrap_or_default(), ..step };
             Path {

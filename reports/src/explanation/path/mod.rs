@@ -55,7 +55,7 @@ pub struct Path {
 pub struct PathStep {
     pub time: u64,
     pub kind: PathStepKind,
-    /// A node, or `clients`. A fault has neither.
+    /// A node, or `client`. A fault has neither.
     pub from: Option<String>,
     pub to: Option<String>,
     pub text: String,
@@ -94,6 +94,12 @@ impl Paths {
 
     pub(super) fn has_repeat(&self) -> bool {
         self.paths.iter().any(|path| path.is_repeated)
+    }
+
+    /// Returns the times at which a copy or a message was lost.
+    pub(super) fn losses(&self) -> impl Iterator<Item = u64> {
+        let steps = self.paths.iter().take(1).flat_map(|path| &path.steps);
+        steps.filter(|step| matches!(step.kind, PathStepKind::Loss | PathStepKind::UnreadMessage)).map(|step| step.time)
     }
 
     pub(super) fn facts(&self) -> &[String] {

@@ -15,7 +15,7 @@ pub struct Happening {
     /// In ns since the start of the run.
     pub time: u64,
     pub category: Category,
-    /// A node or `clients`; empty for a fault.
+    /// A node or `client`; empty for a fault.
     pub node: String,
     /// The process, or the file of output.
     pub source: String,

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     fault_row::named,
-    text::{at, clip, count, duration},
+    text::{at, at_exactly, clip, count, duration},
 };
 use harness::{
     history::{Effect, Outcome},
@@ -92,11 +92,11 @@ impl<'a> Steps<'a> {
         if let Some((last, _)) =
             self.steps.iter_mut().rev().take(2).find(|(it, _)| it.time == seen.time && it.kind == kind)
             && last.from.as_deref() == from
-            && kind != Kind::Loss
+            && (kind != Kind::Loss || last.text == text)
             // All steps of the set-up have the time 0.
             && seen.time > 0
         {
-            last.times += 1;
+            last.times += u32::from(kind != Kind::Loss);
             return None;
         }
         let repeats =
@@ -122,6 +122,9 @@ impl<'a> Steps<'a> {
         let (kind, fate) = match sent.read {
             Some((time, _)) if time - sent.seen.time > PROMPT => {
                 (Kind::Message, format!(", which read it {} later", duration(time - sent.seen.time)))
+            }
+            None if scene.until - sent.seen.time < PROMPT && !is_cut(scene, sent) => {
+                (Kind::Message, format!(", which had not read it by {}", at_exactly(scene.until)))
             }
             None if trail.left_out == 0 && receiver.is_some() => {
                 (Kind::UnreadMessage, format!(", {}", unread(scene, sent)))
@@ -219,6 +222,9 @@ pub(super) fn loss(node: &str, path: &str, removal: Removal) -> String {
     match removal {
         Removal::Lost { is_whole: true } => format!("the disk of {node} lost the write to {path}"),
         Removal::Lost { is_whole: false } => format!("the disk of {node} lost a part of the write to {path}"),
+        Removal::NameLost => {
+            format!("the disk of {node} lost the creation or the new name of the file written as {path}")
+        }
         Removal::Deleted => {
             format!("{node} deleted or replaced the file with its last visible copy, written as {path}")
         }
@@ -227,14 +233,18 @@ pub(super) fn loss(node: &str, path: &str, removal: Removal) -> String {
     }
 }
 
+fn is_cut(scene: &Scene, sent: &Transfer) -> bool {
+    let mut cuts = scene.records.in_force((sent.seen.time, sent.seen.time)).flat_map(|fault| &fault.links_cut);
+    let ends = [Some(sent.seen.party), scene.receiver(sent)];
+    cuts.any(|link| [&link.from, &link.to].map(|node| scene.parties.named(node)) == ends)
+}
+
 /// Returns words for a message that was not read, with the state of its link or of its receiver.
 pub(super) fn unread(scene: &Scene, sent: &Transfer) -> String {
     let time = sent.seen.time;
-    let [from, to] = [Some(sent.seen.party), scene.receiver(sent)].map(|it| it.map_or("", |it| scene.parties.name(it)));
-    let mut cuts = scene.records.in_force((time, time)).flat_map(|fault| &fault.links_cut);
-    let life = scene.records.life(to);
+    let life = scene.records.life(scene.receiver(sent).map_or("", |party| scene.parties.name(party)));
     let reason = match life.down.iter().find(|(down, up)| *up > time && *down <= scene.until) {
-        _ if cuts.any(|link| link.from == from && link.to == to) => ": the link was cut".to_owned(),
+        _ if is_cut(scene, sent) => ": the link was cut".to_owned(),
         _ if life.is_paused(time) => ": it was paused".to_owned(),
         Some((down, _)) => format!(": it was down from {}", at(*down)),
         None if scene.until < u64::MAX => format!(" by {}", at(scene.until)),

@@ -79,7 +79,7 @@ impl<'a> Case<'a> {
     pub fn subjects(&self, history: &[Operation], value_bytes: Option<u64>, count: usize) -> (Vec<Subject<'a>>, Marks) {
         let mut marks = Marks::default();
         let subject = |&(operation, value): &(&'a Operation, Option<u64>)| Subject {
-            title: clip(&Sentence::new(operation).to_string(), TITLE_LETTERS),
+            title: clip(&request(operation), TITLE_LETTERS),
             operation: Some(operation),
             forms: match (value, value_bytes) {
                 (Some(value), Some(most)) => vec![start_of_long_value(value, most).into()],
@@ -90,6 +90,11 @@ impl<'a> Case<'a> {
         };
         (self.writes.iter().take(count).map(subject).collect(), marks)
     }
+}
+
+/// Returns the text of an operation without its result.
+fn request(operation: &Operation) -> String {
+    Sentence::new(&Operation { outcome: Outcome::Info, found: None, ..operation.clone() }).to_string()
 }
 
 fn is_write(operation: &Operation) -> bool {

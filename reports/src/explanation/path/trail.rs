@@ -2,7 +2,7 @@
 
 use super::subject::Subject;
 use harness::{
-    disk::{FileRecord, RecordedCall},
+    disk::{Extent, FileOperation, FileRecord, RecordedCall},
     timeline::{Action, Event, FileCall, FileNumber, Flow, Found, Parties, Party, Scanner, in_data, is_for_whitewater},
 };
 use std::{collections::BTreeMap, ops::Range};
@@ -47,10 +47,18 @@ pub(super) enum Removal {
     Deleted,
     Truncated,
     Overwritten,
+    /// The disk has undone the creation of the file, or a rename or a link.
+    NameLost,
     /// The disk has lost the write, or a part of it.
     Lost {
         is_whole: bool,
     },
+}
+
+impl Removal {
+    pub fn is_by_disk(self) -> bool {
+        matches!(self, Removal::Lost { .. } | Removal::NameLost)
+    }
 }
 
 #[derive(Default)]
@@ -235,24 +243,15 @@ impl Trail {
     /// Marks the copies whose writes the disk of a node has lost up to a time.
     pub fn add_losses(&mut self, party: Party, record: &FileRecord, epoch: u64, until: u64) {
         for copy in self.copies.iter_mut().filter(|copy| copy.seen.party == party) {
-            // The disk hears of a write before its call returns.
-            let later = &record.operations[record.operations.partition_point(|it| it.time < copy.seen.time + epoch)..];
-            let write = later.iter().find(|it| {
-                matches!(it.call, RecordedCall::Write { offset, length } if (offset..offset + length).contains(&(copy.range.end - 1)))
-                    && copy.path.ends_with(&it.path)
-            });
-            let is_gone = |time| copy.end.as_ref().is_some_and(|(end, _)| end.time + epoch < time);
-            if let Some(write) = write.filter(|write| !copy.is_synced_by(write.time.saturating_sub(epoch)))
-                && let Some(loss) = record.losses.iter().find(|loss| loss.operations.contains_key(&write.number))
-                && !is_gone(loss.time)
-                && loss.time.saturating_sub(epoch) <= until
-            {
-                let is_whole = loss.operations[&write.number] == harness::disk::Extent::Whole;
-                let seen =
-                    Sighting { time: loss.time.saturating_sub(epoch), stack: 0, excerpt: String::new(), ..copy.seen };
-                copy.end = Some((seen, Removal::Lost { is_whole }));
+            if let Some((time, removal)) = copy.loss(record, epoch).filter(|(time, _)| *time <= until) {
+                copy.end = Some((Sighting { time, stack: 0, excerpt: String::new(), ..copy.seen }, removal));
             }
         }
+    }
+
+    /// Returns when a party has read each message, with its sending.
+    pub fn arrivals(&self, party: Party) -> impl Iterator<Item = (u64, &Sighting)> {
+        self.sent.iter().filter_map(move |sent| Some((sent.read.filter(|(_, to)| *to == party)?.0, &sent.seen)))
     }
 
     /// Returns the first message of the last exchange, if a node and no client has begun that. Only messages to nodes count.
@@ -274,12 +273,40 @@ impl Trail {
             self.copies.iter().filter_map(|copy| copy.end.as_ref().map(|(seen, removal)| (copy, seen, *removal)));
         ended.filter(|(_, seen, removal)| {
             let remains = |other: &FileCopy| other.seen.party == seen.party && other.exists_at(seen.time);
-            matches!(removal, Removal::Lost { .. }) || self.left_out == 0 && !self.copies.iter().any(remains)
+            removal.is_by_disk() || self.left_out == 0 && !self.copies.iter().any(remains)
         })
     }
 }
 
 impl FileCopy {
+    /// Returns when the disk has lost the write of this copy, or a name of its file.
+    fn loss(&self, record: &FileRecord, epoch: u64) -> Option<(u64, Removal)> {
+        // The disk hears of a write before its call returns. The record may lack it, and have a later one at the same place.
+        let written = self.seen.time + epoch;
+        let next = [self.sync.as_ref().map(|(seen, _)| seen), self.end.as_ref().map(|(seen, _)| seen)];
+        let next = next.into_iter().flatten().map(|seen| seen.time + epoch).min().unwrap_or(u64::MAX);
+        let later = &record.operations[record.operations.partition_point(|it| it.time < written)..];
+        let write = later.iter().take_while(|it| it.time < next).find(|it| {
+            matches!(it.call, RecordedCall::Write { offset, length } if (offset..offset + length).contains(&(self.range.end - 1)))
+                && self.path.ends_with(&it.path)
+        })?;
+        let is_name = |it: &FileOperation| {
+            it.file == write.file
+                && matches!(it.call, RecordedCall::Create | RecordedCall::Link | RecordedCall::Rename { .. })
+        };
+        record.losses.iter().filter(|loss| loss.time >= write.time).find_map(|loss| {
+            let time = loss.time.saturating_sub(epoch);
+            let removal = match loss.operations.get(&write.number) {
+                Some(extent) if self.exists_at(time) => Removal::Lost { is_whole: *extent == Extent::Whole },
+                _ if loss.operations.keys().filter_map(|number| record.operation(*number)).any(is_name) => {
+                    Removal::NameLost
+                }
+                _ => return None,
+            };
+            Some((time, removal))
+        })
+    }
+
     pub fn is_synced_by(&self, time: u64) -> bool {
         self.sync.as_ref().is_some_and(|(sync, is_done)| *is_done && sync.time <= time)
     }

@@ -9,6 +9,8 @@ use harness::{
 use std::collections::BTreeMap;
 
 const SENTENCES_MAX: usize = 6;
+/// A wait that begins within this time of an outage, in ns, may be its cause.
+const AT_OUTAGE: u64 = 500_000_000;
 const EXCERPT_BYTES: usize = 48;
 
 /// The processes whose waits bear on a failure.
@@ -16,8 +18,8 @@ const EXCERPT_BYTES: usize = 48;
 pub(super) enum Stuck {
     /// This one with its descendants.
     Family(u32),
-    /// In an outage. Servers always have threads that wait, so only their forgotten connections count.
-    Nodes,
+    /// In an outage that began at this time.
+    Nodes { outage: u64 },
 }
 
 pub(super) struct Waits {
@@ -40,7 +42,7 @@ impl Waits {
         Waits { stuck, since, states: BTreeMap::new(), last_sent: BTreeMap::new() }
     }
 
-    pub fn observe(&mut self, Event { time, process, action, .. }: &Event, parties: &Parties) {
+    pub fn observe(&mut self, Event { time, process, action, .. }: &Event, parties: &Parties, epoch: u64) {
         match action {
             Action::Send(flow, bytes) => {
                 self.last_sent.insert(flow.id, (*time, excerpt(&bytes[..bytes.len().min(EXCERPT_BYTES)])));
@@ -49,7 +51,11 @@ impl Waits {
             Action::Wait { threads, forgotten } if *time >= self.since => {
                 let threads = match self.stuck {
                     Stuck::Family(root) if parties.descends_from(*process, root) => threads.clone(),
-                    Stuck::Nodes if parties.of(*process) != Party::Clients => Vec::new(),
+                    Stuck::Nodes { outage } if parties.of(*process) != Party::Clients => {
+                        let is_new =
+                            |it: &&WaitingThread| it.since.abs_diff(epoch + outage) < AT_OUTAGE && it.since > epoch;
+                        blocked(threads.iter().filter(is_new))
+                    }
                     _ => return,
                 };
                 let flows = threads.iter().flat_map(|thread| &thread.flow).chain(forgotten);
@@ -78,7 +84,11 @@ impl Waits {
             let mut threads = Vec::from_iter(&state.threads);
             threads.sort_by_key(|thread| thread.flow.is_none());
             for WaitingThread { thread, call, since, flow, stack } in threads {
-                let who = if state.threads.len() > 1 { format!("Thread {thread} of {name}") } else { name.clone() };
+                let who = if state.threads.len() > 1 || thread != process {
+                    format!("Thread {thread} of {name}")
+                } else {
+                    name.clone()
+                };
                 let place =
                     sources.get(stack).and_then(|all| all.first()).map(|it| format!(" at {it}")).unwrap_or_default();
                 let end = flow.map_or(".".to_owned(), |flow| format!(", on {}", state.describe(flow, scene)));
@@ -89,8 +99,19 @@ impl Waits {
         let more = sentences.len().saturating_sub(SENTENCES_MAX) as u64;
         sentences.truncate(SENTENCES_MAX);
         sentences.extend((more > 0).then(|| format!("{} left out.", plural(more, "other wait is", "other waits are"))));
+        if matches!(self.stuck, Stuck::Nodes { .. }) && !sentences.is_empty() {
+            sentences.push("Idle threads and unused connections look the same.".to_owned());
+        }
         sentences
     }
+}
+
+/// Returns the first thread of a server that waits for a connection which it has opened, and the first at a lock. Its other
+/// threads wait for requests, or behind these.
+fn blocked<'a>(threads: impl Iterator<Item = &'a WaitingThread> + Clone) -> Vec<WaitingThread> {
+    let at_connection = threads.clone().filter(|it| it.flow.is_some_and(|flow| flow.id.is_from_opener()));
+    let at_lock = threads.filter(|it| it.call == "futex").min_by_key(|it| it.since);
+    at_connection.min_by_key(|it| it.since).into_iter().chain(at_lock).cloned().collect()
 }
 
 impl State {
